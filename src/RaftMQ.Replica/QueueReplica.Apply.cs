@@ -34,7 +34,7 @@ public sealed partial class QueueReplica
     private void ApplyCommitted()
     {
         HasWork = false;
-        if (_core.IsInstallingSnapshot)
+        if (Core.IsInstallingSnapshot)
         {
             // The snapshot replaces the log. A message that is taken now would lose its body.
             return;
@@ -57,19 +57,19 @@ public sealed partial class QueueReplica
             }
         }
 
-        _core.OnApplied(AppliedIndex);
+        Core.OnApplied(AppliedIndex);
         HasWork = _applier.HasWork;
     }
 
     /// <summary>A snapshot from the leader has replaced the log and the state (§7).</summary>
     private void OnSnapshotInstalled(RestoredState state)
     {
-        _core.OnSnapshotInstalled(state.Metadata.Last, state.Metadata.Time, state.Metadata.Configurations);
+        Core.OnSnapshotInstalled(state.Metadata.Last, state.Metadata.Time, state.Metadata.Configurations);
         _context.Machine = state.Machine;
         _context.Clock.Observe(state.Metadata.Time);
         _applier.OnSnapshotInstalled(state.Metadata.Last.Index);
         Restore(state);
-        _ports.Report(new SnapshotInstalled(state.Metadata.Last, state.Machine.MessageCount, state.Machine.QueueCount));
+        _context.Ports.Report(new SnapshotInstalled(state.Metadata.Last, state.Machine.MessageCount, state.Machine.QueueCount));
         _requests.Operations.OnSnapshotInstalled();
     }
 
@@ -85,7 +85,7 @@ public sealed partial class QueueReplica
     {
         if (limits != _context.Options.Limits)
         {
-            _ports.Report(new LimitsDiffer());
+            _context.Ports.Report(new LimitsDiffer());
         }
     }
 }

@@ -11,7 +11,7 @@ public sealed partial class QueueReplica
     public ServerIdentity Identity => _context.Identity;
 
     /// <summary>The Raft core. Only for reading.</summary>
-    public RaftCore Core => _core;
+    public RaftCore Core => _context.Core;
 
     /// <summary>The state machine. Only for reading.</summary>
     public QueueEngine Machine => _context.Machine;
@@ -24,13 +24,13 @@ public sealed partial class QueueReplica
     /// use. The program itself is not included, nor anything with a limit of its own, such as
     /// connections.
     /// </summary>
-    public long MemoryBytes => _memory.UsedBytes;
+    public long MemoryBytes => _capacity.Memory.UsedBytes;
 
     /// <summary>How many bytes the owner uses for requests.</summary>
     public long BufferBytes
     {
-        get => _memory.BufferBytes;
-        set => _memory.BufferBytes = value;
+        get => _capacity.Memory.BufferBytes;
+        set => _capacity.Memory.BufferBytes = value;
     }
 
     /// <summary>Whether this server is a voter as far as it knows. Its log may be behind.</summary>
@@ -57,7 +57,7 @@ public sealed partial class QueueReplica
     /// The version of the configuration in force, committed or not. The node tells it to others. It
     /// is 0 while the node is uninitialised.
     /// </summary>
-    public int VersionInForce => _core.Membership?.Version ?? 0;
+    public int VersionInForce => Core.Membership?.Version ?? 0;
 
     /// <summary>The cluster versions that this program supports.</summary>
     public ClusterVersions Understands => _context.Options.Understands;
@@ -82,7 +82,7 @@ public sealed partial class QueueReplica
     /// Whether this leader is stopping and waits until another server leads. It does not wait if
     /// all others are stopping, too.
     /// </summary>
-    public bool IsHandingOver => _handsOver && _core.Role == Role.Leader && _core.HasPossibleSuccessor;
+    public bool IsHandingOver => _context.HandsOver && Core.Role == Role.Leader && Core.HasPossibleSuccessor;
 
     /// <summary>
     /// How long a stopping leader tries to hand leadership over, in milliseconds. That is time for
@@ -97,7 +97,7 @@ public sealed partial class QueueReplica
     /// The nodes to which this one keeps a connection, and their addresses. A change replaces the
     /// whole dictionary.
     /// </summary>
-    public IReadOnlyDictionary<NodeId, string> Peers => _links.Addresses;
+    public IReadOnlyDictionary<NodeId, string> Peers => _links.Targets.Addresses;
 
     /// <summary>
     /// How many reads wait until their index is applied. Some of them may have ended already.
@@ -105,7 +105,7 @@ public sealed partial class QueueReplica
     public int ReadsToServe => _requests.Reads.ToServe;
 
     /// <summary>How many messages of peers were dropped because no sound peer sends them.</summary>
-    public long WrongMessages => _wrongMessages.Count;
+    public long WrongMessages => _messages.Dropped;
 
     private int ElectionTimeoutMs => _context.ElectionTimeoutMs;
 
@@ -113,5 +113,5 @@ public sealed partial class QueueReplica
     /// How long a follower has not answered this leader, in milliseconds; null if that is less than
     /// an election timeout.
     /// </summary>
-    public long? SilentMsOf(PeerProgress peer) => _silence.SilentMsOf(peer);
+    public long? SilentMsOf(PeerProgress peer) => _links.Silence.SilentMsOf(peer);
 }

@@ -23,12 +23,9 @@ namespace RaftMQ.Replica;
 public sealed partial class QueueReplica
 {
     private readonly ReplicaContext _context;
-    private readonly IReplicaPorts _ports;
-    private readonly RaftCore _core;
     private readonly RaftOutput _output = new();
     private readonly Applier _applier;
     private readonly ContentLoader _contents;
-    private readonly MemoryBudget _memory;
     private readonly DiskCapacity _capacity;
     private readonly SnapshotScheduler _snapshots;
     private readonly SnapshotRelay _relay;
@@ -36,18 +33,15 @@ public sealed partial class QueueReplica
     private readonly EntrySources _entries;
     private readonly RequestTracker _requests;
     private readonly StatusReports _reports;
-    private readonly WrongMessages _wrongMessages;
+    private readonly PeerMessageRouter _messages;
     private readonly PeerDirectory _peers;
-    private readonly LinkTargets _links;
-    private readonly SilenceMonitor _silence;
-    private readonly AddressCheck _addresses;
+    private readonly PeerLinks _links;
     private readonly Bootstrap _bootstrap;
     private readonly SetAsideFiles _setAside;
     private readonly OutputPersister _persister;
     private readonly VersionController _version;
     private readonly MembershipController _membership;
     private readonly ClusterMonitor _monitor;
-    private bool _handsOver;
 
     /// <summary>Continues with the content of a data folder.</summary>
     /// <param name="options">The settings.</param>
@@ -62,8 +56,7 @@ public sealed partial class QueueReplica
         ReplicaOptions options, ServerIdentity identity, RecoveredLog recovered, RestoredState? restored, TickInput start,
         IReplicaPorts ports)
     {
-        _ports = ports;
-        _core = new RaftCore(
+        var core = new RaftCore(
             options.Raft with
             {
                 Self = identity.Server,
@@ -74,13 +67,12 @@ public sealed partial class QueueReplica
                 HeartbeatTicks = options.HeartbeatTicks,
             },
             recovered);
-        _context = new ReplicaContext(options, identity, _core, restored?.Machine ?? new QueueEngine(), ports);
+        _context = new ReplicaContext(options, identity, core, restored?.Machine ?? new QueueEngine(), ports);
         _context.Clock.Observe(recovered.LastTime);
         _context.TakeTime(start);
         _applier = new Applier(_context);
         _contents = new ContentLoader(_context);
-        _memory = new MemoryBudget(_context);
-        _capacity = new DiskCapacity(_context, _memory);
+        _capacity = new DiskCapacity(_context, new MemoryBudget(_context));
         _snapshots = new SnapshotScheduler(_context, _capacity, _contents);
         _relay = new SnapshotRelay(_context);
         _backups = new BackupReader(_context, _snapshots);
@@ -88,16 +80,15 @@ public sealed partial class QueueReplica
         _entries = new EntrySources(_context, _capacity, _peers);
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
         _reports = new StatusReports(_context, _capacity, _requests.Operations);
-        _wrongMessages = new WrongMessages(_context);
-        _links = new LinkTargets(_context, _peers);
-        _silence = new SilenceMonitor(_context, _peers);
-        _addresses = new AddressCheck(_context, _peers);
         _bootstrap = new Bootstrap(_context, _peers, recovered);
         _setAside = new SetAsideFiles(_context);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, _peers, _snapshots);
         _membership = new MembershipController(_context, _peers, _version);
-        _monitor = new ClusterMonitor(_context, _bootstrap, _addresses);
+        _messages = new PeerMessageRouter(_context, _bootstrap, _entries, _reports, _version, OnOlderCopy);
+        var addresses = new AddressCheck(_context, _peers);
+        _links = new PeerLinks(_context, _peers, addresses, _bootstrap, _entries);
+        _monitor = new ClusterMonitor(_context, _bootstrap, addresses);
         if (restored is not null)
         {
             Restore(restored);
@@ -113,7 +104,7 @@ public sealed partial class QueueReplica
                 Start(request);
                 break;
             case PeerMessageInput peer:
-                OnPeerMessage(peer.Cluster, peer.Message);
+                _messages.OnMessage(peer.Cluster, peer.Message);
                 break;
             case PersistedInput persisted:
                 _snapshots.PaddingBytes = persisted.PaddingBytes;
@@ -129,7 +120,7 @@ public sealed partial class QueueReplica
                 _applier.OnLoaded(loaded);
                 break;
             case PeerEntriesLoadedInput loaded:
-                _core.OnEntriesLoaded(loaded.Request, loaded.Entries);
+                Core.OnEntriesLoaded(loaded.Request, loaded.Entries);
                 break;
             case SnapshotSavedInput saved:
                 _snapshots.OnSaved(saved);
@@ -144,13 +135,13 @@ public sealed partial class QueueReplica
                 _backups.OnSnapshotGone(gone.Request);
                 break;
             case SnapshotLoadedInput loaded:
-                _core.OnSnapshotLoaded(loaded.Request, loaded.Data, loaded.IsLast);
+                Core.OnSnapshotLoaded(loaded.Request, loaded.Data, loaded.IsLast);
                 break;
             case SnapshotGoneInput gone:
-                _core.OnSnapshotGone(gone.Request);
+                Core.OnSnapshotGone(gone.Request);
                 break;
             case SnapshotPieceSavedInput saved:
-                _core.OnSnapshotPieceSaved(saved.Piece);
+                Core.OnSnapshotPieceSaved(saved.Piece);
                 break;
             case SnapshotPieceFailedInput failed:
                 _relay.OnPieceFailed(failed);
@@ -162,16 +153,16 @@ public sealed partial class QueueReplica
                 _requests.OnLoaded(loaded.Contents);
                 break;
             case LinkUpInput up:
-                OnLinkUp(up);
+                _links.OnLinkUp(up);
                 break;
             case LinkDownInput down:
-                OnLinkDown(down.Server);
+                _links.OnLinkDown(down.Server);
                 break;
             case ProcessEndedInput ended:
                 _peers.OnProcessEnded(ended.Server);
                 break;
             case PeerMetInput met:
-                OnPeerMet(met.Peer, met.Address);
+                _links.OnPeerMet(met.Peer, met.Address);
                 break;
             case StrangerInput stranger:
                 _version.OnStranger(stranger);
@@ -200,7 +191,7 @@ public sealed partial class QueueReplica
         _reports.AnnounceCommit();
         _membership.Update();
         _output.Clear();
-        _core.Drain(_output);
+        Core.Drain(_output);
         _persister.Persist(_output);
         foreach (Consensus.Messages.Message message in _output.SendNow)
         {
@@ -209,17 +200,17 @@ public sealed partial class QueueReplica
 
         foreach (LoadRequest load in _output.Loads)
         {
-            _ports.AskDisk(new PeerLoad(load));
+            _context.Ports.AskDisk(new PeerLoad(load));
         }
 
         _backups.Update();
         _relay.Update(_output, isDiskFull: _snapshots.MustFreeSpace, _backups.Snapshot);
         _requests.Reads.Update(_output);
         ApplyCommitted();
-        if (_entries.Own.IsReplaced && _core.OlderCopy is null)
+        if (_entries.Own.IsReplaced && Core.OlderCopy is null)
         {
-            _core.OnReplaced();
-            OnOlderCopy(_core.OlderCopy!);
+            Core.OnReplaced();
+            OnOlderCopy(Core.OlderCopy!);
         }
 
         _contents.LoadNext();
@@ -228,7 +219,7 @@ public sealed partial class QueueReplica
         _requests.ServeReads();
         HasWork |= _monitor.Update() || _entries.Own.HasWork;
         _version.Report();
-        if (_links.Update())
+        if (_links.Targets.Update())
         {
             // This node was removed, and will not learn what the cluster decides.
             _requests.EndAll(RequestOutcome.NoLeader);
@@ -270,14 +261,13 @@ public sealed partial class QueueReplica
     private void OnTick(TickInput tick)
     {
         _context.TakeTime(tick);
-        _core.Tick();
+        Core.Tick();
         _bootstrap.OnTick();
         _membership.OnTick();
         _version.OnTick();
         _peers.OnTick();
         _setAside.OnTick(IsMember);
-        _silence.OnTick();
-        _addresses.OnTick();
+        _links.OnTick();
         _capacity.OnTick();
         _persister.OnTick();
         _requests.OnTick();
@@ -286,58 +276,7 @@ public sealed partial class QueueReplica
         if (IsHandingOver)
         {
             // Again, if the first attempt found nobody or has been given up.
-            _core.TransferLeadership(null);
-        }
-    }
-
-    private void OnPeerMessage(ClusterId cluster, PeerMessage message)
-    {
-        if (message is BootstrapMessage bootstrap)
-        {
-            OnBootstrapMessage(cluster, bootstrap);
-            return;
-        }
-
-        bool sameCluster = cluster.IsSet && cluster == Identity.Cluster;
-        bool isHistoryNotice =
-            message is RaftPeerMessage { Message: Consensus.Messages.HistoryNotice } && !Identity.Cluster.IsSet;
-        if (!sameCluster && !isHistoryNotice)
-        {
-            // Messages to or from a node without a cluster are sent again when it has joined one.
-            return;
-        }
-
-        _bootstrap.OnMessage(message.From);
-        switch (message)
-        {
-            case RaftPeerMessage raft:
-                OnRaftMessage(raft.Message);
-                break;
-            case BatchMessage batch:
-                _wrongMessages.OnDropped(message.From.Node, _entries.Receive(batch));
-                break;
-            case StatusReport report:
-                _reports.OnReport(report);
-                break;
-            default:
-                Invariant.Require(false, "every kind of peer message is handled");
-                break;
-        }
-    }
-
-    private void OnRaftMessage(Consensus.Messages.Message message)
-    {
-        string? wrong = Consensus.Messages.MessageRules.Broken(message, Understands);
-        if (wrong is null && message is Consensus.Messages.AppendEntries append && _version.Refuses(append))
-        {
-            return;
-        }
-
-        bool wasOlderCopy = _core.OlderCopy is not null;
-        _wrongMessages.OnDropped(message.From.Node, wrong ?? _core.Receive(message));
-        if (!wasOlderCopy && _core.OlderCopy is { } evidence)
-        {
-            OnOlderCopy(evidence);
+            Core.TransferLeadership(null);
         }
     }
 
@@ -349,63 +288,18 @@ public sealed partial class QueueReplica
     {
         _persister.DropMessages();
         _requests.EndAll(RequestOutcome.NoLeader);
-        _ports.Report(new OlderCopyDetected(evidence));
-    }
-
-    private void OnBootstrapMessage(ClusterId cluster, BootstrapMessage certificate)
-    {
-        // The version of a cluster that this node must not join does not matter.
-        if (!_bootstrap.MayJoin(cluster, certificate.Entry))
-        {
-            return;
-        }
-
-        if (Consensus.Messages.MessageRules.Broken(certificate.Entry, Understands) is { } rule)
-        {
-            _wrongMessages.OnDropped(certificate.From.Node, rule);
-        }
-        else if (!_version.Refuses(certificate.Entry))
-        {
-            _bootstrap.Join(cluster, certificate.Entry);
-        }
-    }
-
-    private void OnPeerMet(ServerIdentity peer, string? address)
-    {
-        _peers.OnMet(peer, address);
-        _addresses.OnMet(peer, address);
-        _bootstrap.OnIntroduced(peer, isContact: address is not null);
-    }
-
-    private void OnLinkUp(LinkUpInput up)
-    {
-        ServerId server = up.Server;
-        _peers.OnLinkUp(server, up.Understands);
-        _addresses.OnLinkUp(server.Node);
-        _bootstrap.OnLinkChanged(server);
-        if (Identity.Cluster.IsSet)
-        {
-            _core.OnLinkUp(server);
-            _entries.Own.OnLinkUp(server);
-        }
-    }
-
-    private void OnLinkDown(ServerId server)
-    {
-        _bootstrap.OnLinkChanged(server);
-        _peers.OnLinkDown(server);
-        _core.OnLinkDown(server);
+        _context.Ports.Report(new OlderCopyDetected(evidence));
     }
 
     private void OnStop(bool handOver)
     {
         _context.IsStopping = true;
-        _core.IsStopping = true;
-        _handsOver = handOver;
+        Core.IsStopping = true;
+        _context.HandsOver = handOver;
         if (IsHandingOver)
         {
-            _ports.Report(new LeaderStopping());
-            _core.TransferLeadership(null);
+            _context.Ports.Report(new LeaderStopping());
+            Core.TransferLeadership(null);
         }
     }
 }

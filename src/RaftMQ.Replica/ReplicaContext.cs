@@ -46,6 +46,9 @@ internal sealed class ReplicaContext(
     /// <summary>Whether the owner has asked the replica to stop.</summary>
     public bool IsStopping { get; set; }
 
+    /// <summary>Whether it hands leadership over before it stops.</summary>
+    public bool HandsOver { get; set; }
+
     /// <summary>Why the replica has ended by itself; null while it runs.</summary>
     public ReplicaEnd? End { get; set; }
 

@@ -15,15 +15,6 @@ public sealed partial class TypeSizes
     /// </summary>
     private const string RaftCore = "src/RaftMQ.Consensus/RaftCore";
 
-    /// <summary>
-    /// Types that are still too large. Lower the numbers when a type shrinks; never raise them,
-    /// never add one.
-    /// </summary>
-    private static readonly Dictionary<string, (int Fields, int Lines)> Exceptions = new()
-    {
-        ["src/RaftMQ.Replica/QueueReplica"] = (26, 619),
-    };
-
     [Fact]
     public void No_type_is_larger_than_it_may_be()
     {
@@ -32,8 +23,7 @@ public sealed partial class TypeSizes
         {
             int fields = type.Sum(path => Field().Count(Repository.Read(path)));
             int lines = type.Sum(path => Repository.Lines(path).Length);
-            (int mostFields, int mostLines) = Exceptions.GetValueOrDefault(type.Key, (MostFields, MostLines));
-            if (type.Key != RaftCore && (fields > mostFields || lines > mostLines))
+            if (type.Key != RaftCore && (fields > MostFields || lines > MostLines))
             {
                 tooLarge.Add($"{type.Key}: {fields} fields, {lines} lines");
             }

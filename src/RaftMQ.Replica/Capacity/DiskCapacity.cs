@@ -26,6 +26,9 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
     private long _snapshotBytes;
     private long _noTransferBeforeMs;
 
+    /// <summary>The memory in use, which also limits publishes.</summary>
+    public MemoryBudget Memory => memory;
+
     /// <summary>The space for publishes in bytes, as last reported.</summary>
     public long FreeBytes => _space.FreeBytes;
 

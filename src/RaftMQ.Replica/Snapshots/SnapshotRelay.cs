@@ -81,7 +81,7 @@ internal sealed class SnapshotRelay(ReplicaContext context)
             _snapshotsInUse.Add(snapshot);
         }
 
-        if (!_snapshotsInUse.SequenceEqual(_kept))
+        if (_snapshotsInUse.Count + _kept.Length > 0 && !_snapshotsInUse.SequenceEqual(_kept))
         {
             _kept = [.. _snapshotsInUse];
             context.Ports.AskDisk(new SnapshotsKept(_kept));

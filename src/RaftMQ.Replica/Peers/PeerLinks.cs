@@ -1,0 +1,55 @@
+using RaftMQ.Consensus;
+using RaftMQ.Replica.Batches;
+using RaftMQ.Replica.Formation;
+using RaftMQ.Storage.Identity;
+
+namespace RaftMQ.Replica.Peers;
+
+/// <summary>The links to other nodes. Tells the parts of the replica when a link changes.</summary>
+/// <param name="context">What all parts of the replica share.</param>
+/// <param name="peers">What is known about the other nodes.</param>
+/// <param name="addresses">Checks the addresses of the members.</param>
+/// <param name="bootstrap">Waits for the links to all members of a new cluster.</param>
+/// <param name="entries">Sends batches again over a new link.</param>
+internal sealed class PeerLinks(
+    ReplicaContext context, PeerDirectory peers, AddressCheck addresses, Bootstrap bootstrap, EntrySources entries)
+{
+    /// <summary>The nodes to which this one keeps a link.</summary>
+    public LinkTargets Targets { get; } = new(context, peers);
+
+    /// <summary>The nodes that do not answer.</summary>
+    public SilenceMonitor Silence { get; } = new(context, peers);
+
+    public void OnTick()
+    {
+        Silence.OnTick();
+        addresses.OnTick();
+    }
+
+    public void OnPeerMet(ServerIdentity peer, string? address)
+    {
+        peers.OnMet(peer, address);
+        addresses.OnMet(peer, address);
+        bootstrap.OnIntroduced(peer, isContact: address is not null);
+    }
+
+    public void OnLinkUp(LinkUpInput up)
+    {
+        ServerId server = up.Server;
+        peers.OnLinkUp(server, up.Understands);
+        addresses.OnLinkUp(server.Node);
+        bootstrap.OnLinkChanged(server);
+        if (context.Identity.Cluster.IsSet)
+        {
+            context.Core.OnLinkUp(server);
+            entries.Own.OnLinkUp(server);
+        }
+    }
+
+    public void OnLinkDown(ServerId server)
+    {
+        bootstrap.OnLinkChanged(server);
+        peers.OnLinkDown(server);
+        context.Core.OnLinkDown(server);
+    }
+}

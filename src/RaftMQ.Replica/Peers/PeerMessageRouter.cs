@@ -1,0 +1,94 @@
+using RaftMQ.Consensus;
+using RaftMQ.Consensus.Messages;
+using RaftMQ.Replica.Batches;
+using RaftMQ.Replica.Formation;
+using RaftMQ.Replica.Members;
+using RaftMQ.Storage.Identity;
+
+namespace RaftMQ.Replica.Peers;
+
+/// <summary>Checks each message of another node, and passes it to the part that needs it.</summary>
+/// <param name="context">What all parts of the replica share.</param>
+/// <param name="bootstrap">Gets the first entry of a cluster.</param>
+/// <param name="entries">Gets batches.</param>
+/// <param name="reports">Gets status reports.</param>
+/// <param name="version">Refuses entries of a cluster version that is not supported.</param>
+/// <param name="onOlderCopy">Is called if a message shows that the data folder is an older
+/// copy.</param>
+internal sealed class PeerMessageRouter(
+    ReplicaContext context, Bootstrap bootstrap, EntrySources entries, StatusReports reports, VersionController version,
+    Action<OlderCopy> onOlderCopy)
+{
+    private readonly WrongMessages _wrongMessages = new(context);
+
+    /// <summary>How many invalid messages were dropped.</summary>
+    public long Dropped => _wrongMessages.Count;
+
+    public void OnMessage(ClusterId cluster, PeerMessage message)
+    {
+        if (message is BootstrapMessage firstEntry)
+        {
+            OnBootstrapMessage(cluster, firstEntry);
+            return;
+        }
+
+        bool sameCluster = cluster.IsSet && cluster == context.Identity.Cluster;
+        bool isHistoryNotice = message is RaftPeerMessage { Message: HistoryNotice } && !context.Identity.Cluster.IsSet;
+        if (!sameCluster && !isHistoryNotice)
+        {
+            // Messages to or from a node without a cluster are sent again when it has joined one.
+            return;
+        }
+
+        bootstrap.OnMessage(message.From);
+        switch (message)
+        {
+            case RaftPeerMessage raft:
+                OnRaftMessage(raft.Message);
+                break;
+            case BatchMessage batch:
+                _wrongMessages.OnDropped(message.From.Node, entries.Receive(batch));
+                break;
+            case StatusReport report:
+                reports.OnReport(report);
+                break;
+            default:
+                Invariant.Require(false, "every kind of peer message is handled");
+                break;
+        }
+    }
+
+    private void OnRaftMessage(Message message)
+    {
+        string? wrong = MessageRules.Broken(message, context.Options.Understands);
+        if (wrong is null && message is AppendEntries append && version.Refuses(append))
+        {
+            return;
+        }
+
+        bool wasOlderCopy = context.Core.OlderCopy is not null;
+        _wrongMessages.OnDropped(message.From.Node, wrong ?? context.Core.Receive(message));
+        if (!wasOlderCopy && context.Core.OlderCopy is { } evidence)
+        {
+            onOlderCopy(evidence);
+        }
+    }
+
+    private void OnBootstrapMessage(ClusterId cluster, BootstrapMessage message)
+    {
+        // The version of a cluster that this node must not join does not matter.
+        if (!bootstrap.MayJoin(cluster, message.Entry))
+        {
+            return;
+        }
+
+        if (MessageRules.Broken(message.Entry, context.Options.Understands) is { } rule)
+        {
+            _wrongMessages.OnDropped(message.From.Node, rule);
+        }
+        else if (!version.Refuses(message.Entry))
+        {
+            bootstrap.Join(cluster, message.Entry);
+        }
+    }
+}
