@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Bench;
 
 /// <summary>
-/// What has to be undone when the benchmark is interrupted: processes that it started end, folders
-/// that it made are removed. Undone once, the latest first.
+/// Cleans up when the benchmark is interrupted: ends its processes and deletes its folders. Each
+/// step runs once, the latest first.
 /// </summary>
 internal static class Interruption
 {
@@ -13,10 +13,7 @@ internal static class Interruption
     private static readonly List<PosixSignalRegistration> Signals = [];
     private static volatile bool _hasHappened;
 
-    /// <summary>
-    /// Whether the benchmark has been interrupted: whatever fails from here on fails because of
-    /// that.
-    /// </summary>
+    /// <summary>Whether the benchmark was interrupted. Later failures are caused by that.</summary>
     public static bool HasHappened => _hasHappened;
 
     /// <summary>Listens for Ctrl-C and termination; to be called once.</summary>
@@ -36,8 +33,8 @@ internal static class Interruption
     }
 
     /// <summary>
-    /// Makes something that is undone at the latest when the benchmark is interrupted or ends.
-    /// Nothing is made between the two.
+    /// Creates a resource and registers its clean-up in one step. The clean-up runs at the latest
+    /// when the benchmark ends or is interrupted.
     /// </summary>
     public static T Undo<T>(Func<T> make)
         where T : IDisposable
@@ -55,7 +52,7 @@ internal static class Interruption
         }
     }
 
-    /// <summary>Undoes everything that was not yet.</summary>
+    /// <summary>Runs all remaining clean-up steps.</summary>
     public static void UndoAll()
     {
         lock (Gate)

@@ -32,7 +32,7 @@ catch (BenchFailedException failure) when (!Interruption.HasHappened)
 }
 catch (Exception) when (Interruption.HasHappened)
 {
-    // Nodes and folders went away under the command, as they were meant to.
+    // The interruption has removed nodes and folders, so the failure is expected.
     return 1;
 }
 finally

@@ -24,5 +24,5 @@ public static class ClusterLimits
     /// <summary>What is wrong with the value of <see cref="EngineLimits.MaxBytes"/>, or
     /// null.</summary>
     public static string? CheckMaxBytes(EngineLimits limits) => limits.MaxBytes >= limits.MaxMessageBytes ? null
-        : $"{limits.MaxBytes} has no room for one message of limits.maxMessageBytes, {limits.MaxMessageBytes}";
+        : $"{limits.MaxBytes} is too small for one message of limits.maxMessageBytes, {limits.MaxMessageBytes}";
 }

@@ -86,7 +86,7 @@ public sealed record HostPort(string Host, int Port)
             ? throw new FormatException(
                 $"nobody can reach a member at {address}, which stands for every address of a machine; write the one that "
                 + $"others dial, for example 10.0.0.2:{address.Port}; "
-                + "to listen at every address is for \"clientListen\" and \"peerListen\" in the member's configuration")
+                + "to listen on all addresses, set \"clientListen\" and \"peerListen\" in the member's configuration")
             : address;
     }
 

@@ -6,16 +6,12 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-/// <summary>
-/// What a protocol needs besides if its clients keep a connection, and get messages without asking
-/// for each.
-/// </summary>
+/// <summary>Additional operations for protocols that push messages to connected clients.</summary>
 public interface IConsumerService : IQueueService
 {
     /// <summary>Carries out a request that may subscribe or cancel a consumer.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="consumer">The consumer, which gets its messages from now on, or no
-    /// more.</param>
+    /// <param name="consumer">The consumer that is subscribed or cancelled.</param>
     /// <param name="cancellation">The client has gone.</param>
     ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation);
 

@@ -94,7 +94,7 @@ public static class QueueArguments
 
     /// <summary>
     /// How often a message may return and still be delivered again; −1 for no limit. RabbitMQ
-    /// counts the returns that are allowed, and we the one that is too many.
+    /// counts the allowed returns. RaftMQ also counts the last failure, so its value is one higher.
     /// </summary>
     public static long DeliveryLimitOf(QueueSettings settings) => settings.MaxFailures - 1;
 

@@ -24,7 +24,7 @@ public readonly record struct ClusterVersions(int Oldest, int Newest)
     /// Returns null if a cluster's version is supported. Otherwise returns a line for the user that
     /// says what is wrong and what to do.
     /// </summary>
-    public string? ObjectionTo(int version) => Include(version)
+    public string? Validate(int version) => Include(version)
         ? null
         : $"the cluster is at version {version}, and this program understands {this}: "
             + $"run {(version > Newest ? "a newer" : "an older")} raftmq on this node";

@@ -11,12 +11,11 @@ public sealed record ClusterReport
     /// <summary>32 hexadecimal digits, or null while the node is uninitialised.</summary>
     public required string? Cluster { get; init; }
 
-    /// <summary>Whose report this is.</summary>
+    /// <summary>The reporting node.</summary>
     public required uint Node { get; init; }
 
     /// <summary>
-    /// The version of the cluster, as far as this node has applied its log; null before the first
-    /// entry is.
+    /// The cluster version at this node's applied index; null before the first entry is applied.
     /// </summary>
     public required int? Version { get; init; }
 
@@ -30,19 +29,18 @@ public sealed record ClusterReport
     public required ulong CommitIndex { get; init; }
 
     /// <summary>
-    /// For how long, at least, this node waits for a leader before it looks for another; it follows
-    /// the network.
+    /// This node's current election timeout, without its random part. It adapts to the network.
     /// </summary>
     public required int ElectionTimeoutMs { get; init; }
 
     /// <summary>
-    /// Whether voters come or go at the moment, so that both the old and the new ones decide.
+    /// Whether the configuration is joint: both the old and the new voters decide.
     /// </summary>
     public required bool Joint { get; init; }
 
     /// <summary>
-    /// Whether these members are known to be committed: until then another leader may go back to
-    /// those before. Null before the first entry.
+    /// Whether this configuration is known to be committed. Until then another leader may revert
+    /// it. Null before the first entry.
     /// </summary>
     public bool? Committed { get; init; }
 
@@ -53,14 +51,13 @@ public sealed record ClusterReport
     public required IReadOnlyList<ClusterMember> Members { get; init; }
 
     /// <summary>
-    /// Before the first entry: those that the node was told of and has no link with; null
-    /// afterwards.
+    /// The configured members that an uninitialised node cannot reach; null once it is initialised.
     /// </summary>
     public IReadOnlyList<uint>? WaitingFor { get; init; }
 
     /// <summary>
-    /// What keeps the node that reports out of its cluster until a person does something, and what
-    /// to do; null for nothing.
+    /// Why the reporting node takes no part in its cluster, and what an operator must do; otherwise
+    /// null.
     /// </summary>
     public string? Problem { get; init; }
 
@@ -71,8 +68,7 @@ public sealed record ClusterReport
     public IReadOnlyList<uint>? LostFolders { get; init; }
 
     /// <summary>
-    /// The member that leads; null while none does, or a node that is none any more still leads to
-    /// its end.
+    /// The member that leads. Null if there is no leader, or if the leader has been removed.
     /// </summary>
     [JsonIgnore]
     public ClusterMember? LeadingMember => Members.FirstOrDefault(member => member.Node == Leader);

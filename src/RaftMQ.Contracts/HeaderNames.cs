@@ -7,39 +7,36 @@ public static class HeaderNames
     public const string Reason = "RaftMQ-Reason";
 
     /// <summary>
-    /// The log index at which the answer was decided: a decimal number that never falls from one
-    /// answer to a later request's.
+    /// The log index at which the answer was decided, as a decimal number. A later request never
+    /// gets a lower one.
     /// </summary>
     public const string Index = "RaftMQ-Index";
 
     /// <summary>
-    /// Where clients reach the leader, as host:port, in an answer of a node that does not lead and
-    /// does not pass requests on.
+    /// The client address of the leader, as host:port. A follower sends it if it does not forward
+    /// the request.
     /// </summary>
     public const string Leader = "RaftMQ-Leader";
 
     /// <summary>
-    /// In a refusal that has no body to say it: the limit that the request ran into, its value
-    /// first.
+    /// In a refusal without a body: the value of the exceeded limit, then its description.
     /// </summary>
     public const string Limit = "RaftMQ-Limit";
 
-    /// <summary>
-    /// Begins the name of a message's own header, if its body is sent as it is.
-    /// </summary>
+    /// <summary>The prefix for the headers of a raw message.</summary>
     public const string MessageHeader = "RaftMQ-Header-";
 
-    /// <summary>With a message that is sent as it is: its receipt.</summary>
+    /// <summary>The receipt of a raw message.</summary>
     public const string Receipt = "RaftMQ-Receipt";
 
-    /// <summary>With a message that is sent as it is: its id.</summary>
+    /// <summary>The id of a raw message.</summary>
     public const string Id = "RaftMQ-Id";
 
-    /// <summary>With a message that is sent as it is: how often it has failed.</summary>
+    /// <summary>How often a raw message has failed.</summary>
     public const string Failures = "RaftMQ-Failures";
 
     /// <summary>
-    /// In a request: the name under which a repetition is recognised
+    /// In a request: the key that identifies its repetitions
     /// (draft-ietf-httpapi-idempotency-key-header).
     /// </summary>
     public const string IdempotencyKey = "Idempotency-Key";

@@ -1,9 +1,9 @@
 namespace RaftMQ.Contracts;
 
 /// <summary>
-/// Why a request was not carried out: the one list for every surface, described for people in
-/// <c>docs/reference/errors.md</c>. The token travels in the header <c>RaftMQ-Reason</c> and as the
-/// code of an error object; it never changes its meaning.
+/// Why a request was not carried out. All protocols use this list, and
+/// <c>docs/reference/errors.md</c> describes it. The token is sent in the header
+/// <c>RaftMQ-Reason</c> and as the code of an error object. Its meaning never changes.
 /// </summary>
 /// <param name="Token">The name of the reason in kebab-case.</param>
 /// <param name="Status">The HTTP status (RFC 9110, RFC 4918 for 507, RFC 6585 for 429).</param>
@@ -25,11 +25,11 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason NoSuchQueue = new(
         "no-such-queue", 404, "the queue does not exist", "create it with PUT /v1/queues/{queue}");
 
-    /// <summary>The queue has messages, and was to be deleted only without.</summary>
+    /// <summary>The request deletes only an empty queue, and the queue has messages.</summary>
     public static readonly Reason QueueNotEmpty = new(
         "queue-not-empty", 409, "the queue has messages; nothing was deleted", "delete it without ifEmpty, or purge it first");
 
-    /// <summary>The queue has consumers, and was to be deleted only without.</summary>
+    /// <summary>The request deletes only an unused queue, and the queue has consumers.</summary>
     public static readonly Reason QueueInUse = new(
         "queue-in-use", 409, "the queue has consumers; nothing was deleted", "delete it without ifUnused, or stop its consumers");
 
@@ -51,12 +51,12 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "cluster-full", 507, "the limit for all queues together is reached",
         "consume messages of any queue, or raise the limit with raftmq cluster limits");
 
-    /// <summary>The cluster has as many queues as it may.</summary>
+    /// <summary>The cluster has the maximum number of queues.</summary>
     public static readonly Reason TooManyQueues = new(
         "too-many-queues", 429, "the cluster has the maximum number of queues",
         "use fewer queues, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
 
-    /// <summary>The message is larger than one may be.</summary>
+    /// <summary>The message exceeds the size limit.</summary>
     public static readonly Reason MessageTooLarge = new(
         "message-too-large", 413, "the message is too large",
         "send smaller messages, or raise the limit: PATCH /v1/queues/{queue} for the queue, raftmq cluster limits for the "
@@ -82,7 +82,9 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "exchange-differs", 409, "the exchange exists with other settings",
         "delete it first, or choose another name");
 
-    /// <summary>The exchange has bindings, and was to be deleted only without.</summary>
+    /// <summary>
+    /// The request deletes only an unused exchange, and the exchange has bindings.
+    /// </summary>
     public static readonly Reason ExchangeInUse = new(
         "exchange-in-use", 409, "the exchange has bindings; nothing was deleted",
         "delete it without ifUnused, or remove its bindings first");
@@ -112,17 +114,17 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "no-such-policy", 404, "the policy does not exist",
         "GET /v1/policies lists them");
 
-    /// <summary>The cluster has as many exchanges as it may.</summary>
+    /// <summary>The cluster has the maximum number of exchanges.</summary>
     public static readonly Reason TooManyExchanges = new(
         "too-many-exchanges", 429, "the cluster has the maximum number of exchanges",
         "use fewer exchanges, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
 
-    /// <summary>The cluster has as many bindings as it may.</summary>
+    /// <summary>The cluster has the maximum number of bindings.</summary>
     public static readonly Reason TooManyBindings = new(
         "too-many-bindings", 429, "the cluster has the maximum number of bindings",
         "use fewer bindings, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
 
-    /// <summary>The cluster has as many policies as it may.</summary>
+    /// <summary>The cluster has the maximum number of policies.</summary>
     public static readonly Reason TooManyPolicies = new(
         "too-many-policies", 429, "the cluster has the maximum number of policies",
         "delete some first", RetryAfterSeconds: 60);
@@ -135,7 +137,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason VirtualHostNotEmpty = new(
         "vhost-not-empty", 409, "the virtual host has queues; nothing was deleted", "delete its queues first");
 
-    /// <summary>The cluster has as many virtual hosts as it may.</summary>
+    /// <summary>The cluster has the maximum number of virtual hosts.</summary>
     public static readonly Reason TooManyVirtualHosts = new(
         "too-many-vhosts", 429, "the cluster has the maximum number of virtual hosts",
         "delete some first", RetryAfterSeconds: 60);
@@ -173,9 +175,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason NoLeader = new(
         "no-leader", 503, "the cluster has no leader at the moment; nothing was done", "send it again", RetryAfterSeconds: 1);
 
-    /// <summary>
-    /// Not done: this node has left the cluster, and will know of no leader again.
-    /// </summary>
+    /// <summary>Not done: this node was removed from the cluster.</summary>
     public static readonly Reason NotAMember = new(
         "not-a-member",
         503,
@@ -198,20 +198,18 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again, or to another node",
         RetryAfterSeconds: 1);
 
-    /// <summary>Not done: too much is under way.</summary>
+    /// <summary>Not done: too many requests are in progress.</summary>
     public static readonly Reason Overloaded = new(
         "overloaded", 429, "too many requests are in progress; nothing was done", "send it again", RetryAfterSeconds: 1);
 
-    /// <summary>
-    /// Not done: the disks, or the nodes' budgets of them, have only their reserve left.
-    /// </summary>
+    /// <summary>Not done: a disk or a disk budget is full except for its reserve.</summary>
     public static readonly Reason DiskFull = new(
         "disk-full",
         507,
         "the disk of this node or of the leader is full; nothing was done",
         "consume messages, or free space on the disk; no restart is needed");
 
-    /// <summary>Not done: the leader holds as much in memory as it may.</summary>
+    /// <summary>Not done: the memory budget of the leader is used up.</summary>
     public static readonly Reason MemoryFull = new(
         "memory-full",
         507,
@@ -219,8 +217,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "consume messages, or raise the budget");
 
     /// <summary>
-    /// Not done: fewer nodes than a majority have room. They do not tell whether it is the disk or
-    /// memory.
+    /// Not done: fewer than a majority of the nodes have space. They do not report whether disk or
+    /// memory is full.
     /// </summary>
     public static readonly Reason NodesFull = new(
         "nodes-full",
@@ -237,7 +235,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "outcome-unknown", 504, "no result in time; the request may have been carried out, or may still be",
         "send it again with the same Idempotency-Key; without a key it may be done twice");
 
-    /// <summary>What is said of a member is not allowed.</summary>
+    /// <summary>The number or an address of a member is invalid.</summary>
     public static readonly Reason BadMember = new(
         "bad-member",
         400,
@@ -264,7 +262,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again when GET /v1/cluster shows no joint configuration",
         RetryAfterSeconds: 1);
 
-    /// <summary>Not done: those who would decide after the change do not answer.</summary>
+    /// <summary>Not done: too few of the future voters answer.</summary>
     public static readonly Reason TooFewVoters = new(
         "too-few-voters",
         503,
@@ -278,7 +276,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>A field is missing.</summary>
     public static readonly Reason MissingField = new("missing-field", 400, "a field is missing", "send all required fields");
 
-    /// <summary>There is a field that nobody asked for.</summary>
+    /// <summary>A field is unknown.</summary>
     public static readonly Reason UnknownField = new(
         "unknown-field", 400, "there is no such field", "use the fields that the message names");
 
@@ -286,25 +284,25 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason BadValue = new(
         "bad-value", 400, "a value is not allowed", "use a value within the range that the message names");
 
-    /// <summary>A field, or the whole body, is of another JSON type than it must be.</summary>
+    /// <summary>A field, or the whole body, has the wrong JSON type.</summary>
     public static readonly Reason WrongType = new(
         "wrong-type",
         400,
         "a value has the wrong JSON type",
         "use the types that the message names");
 
-    /// <summary>The body is larger than a request may be.</summary>
+    /// <summary>The body exceeds the size limit.</summary>
     public static readonly Reason BodyTooLarge = new(
         "body-too-large",
         413,
         "the body of the request is too large",
         "send a smaller message");
 
-    /// <summary>The first line of the request is longer than it may be.</summary>
+    /// <summary>The first line of the request is too long.</summary>
     public static readonly Reason RequestLineTooLong = new(
         "request-line-too-long", 414, "the first line of the request is too long", "use a shorter path");
 
-    /// <summary>The header fields of the request are more, or larger, than they may be.</summary>
+    /// <summary>The request has too many or too large header fields.</summary>
     public static readonly Reason HeadersTooLarge = new(
         "headers-too-large", 431, "the request has too many or too large headers", "send fewer headers, or raise the limit");
 
@@ -316,7 +314,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason RequestTimeout = new(
         "request-timeout", 408, "the body arrived too slowly; nothing was done", "send it again over a faster connection");
 
-    /// <summary>The body is of another kind than JSON.</summary>
+    /// <summary>The content type of the body is not JSON.</summary>
     public static readonly Reason UnsupportedMediaType = new(
         "unsupported-media-type", 415, "the body is not declared as JSON in UTF-8", "send Content-Type: application/json");
 

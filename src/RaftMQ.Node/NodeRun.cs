@@ -184,7 +184,7 @@ internal sealed class NodeRun : IReplicaPorts
     {
         ReplicaEndReason.ClusterAbandoned => null,
         ReplicaEndReason.VersionRefused =>
-            new NodeEnd(NodeEndReason.DataRefused, _replica.Understands.ObjectionTo(end.ClusterVersion)!),
+            new NodeEnd(NodeEndReason.DataRefused, _replica.Understands.Validate(end.ClusterVersion)!),
         _ => new NodeEnd(NodeEndReason.Stopped, "stopped"),
     };
 
@@ -196,7 +196,7 @@ internal sealed class NodeRun : IReplicaPorts
         UnauthorizedAccessException denied => NodeEnd.AccessDenied(_files.Description, denied),
         StorageFailedException or IOException => new NodeEnd(
             NodeEndReason.DiskFailed,
-            $"the disk under {_files.Description} failed: {failure.Message}; start again once it is sound"),
+            $"the disk under {_files.Description} failed: {failure.Message}; repair the disk, then start again"),
         _ => new NodeEnd(NodeEndReason.Defect, failure.ToString()),
     };
 

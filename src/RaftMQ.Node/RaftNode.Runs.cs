@@ -81,7 +81,7 @@ public sealed partial class RaftNode
         }
 
         string? objection = !_options.RepairsItself ? "repair.automatic is off"
-            : _repairs > MaxRepairsInARow ? $"it has been set aside {MaxRepairsInARow} times in a row: is the disk sound?"
+            : _repairs > MaxRepairsInARow ? $"it has been set aside {MaxRepairsInARow} times in a row, so the disk may be faulty"
             : DamagedFolder.SetAside(_files, _options.Node, _options.ForReplica(), _options.Wal, damage.Message);
         if (objection is not null)
         {

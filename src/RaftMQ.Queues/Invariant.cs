@@ -3,8 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// What must always hold in the machine, checked in release builds too. The room knows no other, so
-/// it has its own.
+/// Checks invariants of the engine, in release builds too.
 /// </summary>
 internal static class Invariant
 {

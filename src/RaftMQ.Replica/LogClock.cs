@@ -3,16 +3,17 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica;
 
 /// <summary>
-/// The leader's stamp for entries. It starts from the last entry of the log and goes on with the
-/// monotonic clock, drawn towards the wall clock: at most twice as fast while behind it, half as
-/// fast while ahead. A wall clock that jumps by an hour neither expires everything nor stops time.
+/// The clock for the timestamps of log entries. It starts at the time of the last entry and
+/// advances with the monotonic clock. It runs up to twice as fast while it is behind the wall
+/// clock, and half as fast while it is ahead. So a jump of the wall clock neither expires
+/// everything nor stops time.
 /// </summary>
 public sealed class LogClock
 {
     private bool _started;
     private long _monotonicMs;
 
-    /// <summary>The stamp for an entry made now.</summary>
+    /// <summary>The timestamp for a new entry.</summary>
     public LogTime Now { get; private set; }
 
     /// <summary>Both clocks have moved on.</summary>
@@ -33,14 +34,14 @@ public sealed class LogClock
     }
 
     /// <summary>
-    /// An entry with this stamp is in the log: time is never earlier than that again.
+    /// The log contains an entry with this timestamp. The clock never shows an earlier time.
     /// </summary>
     public void Observe(LogTime entry)
     {
         if (entry.Milliseconds > Now.Milliseconds)
         {
-            // What has passed since the last tick is in that stamp already, as far as its leader
-            // saw it: counted again it would make time run faster than twice.
+            // The timestamp already includes the time since the last tick. If that were counted
+            // again, the clock would run more than twice as fast.
             Now = entry;
             _started = false;
         }

@@ -104,7 +104,7 @@ public sealed partial class QueueReplica
     /// </summary>
     public int ReadsToServe => _requests.Reads.ToServe;
 
-    /// <summary>How many messages of peers were dropped because no sound peer sends them.</summary>
+    /// <summary>How many invalid messages of peers were dropped.</summary>
     public long WrongMessages => _messages.Dropped;
 
     private int ElectionTimeoutMs => _context.ElectionTimeoutMs;

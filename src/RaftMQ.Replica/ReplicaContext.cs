@@ -6,8 +6,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica;
 
 /// <summary>What all parts of a replica share.</summary>
-/// <param name="options">What the replica is told.</param>
-/// <param name="identity">Whose folder the disk is.</param>
+/// <param name="options">The settings.</param>
+/// <param name="identity">Cluster, node and incarnation of the data folder.</param>
 /// <param name="core">The Raft core.</param>
 /// <param name="machine">The queue up to the newest snapshot.</param>
 /// <param name="ports">The owner of the replica.</param>

@@ -7,7 +7,8 @@ public enum ReplicaEndReason
     Stopped,
 
     /// <summary>
-    /// Its cluster has no future. The owner empties the data folder and starts a new replica in it.
+    /// It has abandoned its cluster. The owner empties the data folder and starts a new replica in
+    /// it.
     /// </summary>
     ClusterAbandoned,
 

@@ -21,7 +21,7 @@ public enum BootstrapPolicy
 }
 
 /// <summary>
-/// What a replica is told once. Times are in milliseconds of the owner's monotonic clock.
+/// The settings of a replica. Times are in milliseconds of the owner's monotonic clock.
 /// </summary>
 public sealed record ReplicaOptions
 {
@@ -35,21 +35,19 @@ public sealed record ReplicaOptions
     /// </summary>
     public required ulong Seed { get; init; }
 
-    /// <summary>Random: the name of the cluster, should this node found one.</summary>
+    /// <summary>A random id for the cluster, used if this node creates one.</summary>
     public required ClusterId FreshCluster { get; init; }
 
-    /// <summary>The limits that a first entry starts from.</summary>
+    /// <summary>The initial limits of a new cluster.</summary>
     public EngineLimits Limits { get; init; } = new();
 
     /// <summary>
-    /// Windows and bounds of the core. Its server, seed and times are not looked at: they come from
-    /// the identity and from here.
+    /// The limits of the Raft core. Its server, seed and times are ignored: they come from the
+    /// identity and from these options.
     /// </summary>
     public RaftOptions Raft { get; init; } = new() { Self = default, Seed = 0 };
 
-    /// <summary>
-    /// The cluster versions that this program understands; another than its own only in tests.
-    /// </summary>
+    /// <summary>The cluster versions that this program supports. Only tests change them.</summary>
     public ClusterVersions Understands { get; init; } = ClusterVersions.OfThisProgram;
 
     /// <summary>When nodes with empty folders create a cluster.</summary>
@@ -63,10 +61,10 @@ public sealed record ReplicaOptions
     /// <summary>The length of a tick. 1 to 1,000.</summary>
     public int TickMilliseconds { get; init; } = 10;
 
-    /// <summary>The shortest that the election timeout may become, in ticks.</summary>
+    /// <summary>The shortest election timeout, in ticks.</summary>
     public int ElectionTimeoutTicks { get; init; } = 20;
 
-    /// <summary>The longest that it may become, in ticks.</summary>
+    /// <summary>The longest election timeout, in ticks.</summary>
     public int MaxElectionTimeoutTicks { get; init; } = 500;
 
     /// <summary>Ticks between heartbeats.</summary>
@@ -101,12 +99,11 @@ public sealed record ReplicaOptions
     /// <summary>The most bytes of a log entry with several requests. Default 256 KiB.</summary>
     public int MaxBatchBytes { get; init; } = BatchWriter.DefaultMaxBytes;
 
-    /// <summary>The payload bytes asked from disk at once while catching up.</summary>
+    /// <summary>The most payload bytes in one read from disk while catching up.</summary>
     public int ApplyLoadBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// The bytes of bodies asked from disk at once, and so held for answers; the first one is
-    /// loaded whatever its size.
+    /// The most bytes of bodies in one read from disk. The first body is read whatever its size.
     /// </summary>
     public int BodyLoadBytes { get; init; } = 4 * 1024 * 1024;
 
@@ -117,9 +114,9 @@ public sealed record ReplicaOptions
     public long SnapshotLogBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// What this node may hold in memory (<see cref="QueueReplica.MemoryBytes"/>): beyond it a
-    /// leader refuses what adds to the queue before it proposes it, and a follower tells its
-    /// leader. Never looked at where an entry is applied.
+    /// The memory budget of this node (<see cref="QueueReplica.MemoryBytes"/>). Above it, a leader
+    /// refuses publishes before it proposes them, and a follower tells its leader. It has no effect
+    /// on how entries are applied.
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = long.MaxValue;
 

@@ -15,7 +15,7 @@ public sealed record PeerNetworkOptions
     /// <summary>
     /// The address on which other nodes reach this one, as host:port with at most 255 bytes of
     /// UTF-8. It is sent to the nodes that this one connects to, because a node with an old log may
-    /// not know it. Empty if it is not to be sent.
+    /// not know it. If it is empty, no address is sent.
     /// </summary>
     public string Address { get; init; } = "";
 

@@ -14,7 +14,7 @@ public sealed class Features
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task A_question_gets_its_reply_without_a_queue()
+    public async Task A_request_gets_a_direct_reply_without_a_queue()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(nodes: 3);
         await using IConnection asking = await cluster.ConnectAsync(1);
@@ -95,7 +95,7 @@ public sealed class Features
     }
 
     [Fact]
-    public async Task An_exclusive_queue_goes_with_its_connection_and_others_cannot_use_it()
+    public async Task An_exclusive_queue_is_deleted_with_its_connection_and_others_cannot_use_it()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         await using IConnection other = await cluster.ConnectAsync();

@@ -172,7 +172,7 @@ public sealed class StockClient
     }
 
     [Fact]
-    public async Task A_topic_exchange_and_many_messages_with_a_small_prefetch()
+    public async Task A_consumer_with_a_small_prefetch_gets_many_messages_through_a_topic_exchange()
     {
         const int Messages = 2_000;
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();

@@ -99,9 +99,9 @@ public sealed class DamagedMinority
     }
 
     /// <summary>
-    /// Waits until it is a voter as a new incarnation; or has taken a snapshot in, with which
-    /// damaged bodies go before anybody reads them; or has passed over damaged snapshots because
-    /// its log was still whole from the first entry on, so that it needs none.
+    /// Waits until the damage no longer matters. Either the node is a voter as a new incarnation,
+    /// or an installed snapshot has replaced the damaged bodies, or the node has ignored damaged
+    /// snapshots because its log is complete.
     /// </summary>
     private static async Task UntilHealedAsync(ServeCluster cluster, int node, string before, Defect defect)
     {

@@ -55,7 +55,8 @@ public sealed class DevMembershipChanges : IDisposable
         (await SucceedAsync("remove")).ShouldContain("done; members: 2; node 2 leads");
         (int exitCode, string last) = await _run.RunAsync("dev", "remove", "--data", _run.Folder);
         exitCode.ShouldBe(6, last);
-        last.Trim().ShouldStartWith("raftmq: this change of the cluster is not allowed; nothing was done; node 2 is the last voter");
+        last.Trim()
+            .ShouldStartWith("raftmq: this change of the cluster is not allowed; nothing was done; node 2 is the last voter");
 
         (await SucceedAsync("add")).ShouldContain("done; members: 1, 2; ");
         await UntilMemberAsync(1, dev);

@@ -23,8 +23,8 @@ internal sealed class DevRun : IDisposable
     public Node this[int node] => new(node, Port + node - 1);
 
     /// <summary>
-    /// Starts a process of the program. A new cluster gets free AMQP ports, so that clusters of other
-    /// tests do not choose the same ones.
+    /// Starts a process of the program. A new cluster gets free AMQP ports, so that clusters of
+    /// other tests do not choose the same ones.
     /// </summary>
     public RaftMqProcess Start(params string[] arguments)
     {

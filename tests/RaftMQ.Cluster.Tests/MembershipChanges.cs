@@ -124,8 +124,8 @@ public sealed class MembershipChanges
             "raftmq: --wait is 0 to 86400 seconds, not \"x\"; see `raftmq cluster add --help`"),
             (["transfer", "two"], 2,
             "raftmq: NODE is the number of a node, 1 or more, not \"two\"; see `raftmq cluster transfer --help`"),
-            (["replace", "7", "2", "--client", "a:1", "--peer", "a:2"], 6, Refused + "node 7 is no voter of this cluster"),
-            (["transfer", "9"], 6, Refused + "node 9 is no voter of this cluster"),
+            (["replace", "7", "2", "--client", "a:1", "--peer", "a:2"], 6, Refused + "node 7 is not a voter of this cluster"),
+            (["transfer", "9"], 6, Refused + "node 9 is not a voter of this cluster"),
             (["transfer"], 6, Refused + "there is no other voter"),
         ];
         foreach ((string[] arguments, int code, string line) in wrong)

@@ -77,17 +77,17 @@ internal sealed class MountedDisk : IDisposable
     public void Dispose()
     {
         // A process that has just ended may still use the file system.
-        string? objection = Run("umount", Path) is null ? null : Run("umount", "--lazy", Path);
-        objection.ShouldBeNull("the file system is unmounted");
+        string? problem = Run("umount", Path) is null ? null : Run("umount", "--lazy", Path);
+        problem.ShouldBeNull("the file system is unmounted");
         Directory.Delete(_folder, recursive: true);
     }
 
-    private void Require(string? objection)
+    private void Require(string? problem)
     {
-        if (objection is not null)
+        if (problem is not null)
         {
             Directory.Delete(_folder, recursive: true);
-            Assert.Skip($"no file system can be mounted here ({objection}): run as root, with loop devices, to test full disks");
+            Assert.Skip($"no file system can be mounted here ({problem}): run as root, with loop devices, to test full disks");
         }
     }
 

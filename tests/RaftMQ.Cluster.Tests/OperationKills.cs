@@ -74,7 +74,8 @@ public sealed class OperationKills
             _published.TryAdd(number, true).ShouldBeTrue();
             await HandleOneAsync(requests);
 
-            await requests.PutAsync($"policies/own-{client}", new { pattern = $"own-{client}-*", settings = new { maxMessages = turn + 10 } });
+            await requests.PutAsync(
+                $"policies/own-{client}", new { pattern = $"own-{client}-*", settings = new { maxMessages = turn + 10 } });
             await requests.PutAsync($"queues/{own}");
             await requests.PostAsync($"queues/{own}/messages", new { body = "parked" });
             await SettleAsync(requests, own, await ReceiveAsync(requests, own), "reject");

@@ -10,7 +10,8 @@ public sealed class QueueCommands
         using var cluster = new ServeCluster(1);
         Node node = await cluster.StartAllAsync();
         string file = cluster.ConfigurationOf(1) + ".txt";
-        await File.WriteAllLinesAsync(file, Enumerable.Range(1, 2_500).Select(i => $"m{i}"), TestContext.Current.CancellationToken);
+        await File.WriteAllLinesAsync(
+            file, Enumerable.Range(1, 2_500).Select(i => $"m{i}"), TestContext.Current.CancellationToken);
 
         (await RunAsync(node, "queue", "create", "jobs", "--max-failures", "3")).ShouldBe((0, "created\n"));
         (await RunAsync(node, "queue", "explain", "jobs")).ShouldBe((0, "the queue is empty: nobody has published to it yet\n"));

@@ -119,7 +119,7 @@ public sealed class Upgrades
         exitCode.ShouldBe(6);
         output.ShouldContain(
             $"node 4 understands {ClusterVersions.OfThisProgram}, and the cluster is at version {New}: run a raftmq on it that "
-            + "understands that");
+            + "supports this version");
     }
 
     private static async Task StartInitialMembersAsync(ServeCluster cluster)

@@ -153,7 +153,8 @@ public sealed class Workers
 
     private static async Task<string[]> SettleAsync(Node node, string receipt)
     {
-        JsonElement answer = await AskAsync(node, HttpMethod.Post, "/settle", new { outcome = "accept", receipts = new[] { receipt } });
+        JsonElement answer =
+            await AskAsync(node, HttpMethod.Post, "/settle", new { outcome = "accept", receipts = new[] { receipt } });
         return answer.GetProperty("results").Deserialize<string[]>()!;
     }
 

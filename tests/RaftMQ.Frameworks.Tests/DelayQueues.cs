@@ -5,8 +5,9 @@ using RabbitMQ.Client.Events;
 namespace RaftMQ.Frameworks.Tests;
 
 /// <summary>
-/// NServiceBus and Celery delay messages with 28 queues, one for each bit of the delay in seconds. The routing key
-/// has the bits. A queue holds a message for its power of two, and then gives it to the next exchange.
+/// NServiceBus and Celery delay messages with 28 queues, one for each bit of the delay in seconds.
+/// The routing key has the bits. A queue holds a message for its power of two, and then gives it to
+/// the next exchange.
 /// </summary>
 public sealed class DelayQueues
 {
@@ -16,7 +17,7 @@ public sealed class DelayQueues
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task A_message_waits_for_as_long_as_its_bits_say()
+    public async Task A_message_is_delayed_by_the_time_that_its_routing_key_encodes()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         await using IConnection connection = await cluster.ConnectAsync();

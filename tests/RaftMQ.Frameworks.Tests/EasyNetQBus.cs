@@ -15,7 +15,8 @@ public sealed class EasyNetQBus
         await using ServiceProvider services = Connect(cluster);
         IBus bus = services.GetRequiredService<IBus>();
         var got = new TaskCompletionSource<string>();
-        await using SubscriptionResult subscription = await bus.PubSub.SubscribeAsync<Greeting>("test", message => got.TrySetResult(message.Text));
+        await using SubscriptionResult subscription =
+            await bus.PubSub.SubscribeAsync<Greeting>("test", message => got.TrySetResult(message.Text));
 
         await bus.PubSub.PublishAsync(new Greeting { Text = "hello" });
 
@@ -28,7 +29,8 @@ public sealed class EasyNetQBus
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         await using ServiceProvider services = Connect(cluster);
         IBus bus = services.GetRequiredService<IBus>();
-        await using IAsyncDisposable responder = await bus.Rpc.RespondAsync<Greeting, Answer>(message => new Answer { Text = message.Text + "!" });
+        await using IAsyncDisposable responder =
+            await bus.Rpc.RespondAsync<Greeting, Answer>(message => new Answer { Text = message.Text + "!" });
 
         Answer answer = await bus.Rpc.RequestAsync<Greeting, Answer>(new Greeting { Text = "hello" });
 
@@ -36,13 +38,14 @@ public sealed class EasyNetQBus
     }
 
     [Fact]
-    public async Task A_message_for_the_future_comes_later()
+    public async Task A_scheduled_message_is_delivered_later()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         await using ServiceProvider services = Connect(cluster);
         IBus bus = services.GetRequiredService<IBus>();
         var got = new TaskCompletionSource<DateTime>();
-        await using SubscriptionResult subscription = await bus.PubSub.SubscribeAsync<Greeting>("test", _ => got.TrySetResult(DateTime.UtcNow));
+        await using SubscriptionResult subscription =
+            await bus.PubSub.SubscribeAsync<Greeting>("test", _ => got.TrySetResult(DateTime.UtcNow));
         DateTime due = DateTime.UtcNow.AddSeconds(1);
 
         await bus.Scheduler.FuturePublishAsync(new Greeting { Text = "later" }, TimeSpan.FromSeconds(1));

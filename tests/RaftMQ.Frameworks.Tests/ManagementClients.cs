@@ -27,7 +27,8 @@ public sealed class ManagementClients
         await client.CreateVhostAsync(Host);
         await client.CreatePermissionAsync(Host, "guest", new PermissionInfo());
         await client.CreateExchangeAsync(Host, "news", new ExchangeInfo("topic"));
-        await client.CreateQueueAsync(Host, "all", new QueueInfo(Arguments: new Dictionary<string, object?> { ["x-max-length"] = 9 }));
+        await client.CreateQueueAsync(
+            Host, "all", new QueueInfo(Arguments: new Dictionary<string, object?> { ["x-max-length"] = 9 }));
         await client.CreateQueueBindingAsync(Host, "news", "all", new BindingInfo("#"));
         PublishResult published = await client.PublishAsync(Host, "news", new PublishInfo("sport", "1:0"));
 

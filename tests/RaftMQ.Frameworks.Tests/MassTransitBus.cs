@@ -42,7 +42,8 @@ public sealed class MassTransitBus
         var failed = new TaskCompletionSource<string?>();
         IBusControl bus = BusOf(cluster, host =>
         {
-            host.ReceiveEndpoint("orders", endpoint => endpoint.Handler<OrderPlaced>(_ => throw new InvalidOperationException("never")));
+            host.ReceiveEndpoint("orders", endpoint =>
+                endpoint.Handler<OrderPlaced>(_ => throw new InvalidOperationException("never")));
             host.ReceiveEndpoint("orders_error", endpoint =>
             {
                 endpoint.ConfigureConsumeTopology = false;

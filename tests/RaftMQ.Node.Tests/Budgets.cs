@@ -50,7 +50,7 @@ public sealed class Budgets
         await TestCluster.EventuallyAsync(() => cluster[1].Status.AcceptsPublishes);
         (await cluster[1].SubmitAsync(smallPublish, Never)).Outcome.ShouldBe(RequestOutcome.Replied);
 
-        // The disk itself is the node's own as long as it runs.
+        // Only the node may use the disk while it runs.
         await cluster.StopAsync(1, handOver: false);
         cluster.Disk(1).UsedBytes.ShouldBeLessThanOrEqualTo(DiskBudget);
     }
@@ -92,7 +92,7 @@ public sealed class Budgets
         QueueRequest large = Ask.Publish("orders", new byte[1_000]);
         (await cluster[1].SubmitAsync(large, Never)).Outcome.ShouldBe(RequestOutcome.Replied);
 
-        // Alone of three it finds no leader, so requests stay under way.
+        // One node of three finds no leader, so requests keep waiting.
         await using var lonely = new TestCluster(3, options => options with
         {
             MaxRequests = 2,

@@ -104,8 +104,7 @@ public sealed class Repairs
         await cluster.StopAsync(id, handOver: false);
         SimulatedDisk disk = cluster.Disk(id);
 
-        // In the first record, behind which there are always others: at the end of the log it might
-        // pass for a torn write.
+        // Damages the first record. Damage in the last record could look like a torn write.
         disk.FlipBit(Segment, FirstRecord + 8, 1);
         return (id, identity);
     }

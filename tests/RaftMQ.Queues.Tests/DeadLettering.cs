@@ -53,7 +53,7 @@ public sealed class DeadLettering
 
     /// <summary>A queue for retries: rejected messages come back after a while.</summary>
     [Fact]
-    public void A_rejected_message_may_go_round()
+    public void A_rejected_message_may_follow_a_cycle_of_dead_letter_queues()
     {
         _engine.Declare("retry", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("work") });
         _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("retry") });
@@ -71,7 +71,7 @@ public sealed class DeadLettering
     }
 
     [Fact]
-    public void A_message_that_only_expires_does_not_go_round()
+    public void A_message_that_only_expires_does_not_follow_a_cycle()
     {
         _engine.Declare("a", new QueueSettings { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("b") });
         _engine.Declare("b", new QueueSettings { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("a") });
@@ -87,7 +87,7 @@ public sealed class DeadLettering
     [Theory]
     [InlineData("nowhere", 10)]
     [InlineData("full", 0)]
-    public void A_message_without_a_place_to_go_is_parked(string target, int maxMessages)
+    public void A_dead_letter_without_a_target_is_parked(string target, int maxMessages)
     {
         _engine.Declare("full", new QueueSettings { MaxMessages = maxMessages });
         _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue(target) });
@@ -107,7 +107,8 @@ public sealed class DeadLettering
         _engine.Declare("work", new QueueSettings { DeadLetters = new DeadLetterTarget(Utf8Text.Of("amq.topic"), null) });
         _engine.Do(new Bind(0, Utf8Text.Of("amq.direct"), Utf8Text.Of("work"), Utf8Text.Of("orders.new")));
         _engine.Do(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("dead"), Utf8Text.Of("orders.*")));
-        _engine.Do(new Publish(new MessageContent(Encoding.UTF8.GetBytes("amq.direct"), Encoding.UTF8.GetBytes("orders.new"), default)))
+        _engine.Do(
+            new Publish(new MessageContent(Encoding.UTF8.GetBytes("amq.direct"), Encoding.UTF8.GetBytes("orders.new"), default)))
             .Count.ShouldBe(1);
 
         _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
@@ -116,7 +117,7 @@ public sealed class DeadLettering
     }
 
     [Fact]
-    public void A_full_queue_gives_its_oldest_messages_away()
+    public void A_full_queue_turns_its_oldest_messages_into_dead_letters()
     {
         _engine.Declare("old");
         _engine.Declare("work", new QueueSettings
@@ -136,7 +137,7 @@ public sealed class DeadLettering
     [Theory]
     [InlineData(QueueOverflow.Reject)]
     [InlineData(QueueOverflow.DeadLetterOldest)]
-    public void A_message_that_expires_into_a_full_queue_is_neither_lost_nor_sent_round(QueueOverflow overflow)
+    public void A_message_that_expires_into_a_full_queue_is_not_lost_and_does_not_cycle(QueueOverflow overflow)
     {
         _engine.Declare("home", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("full") });
         _engine.Declare("full", new QueueSettings

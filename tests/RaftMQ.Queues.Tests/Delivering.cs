@@ -65,15 +65,15 @@ public sealed class Delivering
     }
 
     [Fact]
-    public void A_poison_message_does_not_take_its_neighbours_with_it()
+    public void A_poison_message_does_not_get_other_messages_parked()
     {
         _engine.Declare("a", new QueueSettings { MaxFailures = 4, RetryDelayMs = 0 });
         PublishMany("a", 10);
-        for (uint life = 1; _engine.Queue("a").Counters.Accepted < 9; life++)
+        for (uint attempt = 1; _engine.Queue("a").Counters.Accepted < 9; attempt++)
         {
-            life.ShouldBeLessThan(50U);
-            _engine.Subscribe("a", consumer: life, credit: 10, session: life);
-            Work(life);
+            attempt.ShouldBeLessThan(50U);
+            _engine.Subscribe("a", consumer: attempt, credit: 10, session: attempt);
+            Work(attempt);
         }
 
         QueueInfo queue = _engine.Queue("a");
@@ -104,7 +104,7 @@ public sealed class Delivering
     }
 
     [Fact]
-    public void A_suspect_waits_for_an_idle_consumer_but_not_for_ever()
+    public void A_suspect_message_waits_a_limited_time_for_an_idle_consumer()
     {
         _engine.Declare("a", new QueueSettings { MaxFailures = 2, RetryDelayMs = 0 });
         _engine.Publish("a", "suspect");

@@ -177,8 +177,8 @@ public sealed class EngineSpeed(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Measures what the engine takes; not the making of entries. The median leaves out pauses of
-    /// the machine.
+    /// Measures the time of the engine, without the encoding of entries. The median leaves out
+    /// pauses of the machine.
     /// </summary>
     private void Measure(string what, int messages, Action batch)
     {

@@ -4,7 +4,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests;
 
-/// <summary>Log entries: what is written can be read, and nothing else is believed.</summary>
+/// <summary>Every written log entry can be read. Invalid entries are refused.</summary>
 public sealed class EntryFormat
 {
     private static readonly QueueName Name = QueueName.Of("orders");
@@ -155,7 +155,7 @@ public sealed class EntryFormat
     }
 
     [Fact]
-    public void Operations_that_belong_to_no_run_stand_alone()
+    public void Operations_without_a_run_have_their_own_entry()
     {
         var writer = new BatchWriter();
         writer.TryAdd(Request.Encode(new EndRun(1)));

@@ -28,13 +28,15 @@ public class PropertiesOfMessages
         read.ShouldBe(All);
     }
 
-    /// <summary>The bytes that RabbitMQ.Client 7 sends for a content type and delivery mode 2.</summary>
+    /// <summary>
+    /// The bytes that RabbitMQ.Client 7 sends for a content type and delivery mode 2.
+    /// </summary>
     [Fact]
     public void The_bytes_are_those_of_AMQP() =>
         Convert.ToHexString(new MessageProperties { ContentType = "a/b", DeliveryMode = 2 }.Encode()).ShouldBe("900003612F6202");
 
     [Fact]
-    public void No_property_takes_no_bytes()
+    public void Empty_properties_take_no_bytes()
     {
         new MessageProperties().Encode().ShouldBeEmpty();
         MessageProperties.TryRead(default, out MessageProperties read).ShouldBeTrue();

@@ -84,7 +84,7 @@ public sealed class Routing
     }
 
     [Fact]
-    public void Exchanges_lead_to_each_other_without_going_round()
+    public void A_cycle_of_exchanges_does_not_route_a_message_for_ever()
     {
         Exchange("x", ExchangeType.Fanout);
         Exchange("y", ExchangeType.Direct);
@@ -98,7 +98,7 @@ public sealed class Routing
     }
 
     [Fact]
-    public void What_no_binding_fits_goes_to_the_alternate_exchange()
+    public void A_message_that_matches_no_binding_goes_to_the_alternate_exchange()
     {
         Exchange("rest", ExchangeType.Fanout);
         Do(new DeclareExchange(0, Utf8Text.Of("x"), new ExchangeSettings(ExchangeType.Direct) { Alternate = Utf8Text.Of("rest") }));
@@ -136,7 +136,7 @@ public sealed class Routing
     }
 
     [Fact]
-    public void An_exchange_with_auto_delete_goes_with_its_last_binding_and_takes_others_along()
+    public void An_auto_delete_exchange_is_deleted_with_its_last_binding_and_this_cascades()
     {
         Do(new DeclareExchange(0, Utf8Text.Of("x"), new ExchangeSettings(ExchangeType.Fanout) { AutoDelete = true }));
         Do(new DeclareExchange(0, Utf8Text.Of("y"), new ExchangeSettings(ExchangeType.Fanout) { AutoDelete = true }));
@@ -150,7 +150,7 @@ public sealed class Routing
     }
 
     [Fact]
-    public void Predefined_exchanges_are_there_and_stay()
+    public void Predefined_exchanges_exist_and_cannot_be_deleted()
     {
         Bind("amq.topic", "a", "#");
         Publish("amq.topic", "any").Count.ShouldBe(1);

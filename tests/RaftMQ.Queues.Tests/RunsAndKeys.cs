@@ -152,7 +152,7 @@ public sealed class RunsAndKeys
     }
 
     [Fact]
-    public void Only_requests_with_keys_are_refused_when_there_are_too_many_and_the_wait_is_true()
+    public void A_full_key_table_refuses_only_requests_with_keys_and_reports_the_correct_wait()
     {
         _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxKeys, 2)));
         _engine.Declare("a");

@@ -119,7 +119,7 @@ public sealed class Settling
     }
 
     [Fact]
-    public void An_answer_that_was_taken_for_lost_does_not_give_its_reader_the_next_hand_out()
+    public void The_receipt_of_a_delivery_that_counted_as_lost_does_not_fit_the_next_delivery()
     {
         _engine.Declare("a", NoDelay);
         _engine.Publish("a", "1");
@@ -161,7 +161,7 @@ public sealed class Settling
     }
 
     [Fact]
-    public void The_delay_of_the_client_goes_before_that_of_the_queue()
+    public void The_delay_of_the_client_overrides_that_of_the_queue()
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");

@@ -5,8 +5,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Queues.Tests;
 
 /// <summary>
-/// What the engine says about its memory and its snapshots, without counting anything. The heap is
-/// one for the whole process: nothing else may run beside these.
+/// The engine's estimates of its memory and of its snapshots. These tests measure the heap of the
+/// process, so they run alone.
 /// </summary>
 [Collection("memory")]
 public sealed class Sizes
@@ -28,7 +28,7 @@ public sealed class Sizes
     [InlineData(9_000, 9_000, 0, 0, 0)]
     [InlineData(10, 50_000, 0, 50_000, 0)]
     [InlineData(10, 0, 0, 0, 20_000)]
-    public void It_knows_about_how_much_memory_it_takes(int queues, int messages, int held, int keys, int consumers)
+    public void The_engine_estimates_its_memory(int queues, int messages, int held, int keys, int consumers)
     {
         long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
 
@@ -60,7 +60,7 @@ public sealed class Sizes
     [InlineData(1, 50_000, 50_000, 0, 0)]
     [InlineData(1_000, 1_000, 0, 0, 0)]
     [InlineData(10, 10_000, 0, 10_000, 10_000)]
-    public void It_knows_how_large_a_snapshot_can_be(int queues, int messages, int held, int keys, int consumers)
+    public void The_engine_estimates_the_largest_size_of_a_snapshot(int queues, int messages, int held, int keys, int consumers)
     {
         Fill(queues, messages, held, keys, consumers);
 

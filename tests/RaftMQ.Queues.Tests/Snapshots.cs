@@ -68,7 +68,7 @@ public sealed class Snapshots
     }
 
     [Fact]
-    public void The_hash_of_the_state_costs_only_what_has_changed()
+    public void The_state_hash_is_recalculated_only_for_changed_parts()
     {
         const int Queues = 1_000;
         var engine = new QueueEngine();

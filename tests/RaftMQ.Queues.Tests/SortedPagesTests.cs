@@ -75,7 +75,7 @@ public sealed class SortedPagesTests
     }
 
     [Fact]
-    public void Few_survivors_of_many_items_share_leaves()
+    public void Leaves_are_merged_after_most_items_were_removed()
     {
         var pages = NewPages(out _);
         for (ulong i = 0; i < 64_000; i++)

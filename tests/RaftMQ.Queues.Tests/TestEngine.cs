@@ -124,7 +124,7 @@ internal sealed class TestEngine
         return Holder.Of(Run, consumer);
     }
 
-    /// <summary>The bodies that the last entry delivered, to whomever.</summary>
+    /// <summary>The bodies that the last entry delivered to any holder.</summary>
     public string[] Delivered() => [.. Results.Deliveries.Select(delivery => BodyOf(delivery.Message))];
 
     /// <summary>The bodies that the last entry delivered to one holder.</summary>

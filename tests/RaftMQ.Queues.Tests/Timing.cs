@@ -96,7 +96,7 @@ public sealed class Timing
     }
 
     [Fact]
-    public void A_queue_with_auto_delete_goes_with_its_last_consumer()
+    public void An_auto_delete_queue_is_deleted_with_its_last_consumer()
     {
         _engine.Declare("a", new QueueSettings { AutoDelete = true });
         _engine.Subscribe("a", consumer: 1, credit: 1);

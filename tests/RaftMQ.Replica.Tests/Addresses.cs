@@ -5,15 +5,15 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// A node that is started with an address which the cluster does not know for it: said where it is
-/// looked for.
+/// A node starts with an address that differs from the one in the log. The node and its leader
+/// report that.
 /// </summary>
 public sealed class Addresses
 {
     private const string Elsewhere = "elsewhere:1";
 
     [Fact]
-    public void A_node_that_nobody_calls_says_once_that_its_log_has_another_address_for_it()
+    public void An_isolated_node_reports_once_that_its_log_has_another_address_for_it()
     {
         World world = WithOneMoved(seed: 81, out WorldNode moved);
         WorldNode other = world.Nodes.First(node => node != moved && node != world.Leader);
@@ -26,7 +26,7 @@ public sealed class Addresses
         }
 
         world.Pass(900);
-        moved.Reports.ShouldBeEmpty("a leader may call yet, and may know of a move that is not in its log");
+        moved.Reports.ShouldBeEmpty("a leader may still connect and send a newer address");
         world.Until(() => moved.Reports.Count > 0);
         world.Pass(2_000);
 
@@ -35,13 +35,13 @@ public sealed class Addresses
     }
 
     /// <summary>
-    /// With a snapshot it knows that its configuration is committed before it knows who leads, and
-    /// whether that is the last.
+    /// With a snapshot, the node knows at its start that its configuration is committed. It does
+    /// not know yet whether there is a newer one.
     /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_node_that_has_heard_from_the_cluster_says_once_where_its_file_is_out_of_date(bool hasSnapshot)
+    public void A_node_that_has_caught_up_reports_an_outdated_address_in_its_file_once(bool hasSnapshot)
     {
         World world = WithOneMoved(seed: 82, out WorldNode moved);
         world.Do(world.Leader!.Id, Ask.Create("orders"));
@@ -65,7 +65,7 @@ public sealed class Addresses
     }
 
     [Fact]
-    public void A_leader_says_once_that_a_member_calls_from_where_it_does_not_call_it()
+    public void A_leader_reports_once_that_a_member_without_a_link_has_another_address()
     {
         World world = WithOneMoved(seed: 83, out WorldNode moved);
         WorldNode leader = world.Leader!;
@@ -80,7 +80,7 @@ public sealed class Addresses
         world.Pass(300);
         leader.Handle(atNewHome);
         world.Pass(300);
-        leader.Reports.OfType<MemberAddressWrong>().ShouldBeEmpty("it had its link; and then it was where the cluster knows it");
+        leader.Reports.OfType<MemberAddressWrong>().ShouldBeEmpty("first it had a link, then the right address");
 
         leader.Handle(atHome);
         world.Pass(100);
@@ -95,7 +95,7 @@ public sealed class Addresses
     }
 
     /// <summary>
-    /// Three nodes, one of which has moved by the cluster's word, and not by its own file.
+    /// Creates three nodes. One has a new address in the log, but not in its configuration file.
     /// </summary>
     private static World WithOneMoved(int seed, out WorldNode moved)
     {

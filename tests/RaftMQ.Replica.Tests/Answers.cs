@@ -139,7 +139,7 @@ public sealed class Answers
     }
 
     [Fact]
-    public void A_request_that_does_not_fit_beside_those_under_way_is_certainly_not_done()
+    public void A_request_beyond_the_limit_of_sent_batches_ends_as_not_done()
     {
         var world = new World(seed: 7, nodes: 3);
         WorldNode leader = world.StartAndElect();

@@ -124,7 +124,7 @@ public sealed class Bodies
         world.Do(2, keyed).Text().ShouldBe(TextOf(0));
     }
 
-    /// <summary>Messages on three nodes that keep nothing in memory that is on disk.</summary>
+    /// <summary>Creates three nodes with messages. They keep no durable entry in memory.</summary>
     private static World WithBacklog(int seed, int messages, int loadBytes = 1 << 20)
     {
         var world = new World(seed, nodes: 3, options =>
@@ -147,8 +147,7 @@ public sealed class Bodies
     }
 
     /// <summary>
-    /// A pop on node 1 that is committed and applied, while the disk does not come to reading its
-    /// body.
+    /// Starts a pop on node 1. It is committed and applied, but the disk has not read its body.
     /// </summary>
     private static PendingOperation PopWhoseBodyIsHeld(World world)
     {

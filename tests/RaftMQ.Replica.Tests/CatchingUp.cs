@@ -6,7 +6,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>When a node has what the others have, so that one of them may be stopped.</summary>
+/// <summary>When a node counts as caught up. Only then may an operator stop another node.</summary>
 public sealed class CatchingUp
 {
     private static ReplicaOptions SmallWindow(ReplicaOptions options) =>
@@ -19,15 +19,15 @@ public sealed class CatchingUp
         options with { SnapshotLogBytes = 2_000, Raft = options.Raft with { TailBytes = 0, MaxSnapshotPieceBytes = 3 } };
 
     [Fact]
-    public void A_follower_that_starts_is_caught_up_when_it_has_applied_all_that_its_leader_has_committed_and_not_before()
+    public void A_restarted_follower_is_caught_up_only_when_it_has_applied_all_committed_entries()
     {
         World world = WithOneAway(seed: 71, SmallWindow, isCut: false, out WorldNode leader, out WorldNode away);
         away.Start();
         away.Replica.IsCaughtUp.ShouldBeFalse("it has heard nobody");
         away.DiskIsHeld = true;
 
-        // With its disk it holds up the leader's window: it knows of the entries in that, and of
-        // all the others only that there are some.
+        // Its disk is held, so it acknowledges nothing. The leader sends only the entries that fit
+        // into its window.
         world.Until(() => away.Replica.AppliedIndex > LogIndex.Zero);
         world.Pass(20);
         away.Replica.AppliedIndex.ShouldBeLessThan(leader.Replica.Core.CommitIndex);
@@ -51,7 +51,7 @@ public sealed class CatchingUp
         WorldNode candidate = left.First(node => node.Replica.Core.VotedFor == node.Replica.Identity.Server);
         WorldNode voter = left.First(node => node != candidate);
 
-        // Elected, it has its first entry in memory only, and so there is no majority for it.
+        // The new leader has its first entry only in memory, so the entry has no majority.
         candidate.DiskIsHeld = false;
         world.Settle();
         candidate.DiskIsHeld = true;
@@ -68,12 +68,12 @@ public sealed class CatchingUp
     }
 
     [Fact]
-    public void A_follower_that_is_to_be_brought_up_by_a_snapshot_is_caught_up_when_it_has_what_lies_behind_that_too()
+    public void A_follower_that_receives_a_snapshot_is_caught_up_only_with_the_entries_after_it()
     {
         World world = WithOneAway(seed: 73, OftenSnapshots, isCut: true, out WorldNode leader, out WorldNode away);
         away.Replica.AppliedIndex.ShouldBeLessThan(leader.Replica.Core.Log.Base.Index);
 
-        // The leader's disk gives nothing of the snapshot yet.
+        // The leader's disk does not read the snapshot yet.
         leader.DiskIsHeld = true;
         world.Heal();
         world.Until(() => away.Replica.Core.Leader == leader.Replica.Identity.Server);
@@ -92,7 +92,7 @@ public sealed class CatchingUp
     }
 
     [Fact]
-    public void Who_is_cut_off_is_caught_up_again_when_it_has_what_it_has_missed()
+    public void An_isolated_follower_is_caught_up_again_when_it_has_the_missed_entries()
     {
         World world = WithOneAway(seed: 74, SmallWindow, isCut: true, out WorldNode leader, out WorldNode away);
         LogIndex had = away.Replica.AppliedIndex;
@@ -110,7 +110,7 @@ public sealed class CatchingUp
     }
 
     [Fact]
-    public void Who_has_all_and_whose_disk_stands_still_is_not_caught_up()
+    public void A_follower_with_all_entries_and_a_stalled_disk_is_not_caught_up()
     {
         var world = new World(seed: 75, nodes: 3);
         WorldNode leader = world.StartAndElect();
@@ -127,9 +127,9 @@ public sealed class CatchingUp
     }
 
     [Fact]
-    public void Who_has_all_and_does_not_vote_yet_is_not_caught_up()
+    public void A_learner_with_all_entries_is_not_caught_up()
     {
-        var world = new World(seed: 77, nodes: 2, founders: 1);
+        var world = new World(seed: 77, nodes: 2, initialMembers: 1);
         WorldNode learner = world[2];
         world[1].Start();
         world.Until(() => world.Leader is not null);

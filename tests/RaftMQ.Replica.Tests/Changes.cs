@@ -6,7 +6,7 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// Members come, go, replace each other and move, while messages are published (thesis chapter 4).
+/// Members are added, removed, replaced and moved while messages are published (thesis chapter 4).
 /// </summary>
 public sealed class Changes
 {
@@ -16,7 +16,7 @@ public sealed class Changes
     [InlineData(3)]
     public void A_cluster_grows_from_one_to_five_and_shrinks_to_one_and_keeps_every_message(int seed)
     {
-        var world = new World(seed, nodes: 5, founders: 1);
+        var world = new World(seed, nodes: 5, initialMembers: 1);
         world[1].Start();
         world.Until(() => world.Leader is not null);
         world.StartAll();
@@ -37,8 +37,8 @@ public sealed class Changes
             world.Until(() => world[id].Reports.OfType<NodeRemoved>().Any());
             PendingOperation asked = world.Submit(id, Ask.Pop("orders"));
 
-            // Nobody waits for a leader at a node that was removed; one that has led until then
-            // knows after an election timeout at the latest.
+            // On a removed node, requests do not wait for a leader. A removed leader refuses them
+            // after an election timeout at the latest.
             world.Until(() => asked.HasEnded, atMostTicks: 60);
             asked.Result.Outcome.ShouldBe(RequestOutcome.NoLeader);
             world[id].Kill();
@@ -57,7 +57,7 @@ public sealed class Changes
     [InlineData(2)]
     public void A_replacement_takes_the_place_of_another_in_one_step(int seed)
     {
-        var world = new World(seed, nodes: 4, founders: 3);
+        var world = new World(seed, nodes: 4, initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
             world[id].Start();
@@ -71,7 +71,7 @@ public sealed class Changes
         world.Votes(1, 2, 3).ShouldBeFalse("a learner is a member");
         world.Leader!.Replica.Core.Membership!.Voters.Count.ShouldBe(3, "the newcomer is not even there");
         Refusal(world, new MemberAddition(World.MemberOf(4)))
-            .ShouldBe($"node 4 is to replace node {leaves} already; remove node 4 first, or let it");
+            .ShouldBe($"node 4 is already replacing node {leaves}; remove node 4 first, or wait");
 
         world[4].Start();
         world.Until(() =>
@@ -85,13 +85,13 @@ public sealed class Changes
     }
 
     [Fact]
-    public void A_node_is_replaced_by_one_other_and_by_nobody_once_it_has_left()
+    public void A_node_has_at_most_one_replacement_and_none_after_its_removal()
     {
         World world = StartThreeOf(seed: 14, nodes: 4);
         uint leaves = world.Running.First(node => node != world.Leader).Id;
         world.Change(new MemberReplacement(new NodeId(leaves), World.MemberOf(4)));
         Refusal(world, new MemberReplacement(new NodeId(leaves), World.MemberOf(5)))
-            .ShouldBe($"node 4 is to replace node {leaves} already; remove that one first");
+            .ShouldBe($"node 4 is already replacing node {leaves}; remove that one first");
         Refusal(world, new MemberReplacement(new NodeId(leaves), World.MemberOf(4) with { PeerAddress = "elsewhere:1" }))
             .ShouldBe(AlreadyAt(4, peer: "elsewhere:1"));
         uint stays = world.Leader!.Id;
@@ -104,7 +104,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void What_was_asked_of_a_leader_that_fell_is_gone_on_with_by_the_next()
+    public void The_next_leader_completes_a_change_of_a_failed_leader()
     {
         World world = StartThreeOf(seed: 7, nodes: 4);
         world.Change(new MemberAddition(World.MemberOf(4)));
@@ -116,7 +116,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void Asking_again_changes_nothing_and_what_may_not_be_is_refused_with_its_reason()
+    public void A_repeated_change_has_no_effect_and_an_invalid_one_is_refused_with_a_reason()
     {
         World world = StartThreeOf(seed: 8, nodes: 4);
         LogIndex last = world.Leader!.Replica.Core.Log.Last.Index;
@@ -124,20 +124,20 @@ public sealed class Changes
         Refusal(world, new MemberAddition(World.MemberOf(1) with { PeerAddress = "elsewhere:1" }))
             .ShouldBe(AlreadyAt(1, peer: "elsewhere:1"));
         Refusal(world, new MemberAddition(World.MemberOf(4) with { ClientAddress = "PEER2:1" }))
-            .ShouldBe("node 2 is a member at peer2:1 for peers and client2:1 for clients; take other addresses");
+            .ShouldBe("node 2 is a member at peer2:1 for peers and client2:1 for clients; choose other addresses");
         Refusal(world, new MemberMove(new NodeId(1), "peer3:1", "client1:1"))
-            .ShouldBe("node 3 is a member at peer3:1 for peers and client3:1 for clients; take other addresses");
+            .ShouldBe("node 3 is a member at peer3:1 for peers and client3:1 for clients; choose other addresses");
         Refusal(world, new MemberRemoval(new NodeId(9))).ShouldBeNull();
         Refusal(world, new MemberReplacement(new NodeId(9), World.MemberOf(4)))
-            .ShouldBe("node 9 is no voter of this cluster; who is one: raftmq cluster status");
+            .ShouldBe("node 9 is not a voter of this cluster; see raftmq cluster status");
         Refusal(world, new MemberReplacement(new NodeId(1), World.MemberOf(1)))!.ShouldStartWith("node 1 cannot replace itself");
         Refusal(world, new MemberReplacement(new NodeId(1), World.MemberOf(2))).ShouldBe(
-            "node 2 is a member already and does not replace node 1; to let node 1 go without another: raftmq cluster remove 1");
-        Refusal(world, new MemberReplacement(new NodeId(9), World.MemberOf(2))).ShouldBeNull("that is so");
+            "node 2 is a member already and does not replace node 1; to only remove node 1: raftmq cluster remove 1");
+        Refusal(world, new MemberReplacement(new NodeId(9), World.MemberOf(2))).ShouldBeNull("nothing has to change");
         Refusal(world, new MemberReplacement(new NodeId(9), World.MemberOf(2) with { ClientAddress = "elsewhere:1" }))
             .ShouldBe(AlreadyAt(2, client: "elsewhere:1"));
         Refusal(world, new MemberMove(new NodeId(9), "a:1", "b:1"))
-            .ShouldBe("node 9 is no member of this cluster; who is one: raftmq cluster status");
+            .ShouldBe("node 9 is not a member of this cluster; see raftmq cluster status");
         Refusal(world, new MemberMove(new NodeId(1), "peer1:1", "client1:1")).ShouldBeNull();
         world.Leader!.Replica.Core.Log.Last.Index.ShouldBe(last, "nothing was written");
 
@@ -148,7 +148,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void What_a_change_waited_for_at_first_is_not_said_of_it_when_it_waits_for_another_change()
+    public void A_change_that_waits_for_another_change_does_not_report_its_earlier_reason()
     {
         World world = StartThreeOf(seed: 14, nodes: 3);
         WorldNode leader = world.Leader!;
@@ -166,7 +166,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void Who_answers_may_not_leave_those_behind_who_do_not()
+    public void A_removal_is_refused_if_too_few_of_the_remaining_voters_answer()
     {
         World world = StartThreeOf(seed: 13, nodes: 3);
         WorldNode[] followers = [.. world.Running.Where(node => node != world.Leader)];
@@ -175,13 +175,13 @@ public sealed class Changes
         PendingChange asked = world.Leader!.Change(new MemberRemoval(new NodeId(followers[1].Id)));
         world.Until(() => asked.HasEnded);
         (asked.Result.Outcome, asked.Reason).ShouldBe(
-            (ChangeOutcome.TooFewVoters, "of the 2 voters that there would be, fewer than a majority answer at the moment"));
+            (ChangeOutcome.TooFewVoters, "of the 2 future voters, fewer than a majority answer at the moment"));
         Refusal(world, new MemberRemoval(new NodeId(followers[0].Id))).ShouldBeNull();
         world.Until(() => world.Votes([.. new[] { world.Leader!.Id, followers[1].Id }.Order()]));
     }
 
     [Fact]
-    public void The_last_voter_stays()
+    public void The_last_voter_cannot_be_removed()
     {
         var world = new World(seed: 9, nodes: 1);
         world.StartAndElect();
@@ -196,12 +196,12 @@ public sealed class Changes
         world.StartAndElect();
         Refusal(world, new MemberAddition(World.MemberOf(10)))
             .ShouldBe(
-                "there are 9 members beside it already, and a cluster has at most 9; remove one first: raftmq cluster remove");
+                "there are 9 other members already, and a cluster has at most 9; remove one first: raftmq cluster remove");
         Refusal(world, new MemberReplacement(new NodeId(1), World.MemberOf(10))).ShouldBeNull();
     }
 
     [Fact]
-    public void Whom_a_node_has_links_with_follows_the_configuration_and_who_leaves_is_told_first()
+    public void Links_follow_the_configuration_and_a_removed_node_is_told_before_its_link_closes()
     {
         World world = StartThreeOf(seed: 11, nodes: 4);
         WorldNode leader = world.Leader!;
@@ -223,12 +223,12 @@ public sealed class Changes
         world.Until(() => world[leaves].Reports.OfType<NodeRemoved>().Any());
         passedOn.Result.Outcome.ShouldBe(
             RequestOutcome.OutcomeUnknown,
-            "what is decided elsewhere does not come here any more, and it is not waited for");
+            "a removed node cannot learn the outcome, and does not wait for it");
         world.Until(() => world.Running.All(node => node.Id == leaves || !node.Replica.Peers.ContainsKey(new NodeId(leaves))));
     }
 
     [Fact]
-    public void Who_is_of_this_cluster_and_asks_for_a_link_has_one_for_half_a_minute()
+    public void An_unknown_node_of_the_same_cluster_gets_a_link_for_half_a_minute()
     {
         World world = StartThreeOf(seed: 21, nodes: 3);
         WorldNode node = world.Running.First(node => node != world.Leader);
@@ -240,7 +240,7 @@ public sealed class Changes
         node.Replica.Peers.Where(peer => peer.Key.Value > 3)
             .ShouldBe(
                 [new(new NodeId(7), "peer7:1")],
-                "foreigners have none, nor who does not say where it is, nor the node itself");
+                "no link for another cluster, for a node without an address, or for the node itself");
 
         world.Pass(2_000);
         node.Handle(new PeerMetInput(OfCluster(node, 7), "elsewhere:1"));
@@ -253,7 +253,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void A_member_that_calls_has_its_link_as_a_member_and_loses_it_when_it_is_removed()
+    public void A_member_that_has_connected_loses_its_link_when_it_is_removed()
     {
         World world = StartThreeOf(seed: 25, nodes: 4);
         world[4].Start();
@@ -276,7 +276,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void Of_those_there_are_no_more_than_a_configuration_has_members()
+    public void The_number_of_links_with_unknown_nodes_is_limited()
     {
         World world = StartThreeOf(seed: 22, nodes: 3);
         WorldNode node = world.Leader!;
@@ -290,7 +290,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void A_node_with_an_empty_folder_has_links_with_the_members_that_it_was_told_of_and_with_those_of_a_cluster_that_calls_it()
+    public void An_uninitialised_node_has_links_with_configured_members_and_with_members_that_connect()
     {
         var world = new World(seed: 23, nodes: 3);
         world[3].Start();
@@ -301,7 +301,7 @@ public sealed class Changes
     }
 
     [Fact]
-    public void Who_was_removed_while_it_was_down_is_told_when_it_comes_back_and_calls_nobody_any_more()
+    public void A_node_that_was_removed_while_down_is_told_on_its_return_and_closes_its_links()
     {
         World world = StartThreeOf(seed: 24, nodes: 3);
         WorldNode leaves = world.Running.First(node => node != world.Leader);
@@ -315,23 +315,23 @@ public sealed class Changes
         leaves.Reports.OfType<NodeRemoved>().Count().ShouldBe(1);
     }
 
-    /// <summary>It was no founder, and all that named it is gone with the log.</summary>
+    /// <summary>The node was added later, and all entries that named it were compacted.</summary>
     /// <param name="atOnce">Whether all start at once, and none knows yet whether the last
     /// configuration of its log is committed.</param>
-    /// <param name="wasThere">Whether it was told when it was removed, and has been restarted
-    /// since: its log has the configuration without it, and not that it is committed.</param>
+    /// <param name="wasThere">Whether it ran during its removal. Then its log has the new
+    /// configuration, but after a restart it does not know that this is committed.</param>
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]
-    public void Who_was_removed_is_told_when_it_starts_although_no_log_names_it_any_more(bool atOnce, bool wasThere)
+    public void A_removed_node_is_told_at_its_start_although_no_log_names_it_any_more(bool atOnce, bool wasThere)
     {
         var world = new World(
             seed: 25,
             nodes: 4,
             options => options with { SnapshotLogBytes = 2_000, Raft = options.Raft with { TailBytes = 0 } },
-            founders: 3);
+            initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
             world[id].Start();
@@ -362,8 +362,7 @@ public sealed class Changes
             i.ShouldBeLessThan(2_000);
         }
 
-        // A leader that has led since before remembers it from its log; one that starts now does
-        // not.
+        // The current leader still remembers the removed node. After a restart no node does.
         Refusal(world, new MemberMove(new NodeId(3), "elsewhere:1", "client3:1")).ShouldBeNull();
         foreach (WorldNode node in world.Running.ToArray())
         {
@@ -423,17 +422,18 @@ public sealed class Changes
         new(node.Replica.Identity.Cluster, new ServerId(new NodeId(id), id));
 
     [Fact]
-    public void Leadership_goes_to_whom_it_is_handed_and_asking_again_changes_nothing()
+    public void Leadership_goes_to_the_transfer_target_and_a_repeated_transfer_has_no_effect()
     {
         World world = StartThreeOf(seed: 12, nodes: 3);
         uint first = world.Leader!.Id;
         uint successor = first % 3 + 1;
         PendingChange asked = world.Leader.Change(new LeadershipTransfer(new NodeId(successor)));
         world.Until(() => asked.HasEnded, atMostTicks: 5);
-        (asked.Result.Outcome, asked.Result.Leader, world.Leader!.Id).ShouldBe((ChangeOutcome.Done, new NodeId(successor), successor));
+        (asked.Result.Outcome, asked.Result.Leader, world.Leader!.Id)
+            .ShouldBe((ChangeOutcome.Done, new NodeId(successor), successor));
         Refusal(world, new LeadershipTransfer(new NodeId(successor))).ShouldBeNull();
         Refusal(world, new LeadershipTransfer(new NodeId(9)))
-            .ShouldBe("node 9 is no voter of this cluster; who is one: raftmq cluster status");
+            .ShouldBe("node 9 is not a voter of this cluster; see raftmq cluster status");
         Refusal(world, new LeadershipTransfer(null)).ShouldBeNull();
         world.Leader!.Id.ShouldNotBe(successor);
 
@@ -442,13 +442,13 @@ public sealed class Changes
         world.Until(() => world.Leader!.Replica.Core.Peers.Any(peer => !world.Leader.Replica.Core.IsActive(peer)));
         Refusal(world, new LeadershipTransfer(new NodeId(dead.Id)))
             .ShouldBe(
-                $"node {dead.Id} does not answer at the moment, or is far behind; how far: raftmq cluster status; ask again "
-                    + "when it is there");
+                $"node {dead.Id} does not answer at the moment, or is far behind; see raftmq cluster status; ask again "
+                    + "when it has caught up");
     }
 
     private static World StartThreeOf(int seed, int nodes)
     {
-        var world = new World(seed, nodes, founders: 3);
+        var world = new World(seed, nodes, initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
             world[id].Start();

@@ -47,7 +47,7 @@ public sealed class DueTimes
     }
 
     [Fact]
-    public void Only_one_step_of_time_is_under_way()
+    public void Only_one_entry_that_advances_time_is_in_progress()
     {
         _world.Do(1, Delayed("later", delayMs: 100));
         WorldNode leader = _world.Leader!;

@@ -12,7 +12,9 @@ public sealed class Formation
 {
     private static readonly QueueRequest CreateOrders = Ask.Create("orders");
 
-    /// <summary>Whoever hears from it would not send it the entry again after a crash.</summary>
+    /// <summary>
+    /// A peer that hears from it would not send it the entry again after a crash.
+    /// </summary>
     [Fact]
     public void A_server_sends_nothing_as_a_member_before_the_first_entry_is_durable()
     {
@@ -116,7 +118,7 @@ public sealed class Formation
     }
 
     [Fact]
-    public void A_node_whose_first_entry_was_lost_and_whose_term_was_not_joins_again()
+    public void A_node_that_lost_its_first_entry_but_kept_its_term_joins_again()
     {
         var world = new World(seed: 14, nodes: 3);
         world.StartAndElect();
@@ -222,7 +224,8 @@ public sealed class Formation
     }
 
     /// <summary>
-    /// Nodes 1, 4 and 5 see each other, and so do 2, 3 and 5. Node 5 joins only one of the clusters.
+    /// Nodes 1, 4 and 5 see each other, and so do 2, 3 and 5. Node 5 joins only one of the
+    /// clusters.
     /// </summary>
     [Fact]
     public void By_the_assignments_rule_two_majorities_that_share_a_member_commit_only_one_cluster()
@@ -267,7 +270,7 @@ public sealed class Formation
     [Fact]
     public void A_node_that_its_own_configuration_does_not_name_creates_no_cluster()
     {
-        var world = new World(seed: 24, nodes: 2, founders: 1);
+        var world = new World(seed: 24, nodes: 2, initialMembers: 1);
         world[2].Start();
 
         world.Pass(500);
@@ -323,7 +326,7 @@ public sealed class Formation
         world[3].Wipe();
         world[3].Start();
 
-        // Node 2 alone is no majority, and node 3 has forgotten what it promised.
+        // Node 2 alone is not a majority, and node 3 has lost its vote and its log.
         world.Pass(1_000);
         world.Leader.ShouldBeNull();
         world[3].Replica.IsMember.ShouldBeFalse();
@@ -499,7 +502,7 @@ public sealed class Formation
     }
 
     [Fact]
-    public void A_node_that_learns_that_its_folder_is_an_older_copy_does_not_acknowledge_what_is_durable_right_after()
+    public void A_node_acknowledges_nothing_after_it_learns_that_its_folder_is_an_older_copy()
     {
         var world = new World(seed: 15, nodes: 3);
         WorldNode leader = world.StartAndElect();
@@ -737,7 +740,7 @@ public sealed class Formation
     }
 
     [Fact]
-    public void An_identity_beside_no_log_or_another_clusters_is_refused()
+    public void An_identity_without_a_log_or_with_the_log_of_another_cluster_is_refused()
     {
         var world = new World(seed: 21, nodes: 1);
         WorldNode node = world.StartAndElect();

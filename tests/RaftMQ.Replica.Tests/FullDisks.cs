@@ -111,7 +111,7 @@ public sealed class FullDisks
         var world = new World(seed: 27, nodes: 1);
         WorldNode node = world.StartAndElect();
         world.Do(1, Ask.Create("orders"));
-        // Room for a snapshot and the reserve, and for no further segment.
+        // Space for a snapshot and the reserve, and for no further segment.
         node.Disk.CapacityBytes = node.Disk.UsedBytes + WorldNode.WalOptions.SegmentBytes + 100_000;
         world.Do(1, Ask.Publish("orders", "small"u8)).IsDone().ShouldBeTrue();
 

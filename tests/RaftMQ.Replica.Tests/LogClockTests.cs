@@ -2,7 +2,9 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>The leader's stamp: monotonic, drawn gently towards the wall clock.</summary>
+/// <summary>
+/// The clock for log entries is monotonic, and approaches the wall clock gradually.
+/// </summary>
 public sealed class LogClockTests
 {
     private const long Hour = 3_600_000;
@@ -51,7 +53,7 @@ public sealed class LogClockTests
     }
 
     [Fact]
-    public void What_has_passed_before_it_took_over_anothers_stamp_is_not_counted_again()
+    public void The_time_before_an_observed_timestamp_is_not_counted_twice()
     {
         LogClock clock = StartedAt(10_000);
 

@@ -81,7 +81,7 @@ public sealed class LostBatches
     }
 
     [Fact]
-    public void What_an_isolated_leader_has_appended_is_carried_out_once_by_the_next_one()
+    public void Requests_that_an_isolated_leader_appended_are_carried_out_once_by_the_next_leader()
     {
         World world = WithQueue(seed: 7);
         WorldNode former = world.Leader!;
@@ -217,7 +217,7 @@ public sealed class LostBatches
     }
 
     [Fact]
-    public void A_node_steps_aside_when_a_copy_of_its_folder_is_started()
+    public void A_node_stops_taking_part_when_a_copy_of_its_folder_is_started()
     {
         World world = WithQueue(seed: 39);
         (WorldNode leader, WorldNode node) = (world.Leader!, world.Follower);

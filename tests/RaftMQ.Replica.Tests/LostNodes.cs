@@ -50,7 +50,8 @@ public sealed class LostNodes
 
         killed.Kill();
 
-        _world.Until(() => _world.Leader is { } next && next.Replica.Machine.LastRunOf(killed.Id)!.Value.HasEnded, atMostTicks: 50);
+        _world.Until(
+            () => _world.Leader is { } next && next.Replica.Machine.LastRunOf(killed.Id)!.Value.HasEnded, atMostTicks: 50);
     }
 
     [Fact]
@@ -69,7 +70,7 @@ public sealed class LostNodes
     }
 
     [Fact]
-    public void A_live_process_that_was_taken_for_ended_opens_a_new_run_and_carries_out_its_requests_once()
+    public void A_live_process_whose_run_was_ended_opens_a_new_run_and_carries_out_its_requests_once()
     {
         WorldNode node = _world.Follower;
         RunInfo run = RunOf(node);
@@ -87,7 +88,7 @@ public sealed class LostNodes
     }
 
     [Fact]
-    public void A_process_that_nobody_has_missed_ends_the_run_of_the_one_before_it()
+    public void After_an_unnoticed_restart_the_new_process_ends_the_previous_run()
     {
         WorldNode node = _world.Follower;
         RunInfo run = RunOf(node);

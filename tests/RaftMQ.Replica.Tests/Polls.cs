@@ -69,7 +69,7 @@ public sealed class Polls
     }
 
     [Fact]
-    public void While_entries_are_uncommitted_their_messages_tell_what_is_committed()
+    public void While_entries_are_uncommitted_no_extra_message_announces_the_commit_index()
     {
         uint leader = _world.Leader!.Id;
         _world.Do(leader, Ask.Create("invoices"));
@@ -89,7 +89,7 @@ public sealed class Polls
     }
 
     [Fact]
-    public void A_pop_that_waits_in_vain_ends_empty_at_its_time()
+    public void A_pop_that_gets_no_message_ends_empty_after_its_wait()
     {
         PendingOperation poll = Poll(node: 2, waitMs: 7_000);
 
@@ -101,7 +101,7 @@ public sealed class Polls
     }
 
     [Fact]
-    public void If_another_client_was_faster_a_pop_waits_on()
+    public void A_pop_continues_to_wait_if_another_client_was_faster()
     {
         PendingOperation[] polls = [Poll(node: 1), Poll(node: 2), Poll(node: 3)];
 
@@ -116,7 +116,7 @@ public sealed class Polls
     }
 
     [Fact]
-    public void Nobody_gets_a_message_instead_of_a_client_that_has_gone()
+    public void No_message_is_taken_for_a_client_that_has_gone()
     {
         PendingOperation gone = Poll(node: 2);
         PendingOperation next = Poll(node: 2);
@@ -223,7 +223,7 @@ public sealed class Polls
         poll.Result.Text().ShouldBe("from the next leader");
     }
 
-    /// <summary>Who got an AppendEntries without entries.</summary>
+    /// <summary>The nodes that got an AppendEntries without entries.</summary>
     private IEnumerable<ServerId> CommitNoticesDuring(Action action) =>
         _world.SentDuring(action).OfType<RaftPeerMessage>().Select(message => message.Message).OfType<AppendEntries>()
             .Where(message => message.Entries.Length == 0).Select(message => message.To);

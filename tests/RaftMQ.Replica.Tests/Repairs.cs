@@ -11,8 +11,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// A node whose damaged folder was set aside is brought up by the others and admitted by them, or
-/// waits; it never helps to forget.
+/// A node whose damaged folder was set aside gets its data from the others, or waits for them. It
+/// never helps to create a new, empty cluster.
 /// </summary>
 public sealed class Repairs
 {
@@ -44,7 +44,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void A_set_aside_node_comes_back_as_another_incarnation_with_all_that_it_had_and_only_then_removes_what_was_set_aside()
+    public void A_damaged_node_returns_as_a_new_incarnation_and_deletes_its_old_files_only_as_a_voter()
     {
         var world = new World(seed: 1, nodes: 3);
         WorldNode leader = world.StartAndElect();
@@ -71,7 +71,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void As_long_as_nobody_can_admit_it_what_was_set_aside_stays()
+    public void Files_that_were_set_aside_stay_until_the_node_is_promoted()
     {
         var world = new World(seed: 2, nodes: 3);
         WorldNode leader = world.StartAndElect();
@@ -91,7 +91,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void Two_damaged_nodes_of_three_found_nothing_and_wait_with_what_they_had_also_when_they_start_again()
+    public void Two_damaged_nodes_of_three_create_no_cluster_and_keep_their_files_across_restarts()
     {
         var world = new World(seed: 3, nodes: 3);
         WorldNode leader = world.StartAndElect();
@@ -126,7 +126,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void A_set_aside_node_does_not_come_into_a_cluster_of_those_who_lost_their_disks()
+    public void A_damaged_node_does_not_join_a_new_cluster_of_wiped_nodes()
     {
         // Node 1 creates a cluster with a majority: otherwise there would be none to refuse.
         int configured = 0;
@@ -158,7 +158,7 @@ public sealed class Repairs
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_member_whose_folder_was_set_aside_prevents_a_new_cluster_of_those_who_lost_their_disks(uint damaged)
+    public void A_member_whose_folder_was_set_aside_prevents_a_new_cluster_of_wiped_nodes(uint damaged)
     {
         var world = new World(seed: 4, nodes: 3);
         world.StartAndElect();
@@ -182,7 +182,7 @@ public sealed class Repairs
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_folder_is_not_set_aside_where_the_others_are_no_majority(int nodes)
+    public void A_folder_is_not_set_aside_if_the_other_nodes_are_not_a_majority(int nodes)
     {
         var world = new World(seed: 5, nodes: nodes);
         world.StartAndElect();
@@ -194,7 +194,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void A_folder_is_not_set_aside_if_it_may_be_anothers_or_where_a_minority_may_found_anew()
+    public void A_folder_is_not_set_aside_if_its_owner_is_in_doubt_or_the_bootstrap_policy_is_majority()
     {
         var world = new World(seed: 6, nodes: 3);
         world.StartAndElect();
@@ -209,7 +209,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void A_folder_is_not_set_aside_if_nothing_has_room_beside_it()
+    public void A_folder_is_not_set_aside_without_space_for_a_new_log()
     {
         var world = new World(seed: 7, nodes: 3);
         world.StartAndElect();
@@ -230,7 +230,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void A_folder_that_has_used_its_budget_up_is_set_aside_since_what_is_aside_does_not_count()
+    public void A_folder_at_its_budget_is_set_aside_because_its_old_files_do_not_count()
     {
         var world = new World(seed: 8, nodes: 3);
         world.StartAndElect();
@@ -252,7 +252,7 @@ public sealed class Repairs
     }
 
     [Fact]
-    public void The_disk_reads_everything_again_in_idle_moments_and_then_rests()
+    public void An_idle_disk_checks_all_files_and_then_pauses()
     {
         var files = new SimulatedDisk(1);
         ulong id = 0;

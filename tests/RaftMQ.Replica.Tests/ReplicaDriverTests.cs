@@ -202,8 +202,8 @@ public sealed class ReplicaDriverTests
     }
 
     /// <summary>
-    /// A driver for a node of the world. The world still gives the node its ticks if the driver has
-    /// none.
+    /// A driver for a node of the test cluster. The cluster still ticks the node if the driver does
+    /// not.
     /// </summary>
     private ReplicaDriver DriverOf(WorldNode node, long firstTickMs) => new(node.Replica, firstTickMs) { OnInput = _handled.Add };
 }

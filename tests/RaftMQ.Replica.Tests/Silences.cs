@@ -3,12 +3,12 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// A member that hangs keeps its links, so that only its leader can tell that it is silent.
+/// A member that hangs keeps its links. Only its leader notices that it does not answer.
 /// </summary>
 public sealed class Silences
 {
     [Fact]
-    public void A_leader_says_once_that_a_member_is_silent_and_once_that_it_answers_again()
+    public void A_leader_reports_an_unreachable_member_once_and_its_return_once()
     {
         var world = new World(seed: 71, nodes: 3);
         WorldNode leader = world.StartAndElect();
@@ -18,7 +18,7 @@ public sealed class Silences
 
         world.Isolate(silent.Id);
         world.Until(() => SilentMs(leader, silent) is not null);
-        Said().ShouldBeEmpty("a pause is no news");
+        Said().ShouldBeEmpty("a short pause is not reported");
         world.Until(() => Said().Length > 0);
         world.Pass(1_000);
 
@@ -37,7 +37,7 @@ public sealed class Silences
     }
 
     [Fact]
-    public void Of_a_member_without_a_link_the_leader_does_not_say_that_it_is_silent_as_well()
+    public void A_member_without_a_link_is_not_also_reported_as_unreachable()
     {
         var world = new World(seed: 72, nodes: 3);
         WorldNode leader = world.StartAndElect();
@@ -51,7 +51,7 @@ public sealed class Silences
     }
 
     [Fact]
-    public void A_member_that_was_down_and_is_back_is_not_called_silent()
+    public void A_restarted_member_is_not_reported_as_unreachable()
     {
         var world = new World(seed: 73, nodes: 3);
         WorldNode leader = world.StartAndElect();

@@ -4,9 +4,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// Replicas under crashes, cuts, lost messages, held disks and torn writes, with clients that
-/// retry: afterwards every message is accounted for, and replicas that have applied the same have
-/// the same state.
+/// Replicas suffer crashes, partitions, lost messages, stalled disks and torn writes, and clients
+/// retry. Afterwards no message is missing, and replicas with the same applied index have the same
+/// state.
 /// </summary>
 public sealed class Storms
 {
@@ -88,7 +88,7 @@ public sealed class Storms
             _open.RemoveAll(Collected);
             foreach (WorldNode node in world.Nodes.Where(node => !node.IsRunning))
             {
-                // The clients of a killed node never hear: whatever they asked is unknown.
+                // The clients of a killed node get no answer, so their outcomes are unknown.
                 _open.RemoveAll(open => (uint)open.Request.Owner! == node.Id && Abandon(open));
             }
         }

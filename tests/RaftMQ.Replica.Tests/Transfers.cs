@@ -147,7 +147,7 @@ public sealed class Transfers
     /// leader can be reached.
     /// </summary>
     [Fact]
-    public void A_request_that_a_received_snapshot_may_contain_is_never_called_not_done()
+    public void A_request_that_a_received_snapshot_may_contain_is_never_reported_as_not_done()
     {
         PendingOperation? request = null;
         World world = WithOneBehind(seed: 5, pieceBytes: 1024 * 1024, before: world =>
@@ -282,8 +282,8 @@ public sealed class Transfers
     {
         ulong id = 77;
         using ReplicaFolder from = FolderOfALeader(seed: 7, () => ++id, out _);
-        SnapshotMetadata sound = from.Restored!.Metadata;
-        LogEntry bootstrap = sound.Configurations[0];
+        SnapshotMetadata valid = from.Restored!.Metadata;
+        LogEntry bootstrap = valid.Configurations[0];
         LogEntry unreadable = bootstrap with
         {
             Index = bootstrap.Index.Next,
@@ -302,9 +302,9 @@ public sealed class Transfers
         {
             var bad = new SimulatedDisk(6);
             using SnapshotStore store = SnapshotStore.Open(bad);
-            store.Begin(sound with { Configurations = configurations }, from.Restored.Machine.Capture().Encode(1_000));
+            store.Begin(valid with { Configurations = configurations }, from.Restored.Machine.Capture().Encode(1_000));
             store.Step(int.MaxValue, out _).ShouldBeTrue();
-            SnapshotPiece piece = WholeSnapshot(bad, sound.Last, from.Restored.Live, from);
+            SnapshotPiece piece = WholeSnapshot(bad, valid.Last, from.Restored.Live, from);
             var inputs = new List<ReplicaInput>();
             var files = new SimulatedDisk(5);
             using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), WorldNode.WalOptions, () => ++id, null);
@@ -322,8 +322,8 @@ public sealed class Transfers
     {
         ulong id = 77;
         using ReplicaFolder from = FolderOfALeader(seed: 7, () => ++id, out _);
-        SnapshotMetadata sound = from.Restored!.Metadata;
-        LogEntry bootstrap = sound.Configurations[0];
+        SnapshotMetadata valid = from.Restored!.Metadata;
+        LogEntry bootstrap = valid.Configurations[0];
         LogEntry raise = bootstrap with
         {
             Index = bootstrap.Index.Next,
@@ -332,9 +332,9 @@ public sealed class Transfers
         };
         var raised = new SimulatedDisk(6);
         using SnapshotStore store = SnapshotStore.Open(raised);
-        store.Begin(sound with { Configurations = [bootstrap, raise] }, from.Restored.Machine.Capture().Encode(1_000));
+        store.Begin(valid with { Configurations = [bootstrap, raise] }, from.Restored.Machine.Capture().Encode(1_000));
         store.Step(int.MaxValue, out _).ShouldBeTrue();
-        SnapshotPiece whole = WholeSnapshot(raised, sound.Last, from.Restored.Live, from);
+        SnapshotPiece whole = WholeSnapshot(raised, valid.Last, from.Restored.Live, from);
         SnapshotPiece first = whole with { Data = whole.Data[..512], IsLast = false };
         var files = new SimulatedDisk(5);
         using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), WorldNode.WalOptions, () => ++id, null);

@@ -9,8 +9,8 @@ using RaftMQ.Storage;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// The version of the cluster (docs/decisions/0014): raised when every member understands more, and
-/// refused by whoever does not.
+/// The cluster version is raised when every member supports a newer one. A program refuses a
+/// version that it does not support (docs/decisions/0014).
 /// </summary>
 public sealed class Versions
 {
@@ -44,7 +44,7 @@ public sealed class Versions
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_raise_that_its_leader_did_not_finish_is_taken_back_and_made_by_the_next(int seed)
+    public void An_uncommitted_version_raise_is_reverted_and_repeated_by_the_next_leader(int seed)
     {
         World world = WithNewer(seed, nodes: 3, [1, 2]);
         world.StartAndElect();
@@ -86,9 +86,9 @@ public sealed class Versions
     }
 
     [Fact]
-    public void A_learner_that_was_never_there_holds_the_version_back()
+    public void A_learner_that_has_never_connected_prevents_a_version_raise()
     {
-        World world = WithNewer(seed: 4, nodes: 4, [1, 2], founders: 3);
+        World world = WithNewer(seed: 4, nodes: 4, [1, 2], initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
             world[id].Start();
@@ -122,7 +122,7 @@ public sealed class Versions
 
         asked.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
         asked.Reason.ShouldBe(
-            "node 4 understands version 1, and the cluster is at version 2: run a raftmq on it that understands that");
+            "node 4 understands version 1, and the cluster is at version 2: run a raftmq on it that supports this version");
         replaced.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
 
         leader.Handle(new StrangerInput(new NodeId(4), Newer));
@@ -132,7 +132,7 @@ public sealed class Versions
     }
 
     [Fact]
-    public void What_a_stranger_was_long_ago_does_not_keep_it_out()
+    public void The_version_of_an_unknown_node_is_forgotten_after_half_a_minute()
     {
         World world = WithNewer(seed: 12, nodes: 3, [1, 2, 3]);
         world.StartAndElect();
@@ -164,7 +164,7 @@ public sealed class Versions
     }
 
     [Fact]
-    public void A_snapshot_of_such_a_version_is_refused_before_its_state_is_looked_at()
+    public void A_snapshot_of_an_unsupported_version_is_refused_before_its_state_is_read()
     {
         var world = new World(7, nodes: 1, options => options with { SnapshotLogBytes = 2_000 });
         world[1].Understands = Newer;
@@ -183,7 +183,7 @@ public sealed class Versions
     }
 
     [Fact]
-    public void A_node_that_went_back_while_a_raise_was_on_its_way_takes_nothing_of_it_and_ends()
+    public void A_downgraded_node_ends_without_storing_a_version_raise()
     {
         World world = WithNewer(seed: 8, nodes: 3, [1, 2]);
         WorldNode leader = world.StartAndElect();
@@ -191,7 +191,7 @@ public sealed class Versions
         world.Until(() => leader.Id != 3 || HandsOver(world));
         leader = world.Leader!;
 
-        // What the leader still believes of it.
+        // The leader still believes that the node runs the newer program.
         leader.Handle(new LinkUpInput(wentBack.Replica.Identity.Server, Newer));
         world.Until(() => !wentBack.IsRunning);
 
@@ -199,14 +199,14 @@ public sealed class Versions
         world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
         wentBack.Understands = Newer;
         wentBack.Start();
-        wentBack.Replica.VersionInForce.ShouldBe(1, "it had taken nothing of it");
+        wentBack.Replica.VersionInForce.ShouldBe(1, "it has not stored the new version");
         world.Until(() => wentBack.Replica.ClusterVersion == 2);
     }
 
     [Fact]
     public void An_uninitialised_node_refuses_a_first_entry_of_an_unsupported_version()
     {
-        var world = new World(11, nodes: 2, founders: 1);
+        var world = new World(11, nodes: 2, initialMembers: 1);
         world[1].Understands = new ClusterVersions(2, 2);
         world[1].Start();
         world.Until(() => world.Leader is not null);
@@ -254,7 +254,7 @@ public sealed class Versions
     }
 
     [Fact]
-    public void A_recovery_is_of_the_version_that_the_folder_was_of_and_refused_by_an_older_program()
+    public void A_recovery_keeps_the_cluster_version_and_is_refused_by_an_older_program()
     {
         World world = WithNewer(seed: 10, nodes: 3, [1, 2, 3]);
         world.StartAndElect();
@@ -284,8 +284,7 @@ public sealed class Versions
     }
 
     /// <summary>
-    /// Each piece is synced where it is taken in: one for every message would be a sync for every
-    /// message.
+    /// The receiver syncs each piece. One piece per message would cost one sync per message.
     /// </summary>
     [Fact]
     public void A_recovery_comes_in_few_pieces_however_many_messages_there_are()
@@ -321,9 +320,9 @@ public sealed class Versions
         node.Handle(new PeerMessageInput(node.Replica.Identity.Cluster, new Peers.RaftPeerMessage(append)));
     }
 
-    private static World WithNewer(int seed, int nodes, uint[] newer, int? founders = null)
+    private static World WithNewer(int seed, int nodes, uint[] newer, int? initialMembers = null)
     {
-        var world = new World(seed, nodes, founders: founders);
+        var world = new World(seed, nodes, initialMembers: initialMembers);
         foreach (uint id in newer)
         {
             world[id].Understands = Newer;

@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// A few replicas in one thread, with disks and links of the test's making. Time passes in ticks of
-/// ten milliseconds, and only when a test lets it.
+/// A few replicas in one thread, with simulated disks and links. Time passes in ticks of ten
+/// milliseconds, and only when a test asks for it.
 /// </summary>
 internal sealed class World
 {
@@ -18,13 +18,13 @@ internal sealed class World
     private ulong _lastId;
 
     /// <summary>
-    /// Nodes of which those up to <paramref name="founders"/> found the cluster; the others know of
-    /// them, and nobody of the others.
+    /// Creates the nodes. The first <paramref name="initialMembers"/> create the cluster. The
+    /// others know these members, but are unknown to them.
     /// </summary>
-    public World(int seed, int nodes, Func<ReplicaOptions, ReplicaOptions>? configure = null, int? founders = null)
+    public World(int seed, int nodes, Func<ReplicaOptions, ReplicaOptions>? configure = null, int? initialMembers = null)
     {
         _random = new Random(seed);
-        Member[] members = [.. Enumerable.Range(1, founders ?? nodes).Select(id => MemberOf((uint)id))];
+        Member[] members = [.. Enumerable.Range(1, initialMembers ?? nodes).Select(id => MemberOf((uint)id))];
         for (uint id = 1; id <= nodes; id++)
         {
             var options = new ReplicaOptions
@@ -99,7 +99,7 @@ internal sealed class World
     }
 
     /// <summary>
-    /// The messages that were sent while something was done, and until nothing moved any more.
+    /// Runs an action until all nodes are idle, and returns the messages that were sent.
     /// </summary>
     public List<PeerMessage> SentDuring(Action action)
     {
@@ -110,8 +110,8 @@ internal sealed class World
     }
 
     /// <summary>
-    /// Lets ticks pass. In each, links are looked after, messages arrive, disks complete and
-    /// replicas end their turns.
+    /// Lets ticks pass. In each tick links are updated, messages arrive, disks complete their work
+    /// and replicas end their turns.
     /// </summary>
     public void Pass(int ticks = 1)
     {
@@ -120,7 +120,7 @@ internal sealed class World
             NowMs += 10;
             foreach (WorldNode node in Running.ToArray())
             {
-                node.TendLinks();
+                node.UpdateLinks();
                 node.Handle(node.Clocks);
             }
 
@@ -133,7 +133,7 @@ internal sealed class World
     /// </summary>
     public void PassSnapshotPatience() => Pass(new RaftOptions { Self = default, Seed = 0 }.SnapshotPatienceTicks + 1);
 
-    /// <summary>Lets ticks pass until something is so.</summary>
+    /// <summary>Lets ticks pass until a condition is true.</summary>
     public void Until(Func<bool> condition, int atMostTicks = 3_000)
     {
         for (int i = 0; i < atMostTicks; i++)
@@ -146,11 +146,13 @@ internal sealed class World
             Pass();
         }
 
-        throw new TimeoutException("it did not come to pass within " + atMostTicks + " ticks\n" + string.Join(
+        throw new TimeoutException("the condition was not met within " + atMostTicks + " ticks\n" + string.Join(
             "\n", Nodes.Select(node => node.Describe())));
     }
 
-    /// <summary>Delivers and completes until nothing moves within this tick.</summary>
+    /// <summary>
+    /// Delivers messages and completes disk work until all nodes are idle. No time passes.
+    /// </summary>
     public void Settle()
     {
         for (int round = 0; round < 200 && Step(); round++)

@@ -13,7 +13,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// One node of the world: a disk that outlives it, and while it runs a log and a replica.
+/// One node of the test cluster. It has a log and a replica while it runs. Its disk survives
+/// restarts.
 /// </summary>
 internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : IReplicaPorts
 {
@@ -32,14 +33,11 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
     public SimulatedDisk Disk { get; private set; } = new((ulong)id);
 
     /// <summary>
-    /// What the folder may take of the disk from the next start on; null for all of it.
+    /// The size limit of the folder from the next start on; null for the whole disk.
     /// </summary>
     public long? DiskBudgetBytes { get; set; }
 
-    /// <summary>
-    /// What its program understands from the next start on: another program, as an upgrade brings
-    /// it.
-    /// </summary>
+    /// <summary>The cluster versions that its program supports from the next start on.</summary>
     public ClusterVersions Understands { get; set; } = ClusterVersions.OfThisProgram;
 
     public bool IsRunning => _replica is not null;
@@ -51,7 +49,9 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
     /// <summary>Damage that was found at the start and does not prevent it.</summary>
     public List<string> Damage { get; } = [];
 
-    /// <summary>The cluster version for which its program has ended since the last start.</summary>
+    /// <summary>
+    /// The unsupported cluster version that has ended its program since the last start.
+    /// </summary>
     public int? RefusedVersion { get; private set; }
 
     /// <summary>How far its wall clock is ahead of those of the others.</summary>
@@ -62,7 +62,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
     /// <summary>While held, the disk completes nothing.</summary>
     public bool DiskIsHeld { get; set; }
 
-    /// <summary>While held, snapshots come no further.</summary>
+    /// <summary>While held, snapshots make no progress.</summary>
     public bool UpkeepIsHeld { get; set; }
 
     /// <summary>
@@ -118,7 +118,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
         Disk = new SimulatedDisk(world.DrawId());
     }
 
-    /// <summary>Does what its owner does with a damaged folder.</summary>
+    /// <summary>Sets the folder aside, as a real node does after damage.</summary>
     public string? SetAside() => DamagedFolder.SetAside(Disk, new NodeId(Id), options, WalOptions, "a byte is wrong");
 
     /// <summary>Puts another disk in, for instance one that was taken out before.</summary>
@@ -132,7 +132,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
         }
     }
 
-    public void TendLinks()
+    public void UpdateLinks()
     {
         foreach (WorldNode other in world.Nodes.Where(other => other.Id != Id))
         {
@@ -154,7 +154,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
             }
             else if (!canLink)
             {
-                // A cut is silent; only a process that is gone is noticed at once.
+                // A partition is not noticed. Only the end of a process is noticed at once.
                 _links.Remove(other.Id);
             }
         }
@@ -231,7 +231,9 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
         return request;
     }
 
-    /// <summary>Lets an idle moment of the disk pass, in which it looks for room again.</summary>
+    /// <summary>
+    /// Lets the disk be idle for a moment, so that it checks its free space again.
+    /// </summary>
     public void RestDisk()
     {
         var done = new List<ReplicaInput>();

@@ -6,10 +6,7 @@ using RaftMQ.Replica.Peers;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// Whatever a peer says, it does not end a replica, nor leave on its disk what ends it at the next
-/// start.
-/// </summary>
+/// <summary>No message of a peer ends a replica, either at once or at its next start.</summary>
 public sealed class WrongMessages
 {
     private const int Seeds = 60;
@@ -77,7 +74,7 @@ public sealed class WrongMessages
             world.Running.Count().ShouldBe(3);
         }
 
-        dropped.ShouldBeGreaterThan(Seeds, "many are such that no sound peer sends them");
+        dropped.ShouldBeGreaterThan(Seeds, "many of the messages are invalid");
         changed.Count.ShouldBe(15, "every kind of message is among them");
     }
 
@@ -113,7 +110,7 @@ public sealed class WrongMessages
         world.Pass(1 + (step % 5));
     }
 
-    /// <summary>One of those that are hardly ever sent in a run.</summary>
+    /// <summary>A kind of message that a normal run rarely sends.</summary>
     private static PeerMessage RareMessage(World world)
     {
         (ServerId from, ServerId to) = (world[1].Replica.Identity.Server,
@@ -129,7 +126,7 @@ public sealed class WrongMessages
     }
 
     /// <summary>
-    /// By such an entry a program learns that it is too old for its cluster, and ends
+    /// Such an entry tells a program that it is too old for its cluster. It then ends
     /// (docs/decisions/0014).
     /// </summary>
     private static bool StatesNewerVersion(PeerMessage message) => message is RaftPeerMessage { Message: AppendEntries append }
@@ -137,13 +134,14 @@ public sealed class WrongMessages
             && !ClusterVersions.OfThisProgram.Include(version));
 
     /// <summary>
-    /// Changes one to three fields of a message, whatever they are: by one, to the end of their
-    /// range, or to anything.
+    /// Changes one to three fields of a message: by one, to the end of their range, or to a random
+    /// value.
     /// </summary>
     private sealed class Changes(Random random)
     {
         /// <summary>
-        /// A message with other fields. Its ends stay: the transport vouches for them.
+        /// Returns a message with changed fields. Sender and receiver stay, because the transport
+        /// checks them.
         /// </summary>
         public object To(object message)
         {

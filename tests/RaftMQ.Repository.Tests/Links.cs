@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Repository.Tests;
 
-/// <summary>A page that sends its reader nowhere is worse than none.</summary>
+/// <summary>Links in the documentation lead to existing files.</summary>
 public sealed partial class Links
 {
     public static TheoryData<string> Pages => [.. Repository.Files.Where(path => path.EndsWith(".md", StringComparison.Ordinal))];

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace RaftMQ.Repository.Tests;
 
 /// <summary>
-/// The mutants prove the tests and the simulator; one that no longer fits the code proves nothing.
+/// Mutants check the tests and the simulator. So every mutant must still fit the code.
 /// </summary>
 public sealed partial class Mutants
 {
@@ -33,7 +33,7 @@ public sealed partial class Mutants
 
     [Theory]
     [MemberData(nameof(All))]
-    public void A_mutant_says_what_it_brings_back_and_what_should_catch_it(string mutant)
+    public void A_mutant_names_its_bug_and_what_should_catch_it(string mutant)
     {
         string[] lines = Repository.Lines(mutant);
 

@@ -9,8 +9,7 @@ internal static class Repository
     public static string Root { get; } = FindRoot();
 
     /// <summary>
-    /// Files under version control or about to be, as paths from the root; what is built or ignored
-    /// is not among them.
+    /// Tracked and new files, as paths from the root. Ignored files are left out.
     /// </summary>
     public static IReadOnlyList<string> Files { get; } = ListFiles();
 

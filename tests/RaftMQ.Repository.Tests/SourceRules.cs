@@ -28,7 +28,7 @@ public sealed partial class SourceRules
             .ShouldBeEmpty();
 
     [Fact]
-    public void A_name_says_what_a_thing_is() =>
+    public void No_file_has_a_vague_name() =>
         Repository.Sources("src").Where(path => VagueName().IsMatch(Path.GetFileNameWithoutExtension(path))).ShouldBeEmpty();
 
     [Fact]
@@ -61,7 +61,8 @@ public sealed partial class SourceRules
         names
             .Select(name => name[..4])
             .ShouldBe(
-                Enumerable.Range(1, names.Length).Select(i => i.ToString("D4", System.Globalization.CultureInfo.InvariantCulture)));
+                Enumerable.Range(1, names.Length).Select(i =>
+                    i.ToString("D4", System.Globalization.CultureInfo.InvariantCulture)));
     }
 
     private static IEnumerable<string> Offenders(string folder, Regex pattern) =>

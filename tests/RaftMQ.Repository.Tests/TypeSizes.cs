@@ -16,7 +16,7 @@ public sealed partial class TypeSizes
     private const string RaftCore = "src/RaftMQ.Consensus/RaftCore";
 
     [Fact]
-    public void No_type_is_larger_than_it_may_be()
+    public void No_type_exceeds_the_size_limits()
     {
         var tooLarge = new List<string>();
         foreach (IGrouping<string, string> type in Repository.Sources("src").GroupBy(TypeOf))

@@ -161,5 +161,6 @@ public sealed class LiveBodyLists
 
     private static EntryPart Part(ulong entry, int offset, int length) => new(new LogIndex(entry), offset, length);
 
-    private static void Add(LiveBodies live, ulong entry, int offset, int length) => live.Add(new LogIndex(entry), offset, length);
+    private static void Add(LiveBodies live, ulong entry, int offset, int length) =>
+        live.Add(new LogIndex(entry), offset, length);
 }

@@ -11,7 +11,8 @@ public sealed class RecoveryReports
     public void Recovery_reports_progress_within_a_large_segment()
     {
         const int Mebibyte = 1024 * 1024;
-        var log = new TestLog(new SimulatedDisk(1), new WalOptions { SegmentBytes = 16 * Mebibyte, MaxPayloadBytes = 2 * Mebibyte });
+        var log =
+            new TestLog(new SimulatedDisk(1), new WalOptions { SegmentBytes = 16 * Mebibyte, MaxPayloadBytes = 2 * Mebibyte });
         log.WriteAndSync(new HardState(new Term(1), null));
         for (ulong index = 1; index <= 20; index++)
         {

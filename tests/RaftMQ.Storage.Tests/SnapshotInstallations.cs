@@ -114,7 +114,8 @@ public sealed class SnapshotInstallations
     {
         uint crc = 0;
         var last = new LogPosition(new LogIndex(42), new Term(1));
-        byte[] header = SnapshotHeader.Write(new SnapshotMetadata(last, new LogTime(1), 0, [Inspection.Folder.FirstEntry]), out _);
+        byte[] header =
+            SnapshotHeader.Write(new SnapshotMetadata(last, new LogTime(1), 0, [Inspection.Folder.FirstEntry]), out _);
         byte[] stream = TransferFrame.Of(FrameType.Header, header, ref crc);
         string[] texts = parts.Split(' ');
         foreach (string[] numbers in texts.Select(text => text.Split('+')))

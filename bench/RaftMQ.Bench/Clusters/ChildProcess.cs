@@ -4,8 +4,8 @@ using RaftMQ.Bench.Measures;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// A process that the benchmark started: its last lines of output are kept for the case that it
-/// fails, and it is ended by its own id.
+/// A process that the benchmark started. Its last lines of output are kept for error messages. It
+/// is ended by its process id.
 /// </summary>
 internal sealed class ChildProcess : IStarted
 {
@@ -37,7 +37,7 @@ internal sealed class ChildProcess : IStarted
 
     public bool HasExited => _process.HasExited;
 
-    /// <summary>What it said last, for people.</summary>
+    /// <summary>Its last lines of output.</summary>
     public string LastLines
     {
         get
@@ -59,7 +59,7 @@ internal sealed class ChildProcess : IStarted
     /// <returns>Whether it has come in time.</returns>
     public bool WaitForExit(TimeSpan timeout) => _process.WaitForExit(timeout);
 
-    /// <summary>Ends it as by <c>kill -9</c>: it is told nothing and finishes nothing.</summary>
+    /// <summary>Kills the process, like <c>kill -9</c>.</summary>
     public void Kill()
     {
         lock (_ending)
@@ -72,7 +72,7 @@ internal sealed class ChildProcess : IStarted
     /// <summary>Asks it to end, and kills it if it does not.</summary>
     public void Dispose()
     {
-        // By the one who uses it, or by an interruption.
+        // Called by the owner or by an interruption.
         lock (_ending)
         {
             if (_process.HasExited)

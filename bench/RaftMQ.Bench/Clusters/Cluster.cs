@@ -6,8 +6,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// A cluster to put load on: one that the benchmark starts (`raftmq dev`, a child process) and
-/// removes with its data, or one that is running.
+/// The cluster under load. Either it is already running, or the benchmark starts it with `raftmq
+/// dev` and deletes its data afterwards.
 /// </summary>
 internal sealed class Cluster : IDisposable
 {
@@ -61,7 +61,7 @@ internal sealed class Cluster : IDisposable
         }
     }
 
-    /// <summary>Refuses a server that is not there.</summary>
+    /// <summary>Throws if the server program does not exist.</summary>
     public static void RequireServer(string server)
     {
         if (!File.Exists(server))
@@ -72,7 +72,7 @@ internal sealed class Cluster : IDisposable
     }
 
     /// <summary>
-    /// Uses a cluster that is running: so many consecutive ports from the one of the URL.
+    /// Uses a running cluster. Its nodes have consecutive ports, starting with the port of the URL.
     /// </summary>
     public static Cluster Attach(Uri url, int nodes)
     {
@@ -89,13 +89,13 @@ internal sealed class Cluster : IDisposable
     /// <summary>All nodes that answer.</summary>
     public IReadOnlyList<NodeView> Views() => [.. Ports.Select(NodeView.Ask).OfType<NodeView>()];
 
-    /// <summary>The node that leads: of two that believe so, the one of the higher term.</summary>
+    /// <summary>The leader. If two nodes claim to lead, the higher term wins.</summary>
     public NodeView Leader() =>
         WaitUntil(views => views.Any(view => view.Leads), StartTimeout, "a node leads")
             .Where(view => view.Leads)
             .MaxBy(view => view.Term)!;
 
-    /// <summary>Waits until the nodes that answer are as wished.</summary>
+    /// <summary>Waits until the answering nodes meet a condition.</summary>
     public IReadOnlyList<NodeView> WaitUntil(Func<IReadOnlyList<NodeView>, bool> condition, TimeSpan timeout, string what)
     {
         long began = Stopwatch.GetTimestamp();
@@ -130,7 +130,7 @@ internal sealed class Cluster : IDisposable
         }
     }
 
-    /// <summary>Creates a topic; one that exists is as good.</summary>
+    /// <summary>Creates a topic unless it exists.</summary>
     public void CreateTopic(string topic)
     {
         using var connection = new HttpConnection(Leader().Port, StartTimeout);
@@ -144,8 +144,7 @@ internal sealed class Cluster : IDisposable
     public void Dispose() => _started?.Dispose();
 
     /// <summary>
-    /// The first of so many consecutive ports that are free at the moment, below the range that the
-    /// system gives to outgoing connections.
+    /// Finds consecutive free ports below the ephemeral range, and returns the first.
     /// </summary>
     public static int FreePorts(int count)
     {

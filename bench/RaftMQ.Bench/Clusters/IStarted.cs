@@ -3,9 +3,9 @@ namespace RaftMQ.Bench.Clusters;
 /// <summary>What the benchmark started and ends.</summary>
 internal interface IStarted : IDisposable
 {
-    /// <summary>Whether a process of it has ended that should run.</summary>
+    /// <summary>Whether one of its processes has ended unexpectedly.</summary>
     bool HasExited { get; }
 
-    /// <summary>What it said last, for people.</summary>
+    /// <summary>Its last lines of output.</summary>
     string LastLines { get; }
 }

@@ -3,9 +3,8 @@ using System.Text.Json;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// A cluster whose nodes are processes of this benchmark, one by one, so that each can be killed,
-/// started again and looked into. Its limits are raised as far as a configuration can: what is
-/// measured is how a node bears a backlog, not where it refuses one.
+/// A cluster in which each node is a child process, so that it can be killed, restarted and
+/// inspected. All limits are at their maximum, so that a large backlog is not refused.
 /// </summary>
 internal sealed class NodeSet : IStarted
 {
@@ -57,7 +56,7 @@ internal sealed class NodeSet : IStarted
         }
     }
 
-    /// <summary>The node behind a view.</summary>
+    /// <summary>The node that a view describes.</summary>
     public ServedNode Of(NodeView view) => Nodes.First(node => node.Port == view.Port);
 
     /// <summary>Waits until all nodes have applied what the leader knows to be committed.</summary>

@@ -4,9 +4,9 @@ using System.Net.Sockets;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// Ports of the loopback interface, chosen by the system and held until they are released for those
-/// who are to listen there. The system gives odd ones to listeners and even ones to outgoing
-/// connections while it has both, so a node that is down for a while finds its port free.
+/// Loopback ports that the system has chosen. They are held until the nodes need them. The system
+/// prefers odd ports for listeners and even ports for outgoing connections. So a restarted node
+/// finds its port free.
 /// </summary>
 internal sealed class ReservedPorts : IDisposable
 {

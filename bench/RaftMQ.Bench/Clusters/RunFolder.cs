@@ -14,7 +14,7 @@ internal sealed class RunFolder : IDisposable
 
     public void Dispose()
     {
-        // By the one who uses it, or by an interruption, or by both at once.
+        // Called by the owner or by an interruption, possibly at the same time.
         lock (_removing)
         {
             if (Directory.Exists(Path))

@@ -13,9 +13,7 @@ namespace RaftMQ.Bench.Clusters;
 /// <param name="dataFolder">Its data folder.</param>
 internal sealed class ServedNode(string program, int id, int port, string configuration, string dataFolder)
 {
-    /// <summary>
-    /// An orderly stop is bounded by three seconds, and what comes beside it by two.
-    /// </summary>
+    /// <summary>A regular stop takes about five seconds at most. This leaves a margin.</summary>
     private static readonly TimeSpan OrderlyEnd = TimeSpan.FromSeconds(15);
 
     private ChildProcess? _process;
@@ -37,11 +35,11 @@ internal sealed class ServedNode(string program, int id, int port, string config
     public IEnumerable<string> LinesAbout(params string[] words) =>
         LastLines.Split('\n').Where(line => words.Any(word => line.Contains(word, StringComparison.Ordinal)));
 
-    /// <summary>Starts it; it goes on from what its folder holds.</summary>
+    /// <summary>Starts the node with the data in its folder.</summary>
     public void Start()
     {
-        // Supervised: standard input ends with this process, however that comes, and the node with
-        // it. By its own program: `dotnet raftmq.dll` would add the time of the multiplexer.
+        // A supervised node ends when its standard input closes, so it never outlives this process.
+        // The executable starts faster than `dotnet raftmq.dll`.
         _process = Interruption.Undo(() => new ChildProcess(program, ["serve", "--config", configuration, "--supervised"]));
     }
 
@@ -53,14 +51,14 @@ internal sealed class ServedNode(string program, int id, int port, string config
     }
 
     /// <summary>
-    /// Stops it as by <c>kill -STOP</c>: to the others it is as a machine that has gone silent, its
-    /// connections open and nobody there.
+    /// Suspends the process, like <c>kill -STOP</c>. Its connections stay open, but it does not
+    /// answer.
     /// </summary>
     public void Silence() => _ = Native.Kill(Pid, Native.SigStop);
 
     /// <summary>
-    /// Asks it to end as a service manager does, so that it hands over and answers what it has
-    /// begun, and waits for it.
+    /// Stops the node with SIGTERM and waits for its end. It transfers leadership and answers open
+    /// requests first.
     /// </summary>
     public void EndInOrder()
     {

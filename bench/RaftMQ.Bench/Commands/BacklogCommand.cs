@@ -7,8 +7,7 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>backlog</c>: messages are published and wait: what does each cost a node of memory and of
-/// disk?
+/// <c>backlog</c>: measures the memory and the disk space of a node per waiting message.
 /// </summary>
 internal static class BacklogCommand
 {
@@ -17,8 +16,8 @@ internal static class BacklogCommand
     private const long MostBytesForTenMillion = 1L << 30;
 
     /// <summary>
-    /// What a message may take on disk beside its text, records and copies under way included;
-    /// generous.
+    /// A generous estimate of the disk overhead per message, including records and temporary
+    /// copies.
     /// </summary>
     private const int DiskBytesBeside = 400;
 
@@ -71,7 +70,7 @@ internal static class BacklogCommand
         {
             long empty = ProcessMemory.Of(node.Pid).ResidentBytes;
             report.Row($"node {node.Id}, empty", $"RSS {Report.Mb(empty)}");
-            report.Note($"node{node.Id}EmptyRssBytes", empty);
+            report.Record($"node{node.Id}EmptyRssBytes", empty);
         }
 
         TrafficResult filled = NodeLoad.Fill(nodes, messages, bytes, connections);
@@ -103,11 +102,11 @@ internal static class BacklogCommand
                 $"RSS {Report.Mb(memory.ResidentBytes)} ({memory.ResidentBytes / count:#,0} bytes a message), "
                     + $"anonymous {Report.Mb(memory.AnonymousBytes)}, highest {Report.Mb(memory.HighestBytes)}");
             report.Row("", $"disk {Report.Mb(disk)} ({disk / count:#,0} bytes a message), {view.Messages:#,0} messages wait");
-            report.Note($"node{node.Id}{moment}RssBytes", memory.ResidentBytes);
-            report.Note($"node{node.Id}{moment}AnonymousBytes", memory.AnonymousBytes);
-            report.Note($"node{node.Id}{moment}HighestRssBytes", memory.HighestBytes);
-            report.Note($"node{node.Id}{moment}DiskBytes", disk);
-            report.Note($"node{node.Id}{moment}Messages", view.Messages);
+            report.Record($"node{node.Id}{moment}RssBytes", memory.ResidentBytes);
+            report.Record($"node{node.Id}{moment}AnonymousBytes", memory.AnonymousBytes);
+            report.Record($"node{node.Id}{moment}HighestRssBytes", memory.HighestBytes);
+            report.Record($"node{node.Id}{moment}DiskBytes", disk);
+            report.Record($"node{node.Id}{moment}Messages", view.Messages);
             highest = Math.Max(highest, memory.ResidentBytes);
         }
 
@@ -129,12 +128,14 @@ internal static class BacklogCommand
                     Found(highest, messages, 10 * Million));
                 break;
             default:
-                report.Row("  aim", "none for so much: they are for 1,000,000 of 1 KiB and 10,000,000 of 100 bytes");
+                report.Row("  aim", "none for this size: the aims are for 1,000,000 of 1 KiB and 10,000,000 of 100 bytes");
                 break;
         }
     }
 
-    /// <summary>What was found, and that less was asked than the aim is for, if so.</summary>
+    /// <summary>
+    /// The measured value, with a remark if the run had fewer messages than the aim assumes.
+    /// </summary>
     private static string Found(long highest, int messages, int aimed) =>
         messages < aimed ? $"{Report.Mb(highest)}, with {messages:#,0} messages; the aim is for {aimed:#,0}" : Report.Mb(highest);
 }

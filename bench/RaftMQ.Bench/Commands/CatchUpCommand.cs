@@ -9,15 +9,15 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>catch-up</c>: a follower misses much and comes back: how fast does it get what it missed,
-/// beside what its disk takes?
+/// <c>catch-up</c>: measures how fast a follower catches up after an absence, compared with the
+/// speed of its disk.
 /// </summary>
 internal static class CatchUpCommand
 {
     private const int Nodes = 3;
     private const int Megabyte = 1_000_000;
 
-    /// <summary>What a byte of text may take on disk: the log, and copies under way.</summary>
+    /// <summary>Disk bytes per byte of message text: the log and temporary copies.</summary>
     private const double DiskShare = 2.5;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(30);
@@ -37,7 +37,7 @@ internal static class CatchUpCommand
         Option<string?> json = SharedOptions.Json();
         var command = new Command(
             "catch-up",
-            "Let a follower miss much; measure how fast it gets it, beside a sequential write on the same disk.")
+            "Measure how fast a follower catches up, compared with a sequential write on the same disk.")
         {
             megabytes, bytes, connections, server, data, json,
         };
@@ -74,7 +74,7 @@ internal static class CatchUpCommand
         TimeSpan caughtUp = CatchUp(nodes, follower, filled.Published, ref ready);
         TimeSpan after = SequentialWrite.Measure(folder, bytes);
 
-        // The faster of two: what the disk can do, had nothing else been in its way.
+        // The faster of two attempts, because other work may disturb one of them.
         TimeSpan sequential = before < after ? before : after;
         report.Add(
             "sequential write and fdatasync",

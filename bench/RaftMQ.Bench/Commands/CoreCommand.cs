@@ -6,7 +6,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>core</c>: three cores in one thread: proposals per second, and what each leaves on the heap.
+/// <c>core</c>: measures proposals per second and their allocations, with three cores in one
+/// thread.
 /// </summary>
 internal static class CoreCommand
 {
@@ -14,7 +15,7 @@ internal static class CoreCommand
 
     public static Command Build()
     {
-        Option<int> seconds = SharedOptions.Bounded("--seconds", "How long is counted.", 5, 1, 600);
+        Option<int> seconds = SharedOptions.Bounded("--seconds", "How long to measure.", 5, 1, 600);
         Option<int> batch = SharedOptions.Bounded("--batch", "Proposals in one turn.", 256, 1, 1024);
         Option<string?> json = SharedOptions.Json();
         var command = new Command("core", "Step three cores in one thread, without disk or network.") { seconds, batch, json };
@@ -31,8 +32,8 @@ internal static class CoreCommand
     {
         var trio = new CoreTrio();
 
-        // One payload for all: in a server it comes from the request and is kept by the entry,
-        // whoever makes it. Its cost is given apart.
+        // All proposals share one payload. In a server the request allocates it, so its cost is
+        // reported separately.
         byte[] payload = new byte[PayloadBytes];
         Run(trio, payload, batch, TimeSpan.FromSeconds(2));
         long allocatedBefore = GC.GetAllocatedBytesForCurrentThread();

@@ -10,9 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>echo</c>: an HTTP server that reads the request and answers as RaftMQ does, and does nothing
-/// else: the floor under every HTTP figure. The benchmark starts it as a process of its own, and it
-/// ends when its standard input does.
+/// <c>echo</c>: an HTTP server that only reads the request and sends a fixed answer. It is the
+/// baseline for all HTTP figures. It runs as a child process and ends when its standard input
+/// closes.
 /// </summary>
 internal static class EchoCommand
 {

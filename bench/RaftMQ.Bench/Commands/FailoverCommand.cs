@@ -7,11 +7,11 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>failover</c>: the leader's process is killed with -9 again and again under load: for how long
-/// are no writes acknowledged, and is every acknowledged message popped exactly once afterwards?
-/// With <c>--silent</c> it is stopped first, as a machine that answers nobody, and killed only when
-/// another leads; with <c>--orderly</c> it is asked to stop, and with <c>--transfer</c> to hand
-/// over: then no request may fail at a node that stays.
+/// <c>failover</c>: kills the leader repeatedly under load, and measures the time without
+/// acknowledged writes. Afterwards every acknowledged message must be popped exactly once.
+/// <c>--silent</c> suspends the leader, and kills it only when another node leads. <c>--orderly</c>
+/// stops it, and <c>--transfer</c> transfers leadership. With these two, no request may fail on a
+/// node that keeps running.
 /// </summary>
 internal static class FailoverCommand
 {
@@ -38,7 +38,7 @@ internal static class FailoverCommand
         Option<int> connections = SharedOptions.Bounded("--connections", "Writers.", 8, 1, 256);
         Option<int> rate = SharedOptions.Bounded(
             "--rate",
-            "Requests per second of all writers together; 0 for as many as go.",
+            "Requests per second of all writers together; 0 for no limit.",
             0,
             0,
             1_000_000);
@@ -216,8 +216,8 @@ internal static class FailoverCommand
     }
 
     /// <summary>
-    /// A cluster of three stands one failure at a time: the next node is killed when the last has
-    /// what was committed when it came back.
+    /// A cluster of three survives one failure at a time. So the next kill waits until the
+    /// restarted node has caught up.
     /// </summary>
     private static void WaitUntilCaughtUp(Cluster cluster)
     {
@@ -243,8 +243,7 @@ internal static class FailoverCommand
     }
 
     /// <summary>
-    /// Before the account all nodes must have come to the same state: equal applied index, equal
-    /// hash.
+    /// Before the messages are counted, all nodes must have the same applied index and state hash.
     /// </summary>
     private static void WaitUntilEqual(Cluster cluster) =>
         cluster.WaitUntil(

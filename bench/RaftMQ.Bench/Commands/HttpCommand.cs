@@ -9,8 +9,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>http</c>: PUT /message on a cluster of this machine, beside the disk's write-and-sync and the
-/// HTTP round trip of the same run.
+/// <c>http</c>: measures PUT /message on a local cluster, compared with a disk sync and an HTTP
+/// round trip.
 /// </summary>
 internal static class HttpCommand
 {
@@ -34,7 +34,7 @@ internal static class HttpCommand
             64,
             1,
             1024);
-        Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each run is counted.", 10, 1, 600);
+        Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each run is measured.", 10, 1, 600);
         Option<int> warmUp = SharedOptions.Bounded("--warm-up", "Seconds of load before anything is counted.", 5, 0, 60);
         Option<int> nodes = SharedOptions.Nodes();
         Option<string> server = SharedOptions.Server();
@@ -42,12 +42,12 @@ internal static class HttpCommand
         Option<string?> json = SharedOptions.Json();
         var url = new Option<Uri?>("--url")
         {
-            Description = "Use the cluster that runs here, its ports counting from this one, rather than start one.",
+            Description = "Use the running cluster at this URL. Its nodes must have consecutive ports.",
             CustomParser = ReadUrl,
         };
         var target = new Option<Target>("--target")
         {
-            Description = "Whom the clients ask.",
+            Description = "The node that gets the requests.",
             DefaultValueFactory = _ => Target.Leader,
         };
 

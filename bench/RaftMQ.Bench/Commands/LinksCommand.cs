@@ -8,8 +8,8 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>links</c>: what the peer protocol costs: one message there and back, and as many as go,
-/// beside the loopback's own round trip.
+/// <c>links</c>: measures round trip and throughput of the peer protocol, compared with a raw
+/// loopback round trip.
 /// </summary>
 internal static class LinksCommand
 {
@@ -19,7 +19,7 @@ internal static class LinksCommand
 
     public static Command Build()
     {
-        Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each run is counted.", 3, 1, 600);
+        Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each run is measured.", 3, 1, 600);
         Option<string?> json = SharedOptions.Json();
         var command = new Command("links", "Measure two peer networks over loopback.") { seconds, json };
         command.SetAction(

@@ -18,20 +18,20 @@ internal static class NodeLoad
         return traffic.Run();
     }
 
-    /// <summary>So many messages that stay.</summary>
+    /// <summary>Publishes messages that stay in the queue.</summary>
     public static TrafficResult Fill(NodeSet nodes, long messages, int messageBytes, int connections)
     {
         var traffic = new Traffic(new TrafficPlan(nodes.Cluster.Leader().Port, Topic, messages, messageBytes, connections));
         return Run(traffic, "publishing", messages);
     }
 
-    /// <summary>Rate, latencies, and what did not go as it should.</summary>
+    /// <summary>Reports the rate, the latencies and the failed requests.</summary>
     public static void Add(Report report, string name, string key, TrafficResult result, int connections)
     {
         report.Add($"{name}, {connections} conn.", $"{key}PerSecond", result.PublishedPerSecond, "messages/s", "#,0");
         report.Add("  latency of a publish", $"{key}Latency", result.Latency);
-        report.Note($"{key}Seconds", result.Seconds);
-        report.Note($"{key}Messages", result.Published);
+        report.Record($"{key}Seconds", result.Seconds);
+        report.Record($"{key}Messages", result.Published);
         if (result.Unknown + result.Refused > 0)
         {
             string others = string.Create(
@@ -40,7 +40,7 @@ internal static class NodeLoad
             report.Row("  not at once", others);
         }
 
-        report.Note($"{key}Refused", result.Refused);
-        report.Note($"{key}Unknown", result.Unknown);
+        report.Record($"{key}Refused", result.Refused);
+        report.Record($"{key}Unknown", result.Unknown);
     }
 }

@@ -9,16 +9,14 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>restart</c>: a node is killed with -9 and started: how long until it counts and answers,
-/// after much has passed through an empty queue, and while much waits?
+/// <c>restart</c>: kills and restarts a node, and measures the time until it is a member and
+/// answers. It does so after much traffic through an empty queue, and with a large backlog.
 /// </summary>
 internal static class RestartCommand
 {
     private const int Million = 1_000_000;
 
-    /// <summary>
-    /// What a message may take on disk beside its text, if nothing is given back.
-    /// </summary>
+    /// <summary>The disk overhead per message if no space is freed.</summary>
     private const int DiskBytesBeside = 400;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
@@ -139,7 +137,7 @@ internal static class RestartCommand
     private static void Add(Report report, string name, string key, List<TimeSpan> times)
     {
         report.Row(name, string.Join("  ", times.Select(time => FormattableString.Invariant($"{time.TotalSeconds:0.00} s"))));
-        report.Note(key, times.Max().TotalSeconds);
+        report.Record(key, times.Max().TotalSeconds);
     }
 
     /// <summary>How long after its start the condition holds.</summary>
@@ -159,8 +157,8 @@ internal static class RestartCommand
     }
 
     /// <summary>
-    /// Whether a GET succeeds. That of /topic is a linearizable read: somebody leads, and the node
-    /// has applied all that was committed.
+    /// Whether a GET succeeds. GET /topic is a linearizable read, so it needs a leader and a node
+    /// that has caught up.
     /// </summary>
     private static bool IsAnswered(int port, string target)
     {

@@ -7,7 +7,7 @@ internal static class SharedOptions
 {
     public static Option<int> Nodes() => Bounded("--nodes", "How many nodes the cluster has.", 3, 1, 9);
 
-    /// <summary>A cluster without and with company.</summary>
+    /// <summary>The number of nodes: 1 or 3.</summary>
     public static Option<int> OneOrThreeNodes(int usual)
     {
         var option = new Option<int>("--nodes")
@@ -37,13 +37,13 @@ internal static class SharedOptions
         new("--data")
         {
             Description =
-                "Where the nodes' data and the file for the disk's figure are put: in a new folder there, removed at the end.",
+                "Where to create the temporary folder for the nodes' data and the disk measurement.",
             DefaultValueFactory = _ => Path.GetTempPath(),
         };
 
     public static Option<string?> Json() => new("--json") { Description = "Write the figures to this file, too." };
 
-    /// <summary>A number within bounds, refused with both of them.</summary>
+    /// <summary>A number within bounds. The error message names both bounds.</summary>
     public static Option<int> Bounded(string name, string description, int usual, int least, int most)
     {
         var option = new Option<int>(name)

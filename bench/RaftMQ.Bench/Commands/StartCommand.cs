@@ -9,9 +9,9 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>start</c>: from the start of a process to its first answer, for a node (<c>GET /status</c>)
-/// and for an empty ASP.NET Core app, by turns. Beside it how long the node, the only one of its
-/// cluster, takes until it leads.
+/// <c>start</c>: measures the time from the start of a process to its first answer. It alternates
+/// between a node (<c>GET /status</c>) and an empty ASP.NET Core app. It also measures when the
+/// single node becomes leader.
 /// </summary>
 internal static class StartCommand
 {
@@ -84,8 +84,7 @@ internal static class StartCommand
                 }));
         long began = Stopwatch.GetTimestamp();
 
-        // By its own program, as the empty app is: `dotnet raftmq.dll` would add the time of the
-        // multiplexer.
+        // Starts the executable, as for the empty app. `dotnet raftmq.dll` would take longer.
         using ChildProcess node = Interruption.Undo(() =>
             new ChildProcess(Path.ChangeExtension(server, null), ["serve", "--config", configuration]));
         answers.Record(began, WaitUntil(node, () => Answers(port)));

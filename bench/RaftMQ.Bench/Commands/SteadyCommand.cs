@@ -15,7 +15,7 @@ internal static class SteadyCommand
     private const long AimBytes = 300_000_000;
 
     /// <summary>
-    /// The aim is for a queue that is nearly empty: a larger backlog takes its own size beside it.
+    /// The aim assumes a nearly empty queue. The size of a larger backlog is added to it.
     /// </summary>
     private const int MostMegabytesOfAim = 10;
 
@@ -47,7 +47,7 @@ internal static class SteadyCommand
                 arguments.GetValue(connections));
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
 
-            // If nothing is given back, everything that passes stays.
+            // In the worst case no disk space is freed.
             FolderSize.RequireRoom(
                 folder.Path,
                 (double)arguments.GetValue(nodes) * 1.5 * (AimBytes + ((run.Messages + run.Waiting) * run.MessageBytes)));

@@ -20,9 +20,9 @@ internal sealed record LoadResult(
 }
 
 /// <summary>
-/// So many connections, each with a thread of its own, each sending its next request when it has
-/// the answer to the last: a closed loop. A server that stalls is therefore asked less, and the
-/// percentiles say nothing of requests that would have come meanwhile (coordinated omission).
+/// A closed loop: each connection has a thread, and sends its next request after the last answer. A
+/// stalled server therefore gets fewer requests, and the percentiles leave out those that were not
+/// sent (coordinated omission).
 /// </summary>
 internal static class ClosedLoop
 {
@@ -34,7 +34,7 @@ internal static class ClosedLoop
     /// <param name="expected">The status that counts as done.</param>
     /// <param name="connections">How many.</param>
     /// <param name="warmUp">Run before anything is counted.</param>
-    /// <param name="duration">How long is counted.</param>
+    /// <param name="duration">How long to measure.</param>
     public static LoadResult Run(
         IReadOnlyList<int> ports,
         byte[] request,

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>The account after everything has been popped.</summary>
+/// <summary>The counts after all messages have been popped.</summary>
 internal sealed record Account(long Sent, long Acknowledged, long Refused, long Unknown)
 {
     /// <summary>Acknowledged and never popped. Must be 0.</summary>

@@ -6,15 +6,14 @@ using System.Text;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>
-/// An answer: its status, its body, which is valid until the next request on the connection, and
-/// whether the server says that it is the last on it.
+/// An answer: its status, its body, and whether the server closes the connection after it. The body
+/// is valid until the next request.
 /// </summary>
 internal readonly record struct HttpAnswer(int Status, ReadOnlyMemory<byte> Body, bool IsLast);
 
 /// <summary>
-/// One HTTP/1.1 keep-alive connection with blocking calls and a response parser of the few lines
-/// that these servers need (status line, Content-Length, body), so that the load costs the machine
-/// as little as can be next to what is measured.
+/// One HTTP/1.1 keep-alive connection with blocking calls. It parses only status line,
+/// Content-Length and body, so that the load generator uses little processor time.
 /// </summary>
 internal sealed class HttpConnection : IDisposable
 {
@@ -85,10 +84,7 @@ internal sealed class HttpConnection : IDisposable
             _buffer.AsSpan(0, headEnd).IndexOf("\r\nConnection: close\r\n"u8) >= 0);
     }
 
-    /// <summary>
-    /// Whether the server has closed it since the last answer: nothing is to be sent on it any
-    /// more.
-    /// </summary>
+    /// <summary>Whether the server has closed the connection since the last answer.</summary>
     public bool IsClosed => _socket.Poll(0, SelectMode.SelectRead) && _socket.Available == 0;
 
     public void Dispose() => _socket.Dispose();

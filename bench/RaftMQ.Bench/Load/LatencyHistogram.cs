@@ -38,9 +38,7 @@ internal sealed class LatencyHistogram
         Max = other.Max > Max ? other.Max : Max;
     }
 
-    /// <summary>
-    /// The latency that this share of all did not exceed; zero if there are none.
-    /// </summary>
+    /// <summary>The latency at a percentile; zero if nothing was recorded.</summary>
     public TimeSpan Percentile(double share)
     {
         long wanted = Math.Max(1, (long)Math.Ceiling(Count * share));

@@ -29,7 +29,9 @@ internal sealed class QueueClient(int port) : IDisposable
         Send(_publish.Request);
     }
 
-    /// <summary>Publishes messages of 100 bytes that nobody can receive before the delay is over.</summary>
+    /// <summary>
+    /// Publishes messages of 100 bytes that nobody can receive before the delay is over.
+    /// </summary>
     public void PublishDelayed(string queue, int messages, long delayMs) => Send(PublishRequest(queue, messages, delayMs));
 
     /// <summary>Receives messages. Their receipts are valid until the next call.</summary>
@@ -63,7 +65,9 @@ internal sealed class QueueClient(int port) : IDisposable
         return json.RootElement.GetProperty(state).GetInt64();
     }
 
-    /// <summary>Sends any request. Returns the body of the answer, which is valid until the next call.</summary>
+    /// <summary>
+    /// Sends any request. Returns the body of the answer, which is valid until the next call.
+    /// </summary>
     /// <exception cref="BenchFailedException">The request was refused or got no answer.</exception>
     public ReadOnlyMemory<byte> Send(byte[] request)
     {

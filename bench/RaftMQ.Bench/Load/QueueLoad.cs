@@ -8,7 +8,9 @@ namespace RaftMQ.Bench.Load;
 /// <param name="count">How often this connection has done the step before.</param>
 internal delegate void QueueStep(QueueClient client, int lane, long count);
 
-/// <summary>Connections that repeat a step, each with a thread of its own, until they are stopped.</summary>
+/// <summary>
+/// Connections that repeat a step, each with a thread of its own, until they are stopped.
+/// </summary>
 internal sealed class QueueLoad : IDisposable
 {
     private readonly Lane[] _lanes;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>So many messages, published by so many connections.</summary>
+/// <summary>The number of messages to publish, and of connections that publish them.</summary>
 /// <param name="Port">The node that is asked.</param>
 /// <param name="Topic">Where they go.</param>
 /// <param name="Messages">How many.</param>
@@ -11,8 +11,8 @@ namespace RaftMQ.Bench.Load;
 internal sealed record TrafficPlan(int Port, string Topic, long Messages, int MessageBytes, int Connections)
 {
     /// <summary>
-    /// Whether each connection pops a message after each that it has published: what waits stays
-    /// what it was.
+    /// Whether each connection pops a message after each publish, so that the backlog keeps its
+    /// size.
     /// </summary>
     public bool Pops { get; init; }
 
@@ -22,7 +22,7 @@ internal sealed record TrafficPlan(int Port, string Topic, long Messages, int Me
     public Func<int> Epoch { get; init; } = () => 0;
 }
 
-/// <summary>What became of it.</summary>
+/// <summary>The result of the traffic.</summary>
 /// <param name="Published">Acknowledged publishes.</param>
 /// <param name="Popped">Messages that came back.</param>
 /// <param name="Unknown">Requests whose outcome is unknown: not repeated, or a message might be
@@ -31,7 +31,7 @@ internal sealed record TrafficPlan(int Port, string Topic, long Messages, int Me
 /// out.</param>
 /// <param name="Seconds">How long all took.</param>
 /// <param name="Apart">Latencies of publishes while no snapshot was written.</param>
-/// <param name="Beside">Latencies of publishes that met one.</param>
+/// <param name="Beside">Latencies of publishes while a snapshot was written.</param>
 internal sealed record TrafficResult(
     long Published, long Popped, long Unknown, long Refused, double Seconds, LatencyHistogram Apart, LatencyHistogram Beside)
 {
@@ -51,9 +51,8 @@ internal sealed record TrafficResult(
 }
 
 /// <summary>
-/// A counted number of messages through as many connections, each with a thread of its own and one
-/// request under way: a closed loop, as <see cref="ClosedLoop"/>, that ends by count. The first
-/// connection that fails ends all.
+/// Sends a fixed number of messages in a closed loop, like <see cref="ClosedLoop"/>. If one
+/// connection fails, all end.
 /// </summary>
 internal sealed class Traffic(TrafficPlan plan)
 {
@@ -120,7 +119,8 @@ internal sealed class Traffic(TrafficPlan plan)
         }
         catch (Exception failure)
         {
-            // On a thread of its own: told to the one who waits for all of them.
+            // This runs on its own thread. The thread that waits for all connections gets the
+            // error.
             lock (_gate)
             {
                 _failure ??= failure.Message;

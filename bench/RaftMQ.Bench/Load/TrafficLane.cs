@@ -10,11 +10,11 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>For how long a request is repeated that is refused again and again.</summary>
+    /// <summary>For how long a refused request is repeated.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    // Text that no disk or file system can make smaller than it is, the same for all messages of a
-    // connection: making it costs nothing while it is sent.
+    // Text that cannot be compressed. All messages of a connection share it, so it is created only
+    // once.
     private readonly byte[] _put = HttpConnection.Request(
         "PUT",
         "/message",
@@ -63,8 +63,8 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
     public void Dispose() => _connection?.Dispose();
 
     /// <summary>
-    /// The status of the answer, refusals that invite a repetition left out; 0 if the outcome is
-    /// unknown.
+    /// The status of the answer; 0 if the outcome is unknown. After a temporary refusal the request
+    /// is repeated.
     /// </summary>
     private int UntilCarriedOut(byte[] request)
     {

@@ -26,9 +26,7 @@ internal sealed class WriterLedger(int writer)
 
     public IReadOnlyList<WriteOutcome> Outcomes => _outcomes;
 
-    /// <summary>
-    /// The next message's text: no other writer and no other message of this one has it.
-    /// </summary>
+    /// <summary>The text of the next message. It is unique among all writers.</summary>
     public string NextMessage()
     {
         _outcomes.Add(WriteOutcome.Unknown);

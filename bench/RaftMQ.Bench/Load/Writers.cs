@@ -4,8 +4,7 @@ using System.Net.Sockets;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>A time without an acknowledged write.</summary>
-/// <param name="Begin">When it began, from the moment of the kill; a little before it at
-/// best.</param>
+/// <param name="Begin">When it began, relative to the kill. It may be negative.</param>
 /// <param name="Length">How long it was.</param>
 internal readonly record struct Silence(TimeSpan Begin, TimeSpan Length);
 
@@ -16,21 +15,21 @@ internal readonly record struct Silence(TimeSpan Begin, TimeSpan Length);
 internal readonly record struct Failure(long At, int Port, string What);
 
 /// <summary>
-/// Writers that go on whatever happens: each has a thread and a connection, sends unique messages
-/// one after the other, and when its node fails it turns to the next. Without a key a request whose
-/// outcome is unknown is left as unknown; with one it is sent again until the outcome is known.
+/// Writers that continue after failures. Each has a thread and a connection, and sends unique
+/// messages one after the other. When its node fails, it uses the next one. A request with an
+/// unknown outcome is repeated only if it has a key.
 /// </summary>
 internal sealed class Writers : IDisposable
 {
-    /// <summary>Acknowledgements kept for looking back: at most this many.</summary>
+    /// <summary>The number of recent acknowledgements that are kept.</summary>
     private const int MaxAcknowledgements = 20_000_000;
 
     private const int StackBytes = 256 * 1024;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// After this time a writer turns back to its own node: all on one, a silence of that node
-    /// would be taken for one of the cluster.
+    /// After this time a writer returns to its own node. If all writers used one node, a pause of
+    /// that node would look like a pause of the cluster.
     /// </summary>
     private static readonly TimeSpan AwayFromHome = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromMilliseconds(5);
@@ -86,9 +85,8 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// The longest time without an acknowledgement that overlaps what came between two moments. The
-    /// last acknowledgement before the moment begins it, so a reply that was on its way when the
-    /// leader died does not cut it short unless it arrived.
+    /// The longest time without an acknowledgement that overlaps an interval. It may begin with the
+    /// last acknowledgement before the interval.
     /// </summary>
     public Silence LongestSilence(long moment, long until = long.MaxValue)
     {
@@ -111,8 +109,8 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// The requests that failed after a moment. A connection that nobody takes is no failure: the
-    /// writer goes on with the next node, and nothing was sent.
+    /// The requests that failed after a moment. A refused connection does not count: nothing was
+    /// sent, and the writer uses the next node.
     /// </summary>
     public IReadOnlyList<Failure> FailuresAfter(long moment)
     {
@@ -122,7 +120,9 @@ internal sealed class Writers : IDisposable
         }
     }
 
-    /// <summary>Stops them; with keys, each first settles what it has under way.</summary>
+    /// <summary>
+    /// Stops the writers. With keys, each first waits for the outcome of its open request.
+    /// </summary>
     public void Dispose()
     {
         _stopping = true;
@@ -160,9 +160,8 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// Each writer keeps its place between the others, and a turn that it has missed is not made up
-    /// for: writers that were all held up would else send in step ever after, and the pause between
-    /// their steps be taken for a silence of the cluster.
+    /// Each writer keeps its offset from the others and skips missed turns. Otherwise all would
+    /// send at the same moment after a delay, and the gaps would look like pauses of the cluster.
     /// </summary>
     private static long NextTurn(long turn, long pace)
     {

@@ -4,15 +4,13 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Three cores in one thread, without disk or network: what one wants to persist is persisted at
-/// once, what one sends arrives at once. What is measured with it is the cost of the protocol
-/// alone.
+/// Three cores in one thread, without disk or network. Writes are durable at once, and messages
+/// arrive at once. So only the protocol is measured.
 /// </summary>
 internal sealed class CoreTrio
 {
     /// <summary>
-    /// Rounds of messages after which a turn has come to rest; more would mean that the cores talk
-    /// without end.
+    /// The most rounds of messages in a turn. More would mean an endless exchange.
     /// </summary>
     private const int MaxRounds = 100;
 
@@ -53,7 +51,9 @@ internal sealed class CoreTrio
 
     public LogIndex CommitIndex => _leader.Core.CommitIndex;
 
-    /// <summary>Proposes so many commands in one turn and lets the three come to rest.</summary>
+    /// <summary>
+    /// Proposes commands in one turn, and delivers messages until all cores are idle.
+    /// </summary>
     public void Propose(int count, ReadOnlyMemory<byte> command)
     {
         for (int i = 0; i < count; i++)

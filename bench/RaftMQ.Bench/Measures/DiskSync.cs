@@ -4,9 +4,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// What a durable write costs at best on this disk: 4 KiB written one after the other into a file
-/// that was sized and zeroed before, each followed by fdatasync. That is what a log has to do for
-/// one entry, and nothing else.
+/// The lowest cost of a durable write on this disk. It writes blocks of 4 KiB into a preallocated,
+/// zeroed file, each followed by fdatasync. A log must do that for each entry.
 /// </summary>
 internal static class DiskSync
 {
@@ -15,8 +14,7 @@ internal static class DiskSync
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The same by several threads with a file each, at once: what the nodes of one machine have to
-    /// share.
+    /// The same with several threads and one file each, like several nodes on one machine.
     /// </summary>
     public static LatencyHistogram MeasureAtOnce(string folder, int writers)
     {

@@ -3,8 +3,7 @@ using System.Globalization;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// What a folder takes of the disk, as the sum of its files' lengths: a node's files are filled
-/// before they are used, so none has holes.
+/// The disk usage of a folder, as the sum of its file lengths. The files of a node are not sparse.
 /// </summary>
 internal static class FolderSize
 {
@@ -20,7 +19,8 @@ internal static class FolderSize
             }
             catch (FileNotFoundException)
             {
-                // Removed, or renamed and counted under its new name or at the next look.
+                // The file was deleted or renamed. A renamed file is counted in this sample or the
+                // next.
                 continue;
             }
         }
@@ -28,9 +28,9 @@ internal static class FolderSize
         return bytes;
     }
 
-    /// <summary>Refuses a measurement for which the disk has not the room.</summary>
+    /// <summary>Refuses a measurement if the disk has too little space.</summary>
     /// <param name="folder">On the disk in question.</param>
-    /// <param name="bytes">What it may come to need.</param>
+    /// <param name="bytes">The most space that it may need.</param>
     public static void RequireRoom(string folder, double bytes)
     {
         double free = new DriveInfo(folder).AvailableFreeSpace;

@@ -3,11 +3,10 @@ using System.Globalization;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// What a process takes of the machine's memory, as the system counts it. A node does not report
-/// its managed heap; that lies within the anonymous part.
+/// The memory of a process, as the system counts it. The managed heap is in the anonymous part.
 /// </summary>
 /// <param name="ResidentBytes">RSS: all pages in memory.</param>
-/// <param name="AnonymousBytes">Of them those that no file stands behind: heaps and stacks.</param>
+/// <param name="AnonymousBytes">The pages that are not backed by a file: heaps and stacks.</param>
 /// <param name="HighestBytes">The highest RSS so far.</param>
 internal readonly record struct ProcessMemory(long ResidentBytes, long AnonymousBytes, long HighestBytes)
 {

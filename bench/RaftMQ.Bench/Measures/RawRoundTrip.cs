@@ -6,8 +6,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// The loopback's own round trip: 64 bytes there and back between two threads with blocking calls.
-/// The floor under every figure of links.
+/// A raw loopback round trip: 64 bytes between two threads with blocking calls. It is the baseline
+/// for the figures of links.
 /// </summary>
 internal static class RawRoundTrip
 {

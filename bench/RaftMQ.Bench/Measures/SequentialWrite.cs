@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// What the disk takes at best: a new file written from its beginning to its end, then made durable
-/// with one fdatasync.
+/// The highest write speed of the disk: a new file is written sequentially, followed by one
+/// fdatasync.
 /// </summary>
 internal static class SequentialWrite
 {

@@ -4,8 +4,7 @@ using System.Globalization;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Takes the sizes of folders every 200 ms from its making to its end, into a series and, if one is
-/// wanted, a CSV file.
+/// Samples the sizes of folders every 200 ms, into a series and optionally a CSV file.
 /// </summary>
 internal sealed class SizeSampler : IDisposable
 {
@@ -51,7 +50,7 @@ internal sealed class SizeSampler : IDisposable
         _end.Dispose();
     }
 
-    /// <summary>Ends, and refuses a series that broke off.</summary>
+    /// <summary>Ends the sampling. Throws if it has failed.</summary>
     public void Complete()
     {
         Dispose();
@@ -84,6 +83,7 @@ internal sealed class SizeSampler : IDisposable
         var sample = new SizeSample(Stopwatch.GetElapsedTime(_began).TotalSeconds, [.. _folders.Select(FolderSize.Of)]);
         Series.Add(sample);
         _csv?.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"{sample.Seconds:0.000},{_published()},{string.Join(',', sample.Bytes)}"));
+            string.Create(
+                CultureInfo.InvariantCulture, $"{sample.Seconds:0.000},{_published()},{string.Join(',', sample.Bytes)}"));
     }
 }

@@ -6,8 +6,8 @@ namespace RaftMQ.Bench.Measures;
 internal sealed record SizeSample(double Seconds, IReadOnlyList<long> Bytes);
 
 /// <summary>
-/// Sizes over time, in memory that is bounded: when it is full, of two neighbours one remains, with
-/// the higher sizes of both, so that no peak is lost.
+/// Sizes over time, in bounded memory. When the series is full, neighbouring samples are merged.
+/// The higher sizes remain, so no peak is lost.
 /// </summary>
 internal sealed class SizeSeries
 {
@@ -41,7 +41,9 @@ internal sealed class SizeSeries
         _pending = _every - 1;
     }
 
-    /// <summary>So many samples at most, none of their peaks lost: for a plot.</summary>
+    /// <summary>
+    /// Reduces the series to a number of samples for a plot, and keeps the peaks.
+    /// </summary>
     public IReadOnlyList<SizeSample> Reduced(int most)
     {
         int share = (_samples.Count + most - 1) / most;

@@ -3,9 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Sees from outside when a node writes a snapshot: while it does, its folder holds a file of that
-/// name (Storage/FORMAT.md). Whoever takes the epoch before and after something knows whether a
-/// snapshot was being written meanwhile.
+/// Detects when a node writes a snapshot, by the temporary file in its folder (Storage/FORMAT.md).
+/// Compare the epochs before and after an operation to see whether it overlapped a snapshot.
 /// </summary>
 internal sealed class SnapshotWatch : IDisposable
 {
@@ -43,7 +42,7 @@ internal sealed class SnapshotWatch : IDisposable
 
     public void Dispose() => _watcher.Dispose();
 
-    // The watcher tells one thing after the other.
+    // The watcher raises one event at a time.
     private void Begin(string? name)
     {
         if (name == Unfinished && Epoch % 2 == 0)

@@ -4,8 +4,8 @@ using System.Globalization;
 namespace RaftMQ.Bench.Reports;
 
 /// <summary>
-/// How far something is, on one line of a terminal that is removed at the end; nothing where
-/// standard error is no terminal.
+/// Shows progress on one line of a terminal, and erases it at the end. Shows nothing if standard
+/// error is not a terminal.
 /// </summary>
 internal sealed class Progress : IDisposable
 {

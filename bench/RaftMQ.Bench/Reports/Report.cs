@@ -76,16 +76,14 @@ internal sealed class Report
         _json[$"{key}Errors"] = load.Errors;
     }
 
-    /// <summary>A figure for programs only, beside a row that says it in words.</summary>
-    public void Note(string key, double value) => _json[key] = value;
+    /// <summary>Records a figure in the JSON output only.</summary>
+    public void Record(string key, double value) => _json[key] = value;
 
-    /// <summary>
-    /// Whether an aim was met. One that was not is shown as such, and the command fails with it.
-    /// </summary>
+    /// <summary>Reports whether an aim was met. If not, the command fails.</summary>
     /// <param name="key">Its name for programs.</param>
     /// <param name="aim">What was aimed at.</param>
     /// <param name="isMet">Whether it was.</param>
-    /// <param name="found">The figure that it was held against.</param>
+    /// <param name="found">The measured figure.</param>
     public void Aim(string key, string aim, bool isMet, string found)
     {
         Row($"  aim: {aim}", isMet ? $"met ({found})" : $"MISSED: {found}");
@@ -109,7 +107,7 @@ internal sealed class Report
         }
     }
 
-    /// <summary>Bytes as megabytes of a million.</summary>
+    /// <summary>Bytes as megabytes (1,000,000 bytes each).</summary>
     public static string Mb(double bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / Megabyte:#,0.0} MB");
 
     public static string Ms(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:#,0.000} ms");

@@ -130,7 +130,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
 
         if (part.Length > _parts.Length - _received)
         {
-            // Memory is taken for what has come, not for what the header promises.
+            // Memory is taken for what has come, not for what the header announces.
             Array.Resize(ref _parts, Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2)));
         }
 

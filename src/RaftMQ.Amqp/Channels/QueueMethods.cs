@@ -19,7 +19,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
 
     /// <summary>
     /// How long a locked queue is tried again. A client that has just lost its connection declares
-    /// its exclusive queues anew, and the cluster may still take the old connection for alive.
+    /// its exclusive queues again, and the cluster may still take the old connection for alive.
     /// </summary>
     private const int LockedMs = 2_000;
     private const int LockedRetryMs = 50;

@@ -22,7 +22,7 @@ public sealed class ClientConnections(HttpOptions options)
     private readonly SilentConnections _silent = new(() => HttpLimits.MaxRefusedConnections);
     private int _count;
 
-    /// <summary>What clients may take.</summary>
+    /// <summary>The limits for clients.</summary>
     public HttpOptions Options => options;
 
     /// <summary>
@@ -77,7 +77,7 @@ public sealed class ClientConnections(HttpOptions options)
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException or ConnectionAbortedException)
         {
-            // It was not to stay anyway.
+            // The connection is closed anyway.
         }
     }
 

@@ -66,7 +66,7 @@ public static class HttpLimits
     // JSON may write a byte as six: \u0001.
     private const int LongestEscape = 6;
 
-    // Room for braces, field names, white space, and a few fields that nobody asked for.
+    // Space for braces, field names, white space, and a few unknown fields.
     private const int BodyOverheadBytes = 4 * 1024;
 
     /// <summary>

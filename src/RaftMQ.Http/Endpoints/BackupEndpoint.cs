@@ -27,7 +27,7 @@ internal sealed class BackupEndpoint(HttpService service)
         }
         catch (BackupEndedException) when (context.Response.HasStarted)
         {
-            // The client must not take for a backup what it has received.
+            // The client must not mistake the incomplete data for a backup.
             context.Abort();
         }
         catch (BackupEndedException ended)

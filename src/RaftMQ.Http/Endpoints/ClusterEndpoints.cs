@@ -154,7 +154,7 @@ internal sealed class ClusterEndpoints(HttpService service)
     {
         string text = ExactPaths.NameOf(context, "node");
         return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number >= 1
-            ? new NodeId(number) : throw Refused($"{text} is no number of a node");
+            ? new NodeId(number) : throw Refused($"{text} is not a node number");
     }
 
     private static uint? NodeOf(JsonFields fields, string name) => (uint?)fields.Number(name, 1, uint.MaxValue);

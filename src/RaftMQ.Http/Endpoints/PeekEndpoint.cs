@@ -125,7 +125,7 @@ internal sealed class PeekEndpoint(HttpService service)
         });
     }
 
-    /// <summary>Where to cut a body, so that a text stays one.</summary>
+    /// <summary>Where to cut a body without splitting a character.</summary>
     private static int CutAt(ReadOnlySpan<byte> body, int maxBytes)
     {
         int end = maxBytes;

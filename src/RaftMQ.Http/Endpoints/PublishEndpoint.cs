@@ -127,7 +127,7 @@ internal sealed class PublishEndpoint(HttpService service)
         if (names.FirstOrDefault(fields.Has) is { } other)
         {
             throw new ProblemException(Problem.Of(
-                Reason.UnknownField, $"\"{other}\" stands beside \"messages\"", "give it to each message of the list"));
+                Reason.UnknownField, $"\"{other}\" conflicts with \"messages\"", "give it to each message of the list"));
         }
 
         // Each message has a key of its own, so a repeated list never publishes one twice.

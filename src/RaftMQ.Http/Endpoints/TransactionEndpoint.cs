@@ -109,7 +109,7 @@ internal sealed class TransactionEndpoint(HttpService service)
         if (unfit is not null)
         {
             throw new ProblemException(Problem.Of(
-                Reason.BadValue, $"{unfit} stands beside {field}", "name a queue, or an exchange with a routingKey") with
+                Reason.BadValue, $"{unfit} conflicts with {field}", "name a queue, or an exchange with a routingKey") with
             {
                 Field = unfit,
             });

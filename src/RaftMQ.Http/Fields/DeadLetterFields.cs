@@ -34,7 +34,7 @@ internal static class DeadLetterFields
         string? routingKey = TextOf(fields, RoutingKey);
         if (queue is not null && (exchange ?? routingKey) is not null)
         {
-            throw Refused(Queue, $"{Queue} stands beside {(exchange is null ? RoutingKey : Exchange)}", "send one of them");
+            throw Refused(Queue, $"{Queue} conflicts with {(exchange is null ? RoutingKey : Exchange)}", "send one of them");
         }
 
         if (exchange is null && routingKey is not null)

@@ -40,7 +40,7 @@ internal static class ManagementFrame
         }
     }
 
-    /// <summary>Answers a request that nobody knows.</summary>
+    /// <summary>Answers a request for an unknown path.</summary>
     public static Task AnswerNotFound(HttpContext context) =>
         throw new ProblemException(Problem.Of(
             Reason.NotFound, $"{context.Request.Method} {context.Request.Path} is not a request that we know"));

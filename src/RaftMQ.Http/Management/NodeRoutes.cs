@@ -31,7 +31,7 @@ internal sealed class NodeRoutes(ManagementQueues queues)
         "certificate-expiration/{count}/{unit}",
     ];
 
-    /// <summary>What we have none of. Clients that look for them get an empty list.</summary>
+    /// <summary>Features that RaftMQ lacks. Clients get an empty list.</summary>
     private static readonly string[] _empty =
     [
         "parameters", "global-parameters", "operator-policies", "vhost-limits", "topic-permissions", "extensions",

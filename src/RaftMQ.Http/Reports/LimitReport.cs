@@ -13,7 +13,7 @@ internal sealed record LimitReport(string Name, long Used, long? Limit)
     /// <summary>All limits whose use is known without counting anything.</summary>
     /// <param name="queue">The limits of the cluster.</param>
     /// <param name="status">The node as it is.</param>
-    /// <param name="node">What it was told.</param>
+    /// <param name="node">Its settings.</param>
     /// <param name="requests">Its requests under way.</param>
     /// <param name="connections">The connections of its clients.</param>
     /// <param name="largeBodyBytes">What large bodies take that are being received.</param>

@@ -65,7 +65,7 @@ internal sealed record NodeReport
 
     public required bool AcceptsPublishes { get; init; }
 
-    /// <summary>What the disk, or the folder's budget of it, still has room for.</summary>
+    /// <summary>The free space on the disk, or in the folder's budget.</summary>
     public required long RoomBytes { get; init; }
 
     /// <summary>How often entries were made durable since the process started.</summary>

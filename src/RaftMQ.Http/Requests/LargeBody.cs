@@ -14,10 +14,10 @@ internal sealed class LargeBody(BodyBudget budget, long? contentLength, int maxB
     private byte[] _bytes = [];
     private int _taken;
 
-    /// <summary>How much has come.</summary>
+    /// <summary>The number of received bytes.</summary>
     public int Length { get; private set; }
 
-    /// <summary>What has come.</summary>
+    /// <summary>The received bytes.</summary>
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, Length);
 
     /// <summary>Adds what has come, unless the budget is used up.</summary>

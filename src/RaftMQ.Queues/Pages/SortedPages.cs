@@ -93,7 +93,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     /// </summary>
     public CapturedPages<TKey, TValue> Capture() => new(_root, Count, Hash);
 
-    /// <summary>The hash of the items calculated anew, to check <see cref="Hash"/>.</summary>
+    /// <summary>The hash of the items recalculated, to check <see cref="Hash"/>.</summary>
     public ulong ComputeHash()
     {
         ulong sum = 0;

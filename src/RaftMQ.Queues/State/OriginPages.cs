@@ -46,7 +46,7 @@ internal sealed class OriginPages(EngineMemory memory, uint queue)
 
     public CapturedPages<ulong, Reference> Capture() => _pages.Capture();
 
-    /// <summary>The hash calculated anew.</summary>
+    /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash()
     {
         ulong sum = 0;

@@ -207,7 +207,7 @@ internal sealed class QueueMessages
         _ => HeldBy(Holder.Isolated).Concat(InReadyOrder()),
     };
 
-    /// <summary>The hash calculated anew.</summary>
+    /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash();
 
     private IEnumerable<StoredMessage> HeldBy(ulong holder)

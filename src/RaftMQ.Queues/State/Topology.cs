@@ -125,7 +125,7 @@ internal sealed class Topology
         }
     }
 
-    /// <summary>The hash calculated anew.</summary>
+    /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash()
     {
         ulong hash = 0;

@@ -18,12 +18,13 @@ internal sealed class Applier(ReplicaContext context)
     /// <summary>The last entry of the newest snapshot that was installed.</summary>
     private LogIndex _installed;
 
-    /// <summary>What the last entry led to, if it had requests.</summary>
+    /// <summary>The results of the last entry, if it had requests.</summary>
     public EngineResults Results { get; } = new();
 
     /// <summary>
-    /// How much work the last entry was (<see cref="ReplicaOptions.MaxWorkPerTurn"/>). The results
-    /// of an entry that a leader proposed by itself do not show it, so the most counts.
+    /// How much work the last entry was (<see cref="ReplicaOptions.MaxWorkPerTurn"/>). For an entry
+    /// that a leader proposed by itself, the results do not show it. Such an entry counts as the
+    /// maximum.
     /// </summary>
     public int Work { get; private set; }
 

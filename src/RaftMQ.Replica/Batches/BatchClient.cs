@@ -8,9 +8,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// The side of the node that has requests: it opens a run for this process when there is something
-/// to send or the previous process still has one. It sends its batches to the leader of each term
-/// until they are applied here.
+/// Sends the requests of this node. It opens a run for this process when there is something to
+/// send, or when the previous process still has a run. It sends each batch to the leader of each
+/// term until the batch is applied here.
 /// </summary>
 internal sealed class BatchClient
 {

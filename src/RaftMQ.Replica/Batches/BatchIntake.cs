@@ -22,7 +22,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     private Term _term;
 
     /// <summary>Another node has sent an entry for the log.</summary>
-    /// <returns>Why it was dropped, if no sound node sends it.</returns>
+    /// <returns>Why it was dropped, if no correct node sends it.</returns>
     public string? Receive(ServerId from, ReadOnlyMemory<byte> entry)
     {
         if (context.Core.Role != Role.Leader)

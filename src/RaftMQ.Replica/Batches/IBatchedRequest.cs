@@ -13,8 +13,8 @@ internal interface IBatchedRequest
     int ListCount { get; }
 
     /// <summary>
-    /// The most messages that it hands out or settles, at least 1. They take the time when it is
-    /// applied.
+    /// The most messages that it hands out or settles, at least 1. This decides how long it takes
+    /// to apply.
     /// </summary>
     int Messages { get; }
 

@@ -193,10 +193,10 @@ public sealed record ReplicaFolder(
         LogEntry? first = recovered.Configurations.Count > 0 ? recovered.Configurations[0] : null;
         ClusterId cluster =
             first is { Kind: EntryKind.Bootstrap } entry ? BootstrapEntry.Decode(entry.Payload).Cluster : ClusterId.None;
-        if (identity.ValidateLog(cluster) is { } objection)
+        if (identity.ValidateLog(cluster) is { } problem)
         {
             throw new StorageDamagedException(
-                $"the data folder {files.Description} does not fit together: {objection}");
+                $"the data folder {files.Description} does not fit together: {problem}");
         }
 
         if (cluster.IsSet && !identity.Cluster.IsSet)

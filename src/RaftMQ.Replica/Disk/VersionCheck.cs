@@ -19,9 +19,9 @@ internal static class VersionCheck
     {
         foreach (LogEntry entry in configurations)
         {
-            if (ClusterVersions.StatedIn(entry) is { } version && understands.ObjectionTo(version) is { } objection)
+            if (ClusterVersions.StatedIn(entry) is { } version && understands.Validate(version) is { } problem)
             {
-                throw new StorageRefusedException($"{where}: {objection}");
+                throw new StorageRefusedException($"{where}: {problem}");
             }
         }
     }

@@ -21,7 +21,7 @@ public sealed record InvalidMessageDropped(NodeId From, string Reason, long Drop
 
 /// <summary>The configuration file and the cluster have different addresses of a node.</summary>
 /// <param name="Configured">The member in the configuration file.</param>
-/// <param name="Known">The member in the log; null if it is none.</param>
+/// <param name="Known">The member in the log; null if the node is not a member.</param>
 public sealed record ConfiguredAddressDiffers(Member Configured, Member? Known) : ReplicaEvent;
 
 /// <summary>

@@ -52,7 +52,7 @@ internal sealed class Bootstrap
 
     /// <summary>
     /// Whether a crash could still remove the first entry. Until it is durable, this node sends
-    /// nothing: whoever hears from it would not send it the entry again.
+    /// nothing. A peer that hears from it would not send it the entry again.
     /// </summary>
     public bool IsBeingStored => _first is not null && !_isDurable;
 

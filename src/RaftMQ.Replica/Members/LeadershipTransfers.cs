@@ -34,7 +34,7 @@ internal sealed class LeadershipTransfers(ReplicaContext context)
 
         // There is only one attempt, because the leader accepts no proposals during a transfer.
         change.Reason = change.HasBegun
-            ? "it was not taken over within an election timeout, and this node leads on; ask again, or name another node"
+            ? "no node took over within an election timeout, and this node still leads; ask again, or name another node"
             : Validate(transfer);
         change.HasBegun |= change.Reason is null && context.Core.TransferLeadership(transfer.To);
         return change.Reason is null && change.HasBegun ? null : ChangeOutcome.Refused;
@@ -56,12 +56,12 @@ internal sealed class LeadershipTransfers(ReplicaContext context)
             context.Core.Peers.Any(peer => peer.Server == successor && context.Core.CanLeadNow(peer)));
         return (successors.Length, isReady, transfer.To) switch
         {
-            (0, _, { } node) => $"node {node} is no voter of this cluster; who is one: raftmq cluster status",
+            (0, _, { } node) => $"node {node} is not a voter of this cluster; see raftmq cluster status",
             (0, _, null) => "there is no other voter; add a node first: raftmq cluster add",
             (_, false, { } node) => $"node {node} does not answer at the moment, or is far behind; "
-                + "how far: raftmq cluster status; ask again when it is there",
+                + "see raftmq cluster status; ask again when it has caught up",
             (_, false, null) => "no other voter answers at the moment, or all are far behind; "
-                + "how far: raftmq cluster status; ask again when one is there",
+                + "see raftmq cluster status; ask again when one has caught up",
             _ => null,
         };
     }

@@ -135,7 +135,7 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
         if (!context.Core.HearsMajorityOf(target))
         {
             // They may answer again in a moment.
-            change.Reason = $"of the {target.NewVoters.Count} voters that there would be, "
+            change.Reason = $"of the {target.NewVoters.Count} future voters, "
                 + "fewer than a majority answer at the moment";
             return null;
         }

@@ -94,7 +94,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
             && _strangers.TryGetValue(node, out Stranger stranger)
             && stranger.UntilMs > context.NowMs && !stranger.Understands.Include(InForce)
             ? $"node {node} understands {stranger.Understands}, and the cluster is at version {InForce}: "
-                + "run a raftmq on it that understands that"
+                + "run a raftmq on it that supports this version"
             : null;
     }
 

@@ -12,12 +12,12 @@ namespace RaftMQ.Replica.Peers;
 internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// So long a node waits for a leader after its start. The leader connects as soon as it can,
+    /// How long a node waits for a leader after its start. The leader connects as soon as it can,
     /// and may know of a move that is not in this node's log yet.
     /// </summary>
     private const int LeaderTimeoutMs = 10_000;
 
-    /// <summary>So long a link may take to come up after a node has introduced itself.</summary>
+    /// <summary>How long a link may take to come up after a node has introduced itself.</summary>
     private const int LinkTimeoutMs = 2_000;
 
     private readonly long _startedMs = context.NowMs;

@@ -65,8 +65,8 @@ internal sealed class PeerDirectory(ReplicaContext context)
     public bool IsLinked(ServerId server) => LinkWith(server.Node)?.Server == server;
 
     /// <summary>
-    /// Whether a node is a member as far as this one knows. For a removed node nobody is: it gets a
-    /// link only from members that call it.
+    /// Whether this node knows another one as a member. Always false on a removed node, which has
+    /// links only with members that connect to it.
     /// </summary>
     public bool IsKnownMember(NodeId node)
     {

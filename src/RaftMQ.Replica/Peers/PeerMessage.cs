@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// What one node says to another over a peer link: a closed set. Sender and receiver name
-/// incarnations; the transport adds the sender's cluster.
+/// A message between two nodes. Sender and receiver name incarnations. The transport adds the
+/// sender's cluster.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
@@ -20,7 +20,7 @@ public sealed record RaftPeerMessage(Message Message) : PeerMessage(Message.From
 /// An initialised node sends its cluster's first entry to a member that may be uninitialised
 /// (design, storage rule 8).
 /// </summary>
-/// <param name="From">Any born member.</param>
+/// <param name="From">Any initialised member.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Entry">Entry 1 of term 1.</param>
 public sealed record BootstrapMessage(ServerId From, ServerId To, LogEntry Entry) : PeerMessage(From, To);
@@ -35,8 +35,8 @@ public sealed record BootstrapMessage(ServerId From, ServerId To, LogEntry Entry
 public sealed record BatchMessage(ServerId From, ServerId To, ReadOnlyMemory<byte> Entry) : PeerMessage(From, To);
 
 /// <summary>
-/// A leader tells every other server, and every other server tells the leader, how it is. They do
-/// so about once a second, and when something else than the clock has changed.
+/// The status that the leader and each other server send each other. It is sent about once a
+/// second, and after any change other than of the clock.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>

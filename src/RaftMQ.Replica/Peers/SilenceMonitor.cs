@@ -55,7 +55,8 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     }
 
     /// <summary>
-    /// Forgets who is no follower any more: it was removed, or this node does not lead.
+    /// Forgets servers that are no longer followers, because they were removed or this node does
+    /// not lead.
     /// </summary>
     private void ForgetOthers()
     {

@@ -3,7 +3,7 @@ using RaftMQ.Replica.Events;
 
 namespace RaftMQ.Replica.Peers;
 
-/// <summary>Counts and reports messages that no sound peer sends.</summary>
+/// <summary>Counts and reports invalid messages of peers.</summary>
 /// <param name="context">What all parts of the replica share.</param>
 internal sealed class WrongMessages(ReplicaContext context)
 {

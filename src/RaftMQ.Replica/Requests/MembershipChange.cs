@@ -18,7 +18,8 @@ public abstract record MembershipChange : ClusterChange
     private protected static (Membership?, string?) Refuse(string reason) => (null, reason);
 
     /// <summary>Two nodes must not have the same address.</summary>
-    private protected static string? ObjectionTo(Membership now, NodeId node, string peerAddress, string clientAddress)
+    private protected static string? ValidateUniqueAddresses(
+        Membership now, NodeId node, string peerAddress, string clientAddress)
     {
         string[] own = [peerAddress, clientAddress];
         Member? other = now.Members.FirstOrDefault(member => member.Node != node
@@ -27,11 +28,11 @@ public abstract record MembershipChange : ClusterChange
         return other is null
             ? null
             : $"node {other.Node} is a member at {other.PeerAddress} for peers and {other.ClientAddress} for clients; "
-                + "take other addresses";
+                + "choose other addresses";
     }
 
     /// <summary>A node that is a member already must not be added with other addresses.</summary>
-    private protected static string? ObjectionTo(Member member, Member newcomer)
+    private protected static string? ValidateSameAddresses(Member member, Member newcomer)
     {
         bool isSame = (member.PeerAddress, member.ClientAddress) == (newcomer.PeerAddress, newcomer.ClientAddress);
         return isSame
@@ -41,12 +42,12 @@ public abstract record MembershipChange : ClusterChange
                 + $"raftmq cluster move {member.Node} --client {newcomer.ClientAddress} --peer {newcomer.PeerAddress}";
     }
 
-    private protected static string? ObjectionTo(Membership now, NodeId leaves)
+    private protected static string? ValidateSize(Membership now, NodeId leaves)
     {
-        int toBe = now.Members.Count(member => member.Node != leaves);
-        return toBe < Membership.MaxVoters
+        int others = now.Members.Count(member => member.Node != leaves);
+        return others < Membership.MaxVoters
             ? null
-            : $"there are {toBe} members beside it already, and a cluster has at most {Membership.MaxVoters}; "
+            : $"there are {others} other members already, and a cluster has at most {Membership.MaxVoters}; "
                 + "remove one first: raftmq cluster remove";
     }
 }
@@ -65,16 +66,16 @@ public sealed record MemberAddition(Member Newcomer) : MembershipChange
             if (member.Replaces != default)
             {
                 return Refuse(
-                    $"node {member.Node} is to replace node {member.Replaces} already; "
-                    + $"remove node {member.Node} first, or let it");
+                    $"node {member.Node} is already replacing node {member.Replaces}; "
+                    + $"remove node {member.Node} first, or wait");
             }
 
-            return ObjectionTo(member, Newcomer) is { } elsewhere ? Refuse(elsewhere) : default;
+            return ValidateSameAddresses(member, Newcomer) is { } elsewhere ? Refuse(elsewhere) : default;
         }
 
-        string? objection = ObjectionTo(now, default)
-            ?? ObjectionTo(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
-        return objection is null ? (now.WithLearner(Newcomer), null) : Refuse(objection);
+        string? problem = ValidateSize(now, default)
+            ?? ValidateUniqueAddresses(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
+        return problem is null ? (now.WithLearner(Newcomer), null) : Refuse(problem);
     }
 }
 
@@ -111,7 +112,7 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
         if (Leaves == Newcomer.Node)
         {
             return Refuse(
-                $"node {Leaves} cannot replace itself; a node whose disk was lost is taken in again when it comes back "
+                $"node {Leaves} cannot replace itself; a node whose disk was lost joins again when it starts "
                 + "with an empty folder");
         }
 
@@ -119,24 +120,27 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
         if (now.Find(Newcomer.Node) is { } member)
         {
             // If the old node is no longer a member, the replacement is complete.
-            bool isSo = leaving is null || member.Replaces == Leaves;
-            return (isSo ? ObjectionTo(member, Newcomer) : ObjectionTo(member)) is { } wrong ? Refuse(wrong) : default;
+            bool isRepeated = leaving is null || member.Replaces == Leaves;
+            return (isRepeated ? ValidateSameAddresses(member, Newcomer) : AlreadyMemberText(member)) is { } wrong
+                ? Refuse(wrong)
+                : default;
         }
 
         Member? rival = now.Members.FirstOrDefault(other => other.Replaces == Leaves);
-        string? objection = leaving is not { Suffrage: Suffrage.Voter }
-            ? $"node {Leaves} is no voter of this cluster; who is one: raftmq cluster status"
-            : rival is not null ? $"node {rival.Node} is to replace node {Leaves} already; remove that one first"
-            : ObjectionTo(now, Leaves) ?? ObjectionTo(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
-        return objection is null ? (now.WithLearner(Newcomer with { Replaces = Leaves }), null) : Refuse(objection);
+        string? problem = leaving is not { Suffrage: Suffrage.Voter }
+            ? $"node {Leaves} is not a voter of this cluster; see raftmq cluster status"
+            : rival is not null ? $"node {rival.Node} is already replacing node {Leaves}; remove that one first"
+            : ValidateSize(now, Leaves)
+                ?? ValidateUniqueAddresses(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
+        return problem is null ? (now.WithLearner(Newcomer with { Replaces = Leaves }), null) : Refuse(problem);
     }
 
     /// <summary>The new node is a member already, and does not replace the old one.</summary>
-    private string ObjectionTo(Member member) =>
+    private string AlreadyMemberText(Member member) =>
         $"node {member.Node} is a member already and does not replace node {Leaves}; "
         + (member.Suffrage == Suffrage.Learner
             ? $"remove node {member.Node} first, and ask again"
-            : $"to let node {Leaves} go without another: raftmq cluster remove {Leaves}");
+            : $"to only remove node {Leaves}: raftmq cluster remove {Leaves}");
 }
 
 /// <summary>Changes the addresses of a node.</summary>
@@ -150,9 +154,9 @@ public sealed record MemberMove(NodeId Node, string PeerAddress, string ClientAd
 
     internal override (Membership? Target, string? Reason) FirstStep(Membership now) => now.Find(Node) switch
     {
-        null => Refuse($"node {Node} is no member of this cluster; who is one: raftmq cluster status"),
+        null => Refuse($"node {Node} is not a member of this cluster; see raftmq cluster status"),
         var member when (member.PeerAddress, member.ClientAddress) == (PeerAddress, ClientAddress) => default,
-        _ when ObjectionTo(now, Node, PeerAddress, ClientAddress) is { } objection => Refuse(objection),
+        _ when ValidateUniqueAddresses(now, Node, PeerAddress, ClientAddress) is { } problem => Refuse(problem),
         _ => (now.WithAddresses(Node, PeerAddress, ClientAddress), null),
     };
 }

@@ -11,7 +11,9 @@ namespace RaftMQ.Replica.Requests;
 /// <param name="context">What all parts of the replica share.</param>
 internal sealed class ReadTracker(ReplicaContext context)
 {
-    /// <summary>So many ended reads may wait for their index before they are removed.</summary>
+    /// <summary>
+    /// The number of ended reads that may wait for their index before they are removed.
+    /// </summary>
     private const int MaxEndedToServe = 16_384;
 
     private readonly Dictionary<ReadId, PendingRequest> _withoutIndex = [];

@@ -89,8 +89,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private long FreeingPauseMs => Math.Max(ShortestFreeingPauseMs, _lastSnapshotBytes / FreeingBytesPerMs);
 
     /// <summary>
-    /// So much applied log makes a snapshot due. A start has to apply it again, and only a snapshot
-    /// saves that time. A small queue is cheap to save, so it is saved sooner
+    /// The amount of applied log that makes a snapshot due. A start has to apply it again, and only
+    /// a snapshot saves that time. A small queue is cheap to save, so it is saved sooner
     /// (docs/decisions/0008).
     /// </summary>
     private long DueBytes
@@ -106,8 +106,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     }
 
     /// <summary>
-    /// So many consumed bytes make a snapshot due. They may be as large as the waiting messages, so
-    /// disk usage follows these, and a follower that was away is not sent much that was consumed.
+    /// The number of consumed bytes that makes a snapshot due. It grows with the size of the
+    /// waiting messages. So disk usage follows the backlog, and a returning follower is sent few
+    /// consumed messages.
     /// </summary>
     private long MostHeldBackBytes => Math.Max(DueBytes, LiveBytes);
 

@@ -91,7 +91,7 @@ internal static class DevCommand
             last.RequireFreePorts("stop that one, or begin a new cluster with --port and another folder (--data)");
         }
 
-        DevPlan plan = (last ?? DevPlan.Found(port ?? DefaultPort, count)).WithRabbitPorts(amqpPort, managementPort);
+        DevPlan plan = (last ?? DevPlan.Create(port ?? DefaultPort, count)).WithRabbitPorts(amqpPort, managementPort);
         folder.Save(plan);
         var screen = new DevScreen(OutputQueue.ToStandardOutput(OnSeparateLine), isTerminal: !Console.IsOutputRedirected);
         foreach (DevNode node in plan.Nodes)

@@ -24,7 +24,7 @@ internal static class ConfigurationKeys
 
             if (!seen.Add(property.Name))
             {
-                throw new ConfigurationException(place, $"the key \"{property.Name}\" stands twice");
+                throw new ConfigurationException(place, $"the key \"{property.Name}\" occurs twice");
             }
         }
     }

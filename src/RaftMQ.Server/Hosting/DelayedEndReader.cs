@@ -9,7 +9,7 @@ namespace RaftMQ.Server.Hosting;
 /// refuses a body whose last bytes come together with the end of the input.
 /// </summary>
 /// <param name="input">The input of the transport.</param>
-/// <param name="output">Is told when the reader is done with what it has read.</param>
+/// <param name="output">Is notified when the reader has processed its bytes.</param>
 internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) : PipeReader
 {
     private ReadOnlySequence<byte> _lastBytes;

@@ -13,7 +13,7 @@ internal static partial class FolderWait
 
     /// <summary>Ends when the folder is free, or the node is asked to stop.</summary>
     /// <param name="files">The data folder. It is not kept locked.</param>
-    /// <param name="logger">Told once what is waited for.</param>
+    /// <param name="logger">Gets one line about the wait.</param>
     /// <param name="stop">Ends the wait.</param>
     public static async Task UntilFreeAsync(IFileSystem files, ILogger logger, StopSignal stop)
     {

@@ -91,23 +91,23 @@ internal static partial class JoiningNode
         string? said = null;
         while (!stop.Requested.IsCompleted)
         {
-            Task<(NodePlan? Joining, string Objection)> asking = TryAskAsync(plan, cluster, url, logger);
+            Task<(NodePlan? Joining, string Problem)> asking = TryAskAsync(plan, cluster, url, logger);
             await Task.WhenAny(stop.Requested, asking);
             if (stop.Requested.IsCompleted)
             {
                 break;
             }
 
-            (NodePlan? joining, string objection) = await asking;
+            (NodePlan? joining, string problem) = await asking;
             if (joining is not null)
             {
                 return joining;
             }
 
-            if (objection != said)
+            if (problem != said)
             {
-                said = objection;
-                LogWaiting(logger, url, objection);
+                said = problem;
+                LogWaiting(logger, url, problem);
             }
 
             await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval));
@@ -116,7 +116,7 @@ internal static partial class JoiningNode
         return null;
     }
 
-    private static async Task<(NodePlan? Joining, string Objection)> TryAskAsync(
+    private static async Task<(NodePlan? Joining, string Problem)> TryAskAsync(
         NodePlan plan, ClusterClient cluster, Uri url, ILogger logger)
     {
         try
@@ -140,9 +140,9 @@ internal static partial class JoiningNode
         joining = joining with { Node = joining.Node with { Joins = ClusterId.Parse(report.Cluster!) } };
         Member self = joining.Node.Members[0];
         string nodes = string.Join(", ", report.Members.Select(member => member.Node));
-        if (report.Version is { } version && joining.Node.Understands.ObjectionTo(version) is { } objection)
+        if (report.Version is { } version && joining.Node.Understands.Validate(version) is { } problem)
         {
-            LogTooOld(logger, report.Cluster!, objection);
+            LogTooOld(logger, report.Cluster!, problem);
         }
 
         if (report.Members.Any(member => member.Node == self.Node.Value))

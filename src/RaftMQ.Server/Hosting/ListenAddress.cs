@@ -29,7 +29,7 @@ internal static class ListenAddress
     /// for every address.
     /// </summary>
     /// <param name="address">As configured.</param>
-    /// <param name="place">Which key it stands at.</param>
+    /// <param name="place">Its key in the configuration.</param>
     /// <param name="allowInsecure">Whether other machines may reach it.</param>
     /// <param name="lookup">Looks up names; the system's name service unless a test says
     /// otherwise.</param>
@@ -61,8 +61,8 @@ internal static class ListenAddress
         !IPAddress.TryParse(host, out _) && !host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Whether a host is this machine alone. A name that cannot be looked up is taken for another
-    /// machine's: those of this machine are always known.
+    /// Whether a host is a loopback address. An unknown name counts as another machine, because
+    /// local names always resolve.
     /// </summary>
     public static async Task<bool> IsLoopbackAsync(string host, NameLookup? lookup)
     {

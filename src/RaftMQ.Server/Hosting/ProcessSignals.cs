@@ -12,7 +12,7 @@ internal static class ProcessSignals
     private static readonly List<PosixSignalRegistration> Registrations = [];
 
     /// <summary>
-    /// Calls the handler, on another thread, in place of what the system does with the signal.
+    /// Replaces the default action of a signal. The handler runs on another thread.
     /// </summary>
     public static void Handle(PosixSignal signal, Action handler) =>
         Registrations.Add(PosixSignalRegistration.Create(signal, context =>

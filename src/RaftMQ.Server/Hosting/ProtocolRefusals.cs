@@ -58,7 +58,7 @@ internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>
 
     public void OnError(Exception error)
     {
-        // There are none.
+        // Kestrel reports no errors here.
     }
 
     private (Reason Reason, string? Limit) Of(int status) => status switch

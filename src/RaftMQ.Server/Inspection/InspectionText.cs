@@ -61,9 +61,9 @@ internal sealed class InspectionText(TextWriter output)
         int damaged = folder.Findings.Count(finding => finding.Kind == FindingKind.Damage);
         if (damaged == 0)
         {
-            string? objection = folder.Log.Membership is { } membership
-                ? ClusterVersions.OfThisProgram.ObjectionTo(membership.Version) : null;
-            return objection is null ? "sound: a node starts with this folder" : $"sound, but not for this program: {objection}";
+            string? problem = folder.Log.Membership is { } membership
+                ? ClusterVersions.OfThisProgram.Validate(membership.Version) : null;
+            return problem is null ? "sound: a node starts with this folder" : $"sound, but not for this program: {problem}";
         }
 
         string what = folder.Starts ? "a node starts with this folder, and ends when it needs a body that is damaged"
@@ -188,7 +188,7 @@ internal sealed class InspectionText(TextWriter output)
 
     private static string Describe(FileUse use) => use switch
     {
-        FileUse.Spare => "spare segment; the next start makes it anew",
+        FileUse.Spare => "spare segment; the next start creates it again",
         FileUse.Temporary => "unfinished; nobody's",
         FileUse.SetAside => "of a damaged folder that was set aside",
         _ => "not RaftMQ's; left alone",

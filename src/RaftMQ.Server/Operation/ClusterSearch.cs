@@ -97,9 +97,9 @@ internal sealed class ClusterSearch : IDisposable
                 Awaited = second is null ? null : $"node {second.Report.Node} {who} does not answer at {AuthorityOf(url)}";
                 (ClusterReport report, Uri[] members) = await GetAsync(url, cancellation);
                 Awaited = null;
-                if (ObjectionTo(report, url) is { } objection)
+                if (Validate(report, url) is { } problem)
                 {
-                    failures[url] = objection;
+                    failures[url] = problem;
                     continue;
                 }
 
@@ -183,7 +183,7 @@ internal sealed class ClusterSearch : IDisposable
     /// <summary>
     /// Why a report cannot be used: it is of another cluster than the first one. Null if it can.
     /// </summary>
-    private string? ObjectionTo(ClusterReport report, Uri url)
+    private string? Validate(ClusterReport report, Uri url)
     {
         _cluster ??= report.Cluster;
         if (report.Cluster is null || report.Cluster == _cluster)
@@ -191,13 +191,13 @@ internal sealed class ClusterSearch : IDisposable
             return null;
         }
 
-        string objection = $"{AuthorityOf(url)} belongs to cluster {report.Cluster}, not to cluster {_cluster}";
+        string problem = $"{AuthorityOf(url)} belongs to cluster {report.Cluster}, not to cluster {_cluster}";
         if (_otherClusters.Add(url))
         {
-            _onOtherCluster($"{objection}; it is skipped");
+            _onOtherCluster($"{problem}; it is skipped");
         }
 
-        return objection;
+        return problem;
     }
 
     /// <summary>

@@ -49,7 +49,7 @@ internal static class ClusterText
         {
             string part = member.Node == report.Leader ? "leader" : member.Suffrage;
             text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {part,-9} {member.Client,-22} {member.Peer}");
-            text.AppendLine(NoteFor(member, report));
+            text.AppendLine(RemarkFor(member, report));
         }
 
         if (Missing(report) is { } missing)
@@ -177,7 +177,7 @@ internal static class ClusterText
 
     private static bool Has(ClusterReport report, uint node) => report.Members.Any(member => member.Node == node);
 
-    private static string NoteFor(ClusterMember member, ClusterReport report)
+    private static string RemarkFor(ClusterMember member, ClusterReport report)
     {
         bool isBroughtUp = member.Suffrage == ClusterMember.Learner || member.SnapshotBytes is not null;
         string note = !IsLinked(member, report) ? HasAnswered(member)

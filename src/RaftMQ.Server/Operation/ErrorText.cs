@@ -8,7 +8,9 @@ internal static partial class ErrorText
 {
     private const int MostOfAnAnswer = 1_000;
 
-    /// <summary>An error advises requests. In a terminal, commands do the same.</summary>
+    /// <summary>
+    /// The advice in an error names HTTP requests. A terminal shows the matching commands instead.
+    /// </summary>
     private static readonly (string Request, string Command)[] Commands =
     [
         ("PUT /v1/queues/", "raftmq queue create "),

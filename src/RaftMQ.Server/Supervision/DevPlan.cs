@@ -34,7 +34,7 @@ internal sealed record DevPlan(int FirstClientPort, IReadOnlyList<DevNode> Nodes
     /// Creates the plan for a new cluster of the nodes 1 to <paramref name="nodes"/>.
     /// </summary>
     /// <exception cref="CommandFailedException">A client port is in use.</exception>
-    public static DevPlan Found(int firstClientPort, int nodes)
+    public static DevPlan Create(int firstClientPort, int nodes)
     {
         var plan = new DevPlan(
             firstClientPort, [.. Enumerable.Range(1, nodes).Select(number => new DevNode(number, 0, Joins: false))]);

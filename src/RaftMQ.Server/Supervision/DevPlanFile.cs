@@ -26,7 +26,7 @@ internal static class DevPlanFile
                     AmqpPort = PortOf(node, "amqpPort"),
                     ManagementPort = PortOf(node, "managementPort"),
                 })]);
-            return ObjectionTo(plan) is { } objection ? throw new JsonException(objection) : plan;
+            return Validate(plan) is { } problem ? throw new JsonException(problem) : plan;
         }
         catch (FileNotFoundException)
         {
@@ -88,7 +88,7 @@ internal static class DevPlanFile
     private static int PortOf(JsonElement node, string name) =>
         node.TryGetProperty(name, out JsonElement port) ? port.GetInt32() : 0;
 
-    private static string? ObjectionTo(DevPlan plan)
+    private static string? Validate(DevPlan plan)
     {
         int[] numbers = [.. plan.Nodes.Select(node => node.Number)];
         bool areNumbers = numbers.Length >= 1 && numbers[0] >= 1

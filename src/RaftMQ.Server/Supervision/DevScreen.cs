@@ -74,13 +74,13 @@ internal sealed class DevScreen
 
     /// <summary>A node was removed, and its process has ended.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="objection">Why its folder still exists, or null.</param>
-    public void Removed(int node, string? objection) => Event(
-        $"node {node}", objection is null ? "has left; its folder is removed"
-        : Yellow($"has left; its folder cannot be removed: {objection}"));
+    /// <param name="problem">Why its folder still exists, or null.</param>
+    public void Removed(int node, string? problem) => Event(
+        $"node {node}", problem is null ? "has left; its folder is removed"
+        : Yellow($"has left; its folder cannot be removed: {problem}"));
 
     /// <summary>The plan is invalid.</summary>
-    public void Objection(string why) => Event("cluster", Yellow(why));
+    public void InvalidPlan(string why) => Event("cluster", Yellow(why));
 
     public void Ended(int node, int exitCode, string why, TimeSpan? restartIn) => Event(
         $"node {node}",

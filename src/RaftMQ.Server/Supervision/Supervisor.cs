@@ -18,7 +18,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private readonly List<Task> _removals = [];
     private readonly long _started = Environment.TickCount64;
     private DevPlan _plan = first;
-    private string? _objection;
+    private string? _problem;
     private ulong _leadersTerm;
     private volatile bool _tableIsShown;
     private int _killed;
@@ -70,15 +70,15 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         try
         {
             _plan = folder.ReadPlan() ?? _plan;
-            _objection = null;
+            _problem = null;
         }
         catch (CommandFailedException wrong)
         {
             // The user has changed the file by hand. The running nodes continue.
-            if (wrong.Message != _objection)
+            if (wrong.Message != _problem)
             {
-                _objection = wrong.Message;
-                screen.Objection(wrong.Message);
+                _problem = wrong.Message;
+                screen.InvalidPlan(wrong.Message);
             }
         }
 

@@ -87,7 +87,7 @@ internal sealed partial class Clients
     public int NextNumber() => ++_lastNumber;
 
     /// <summary>
-    /// Requires that a process that ended in order has answered every client. Its successor in the
+    /// Requires that a process that stopped normally answered every client. Its successor in the
     /// same process still answers some of them.
     /// </summary>
     public void RequireAnswered(SimulatedNode node, int kept)

@@ -77,7 +77,7 @@ internal sealed partial class SimulatedNetwork
             Link theirs = this[other, node.Id];
             if (theirs.ConnectedProcess == node.ProcessNumber)
             {
-                // If this news is lost, too, the other node's keep-alive notices it.
+                // If the link is cut, only the other node's keep-alive notices the end.
                 long wait = this[node.Id, other].IsCut ? KeepAliveUs : _random.Between(50, 1_000);
                 LoseIn(wait, other, node.Id, node.ProcessNumber);
             }

@@ -35,7 +35,7 @@ internal sealed partial class SimulatedNode
                 StartOver("it abandons its cluster", damage: null);
                 break;
             case ReplicaEndReason.VersionRefused:
-                OnVersionRefused(Program.Understands.ObjectionTo(end.ClusterVersion)!);
+                OnVersionRefused(Program.Understands.Validate(end.ClusterVersion)!);
                 break;
             default:
                 RecordReturn();

@@ -58,7 +58,7 @@ internal sealed class SimulatedProcess : IDisposable
     /// <summary>What the cluster had committed when this process started.</summary>
     public ulong CommittedAtStart { get; }
 
-    /// <summary>Whether the process stands still. Its clocks continue.</summary>
+    /// <summary>Whether the process is paused. Its clocks continue.</summary>
     public bool IsPaused { get; private set; }
 
     /// <summary>Whether the replica was asked to stop.</summary>

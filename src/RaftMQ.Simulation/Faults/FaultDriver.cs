@@ -114,7 +114,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     /// change, the requested changes and the logs may lead to. A node that may be removed does not
     /// count. A vulnerable node counts as soon as it is named.
     /// </summary>
-    public bool KeepsSoundMajority(ClusterChange change)
+    public bool KeepsIntactMajority(ClusterChange change)
     {
         Membership[] mayBeInForce = cluster.Model.Configurations.MayBeInForce();
         ClusterChange[] changes = [.. Changes, change];

@@ -60,7 +60,7 @@ internal sealed class MembershipChanges(SimulatedCluster cluster, RandomSource r
     private void Ask(SimulatedNode? asked, Membership membership)
     {
         if (asked is not { IsRunning: true } || Draw(membership, (uint)asked.Id) is not { } change
-            || !cluster.Faults.KeepsSoundMajority(change))
+            || !cluster.Faults.KeepsIntactMajority(change))
         {
             return;
         }

@@ -17,7 +17,7 @@ internal enum FrameType : byte
     /// <summary>A part of a log entry that the state needs.</summary>
     EntryPart = 3,
 
-    /// <summary>The end, with the number of these parts.</summary>
+    /// <summary>The last frame. It contains the number of entry parts.</summary>
     End = 4,
 }
 

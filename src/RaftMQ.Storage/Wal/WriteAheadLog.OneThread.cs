@@ -38,7 +38,7 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>Does a small part of the background work of log and writer.</summary>
-    /// <param name="idle">Whether there was no batch for a moment.</param>
+    /// <param name="idle">Whether no batch has arrived recently.</param>
     /// <returns>Whether there is more to do.</returns>
     /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used
     /// again.</exception>

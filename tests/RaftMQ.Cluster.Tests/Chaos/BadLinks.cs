@@ -22,7 +22,7 @@ public sealed class BadLinks : IDisposable
     private static readonly TimeSpan DisturbanceInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StandsStill = TimeSpan.FromMilliseconds(300);
 
-    private readonly string? _objection = NetworkNamespace.Objection();
+    private readonly string? _whyUnavailable = NetworkNamespace.WhyUnavailable();
     private readonly Random _random = new(ChaosSettings.Seed);
     private readonly CancellationTokenSource _stop = new();
     private TestBed? _testBed;
@@ -32,8 +32,8 @@ public sealed class BadLinks : IDisposable
     public async Task Bad_links_cause_no_elections_after_the_timeout_has_adapted()
     {
         Assert.SkipWhen(
-            _objection is not null,
-            $"no network can be created here ({_objection}): run as root, with iproute2, to test bad links");
+            _whyUnavailable is not null,
+            $"no network can be created here ({_whyUnavailable}): run as root, with iproute2, to test bad links");
         _testBed = new TestBed(Nodes, ChaosSettings.Seed);
         await _testBed.StartAsync();
         foreach (Link link in _testBed.Network.Proxy.Links)

@@ -44,7 +44,7 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
     private bool IsSingle => episode.PlannedFaults.Count == 1;
 
     /// <summary>The exceeded bounds, as text.</summary>
-    public IEnumerable<string> ObjectionsTo(EpisodeReport report)
+    public IEnumerable<string> ViolationsIn(EpisodeReport report)
     {
         if (!report.IsAnotherTerm && episode.PlannedFaults.FirstOrDefault(HasToDepose) is { } plannedFault)
         {

@@ -38,7 +38,7 @@ internal sealed record EpisodeReport(
     string Failures)
 {
     /// <summary>The exceeded bounds. If there are any, the episode is repeated.</summary>
-    public IReadOnlyList<string> Objections { get; init; } = [];
+    public IReadOnlyList<string> Violations { get; init; } = [];
 
     /// <summary>Whether this is the repetition of an episode.</summary>
     public bool IsRepeated { get; init; }
@@ -49,12 +49,12 @@ internal sealed record EpisodeReport(
             CultureInfo.InvariantCulture,
             $"interrupted for {Silence.TotalSeconds,5:0.00} s, acknowledged again after {Again.TotalSeconds,5:0.00} s, stable "
             + $"after {Well.TotalSeconds,5:0.00} s, {Refused,4} refused, {Unknown,3} unknown");
-        string objections = string.Concat(Objections.Select(objection => $"; OVER THE LIMIT: {objection}"));
+        string violations = string.Concat(Violations.Select(violation => $"; OVER THE LIMIT: {violation}"));
         return string.Create(
             CultureInfo.InvariantCulture,
             $@"{From:mm\:ss}-{To:mm\:ss}{(IsRepeated ? ", repeated" : "")}  {recovery} "
             + $"(election timeout {ElectionTimeout.TotalMilliseconds,4:0} ms), "
-            + $"leader {Leader}: {string.Join("; ", Seen)}{objections}");
+            + $"leader {Leader}: {string.Join("; ", Seen)}{violations}");
     }
 }
 

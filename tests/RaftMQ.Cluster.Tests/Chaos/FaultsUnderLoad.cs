@@ -11,7 +11,7 @@ public sealed class FaultsUnderLoad : IDisposable
 {
     private readonly Plan _plan = ChaosSettings.Plan;
     private readonly List<EpisodeReport> _episodes = [];
-    private readonly string? _objection = NetworkNamespace.Objection();
+    private readonly string? _whyUnavailable = NetworkNamespace.WhyUnavailable();
     private TestBed? _testBed;
     private long _began;
 
@@ -25,8 +25,8 @@ public sealed class FaultsUnderLoad : IDisposable
         }
 
         Assert.SkipWhen(
-            _objection is not null,
-            $"no network can be created here ({_objection}): run as root, with iproute2, to test faults of the network");
+            _whyUnavailable is not null,
+            $"no network can be created here ({_whyUnavailable}): run as root, with iproute2, to test faults of the network");
         _testBed = new TestBed(_plan.Nodes, ChaosSettings.Seed);
         TestLength.Print($"seed {ChaosSettings.Seed}; {_plan}");
         if (!SteppedClock.IsAvailable)
@@ -40,7 +40,7 @@ public sealed class FaultsUnderLoad : IDisposable
         foreach (Episode episode in _plan.Episodes)
         {
             well = await RunAsync(_testBed, episode, well);
-            if (_episodes[^1].Objections.Count > 0)
+            if (_episodes[^1].Violations.Count > 0)
             {
                 well = await RunAsync(_testBed, episode, well, again: true);
             }
@@ -51,7 +51,7 @@ public sealed class FaultsUnderLoad : IDisposable
         double rate = (_testBed.Accounting.Acknowledged + _testBed.Accounting.Popped) / (took - silent).TotalSeconds;
         await VerifyAsync(_testBed, took, silent, rate);
         _episodes.Where(episode => episode.IsRepeated)
-            .SelectMany(episode => episode.Objections.Select(objection => $"{objection}: {episode}"))
+            .SelectMany(episode => episode.Violations.Select(violation => $"{violation}: {episode}"))
                 .ShouldBeEmpty(_testBed.Cluster.Outputs());
         rate.ShouldBeGreaterThanOrEqualTo(ChaosSettings.LeastOperationsPerSecond);
     }
@@ -109,7 +109,7 @@ public sealed class FaultsUnderLoad : IDisposable
         { IsRepeated = again };
         report = report with
         {
-            Objections = [.. new Bounds(episode, Longer(before.ElectionTimeout, well.ElectionTimeout)).ObjectionsTo(report)],
+            Violations = [.. new Bounds(episode, Longer(before.ElectionTimeout, well.ElectionTimeout)).ViolationsIn(report)],
         };
         _episodes.Add(report);
         TestLength.Print($"{_episodes.Count,3}  {report}");

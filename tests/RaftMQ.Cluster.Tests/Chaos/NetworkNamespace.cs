@@ -24,7 +24,7 @@ internal sealed partial class NetworkNamespace : IDisposable
 
     /// <summary>Whether this machine allows tests to create networks.</summary>
     /// <returns>Null if it does; otherwise the reason.</returns>
-    public static string? Objection()
+    public static string? WhyUnavailable()
     {
         try
         {
@@ -35,9 +35,9 @@ internal sealed partial class NetworkNamespace : IDisposable
             trial.Configure("link add name a type veth peer name b");
             return null;
         }
-        catch (InvalidOperationException objection)
+        catch (InvalidOperationException problem)
         {
-            return objection.Message;
+            return problem.Message;
         }
     }
 

@@ -104,8 +104,8 @@ public sealed class Decision14_ClusterVersion
     [InlineData(1, 1, 2, "the cluster is at version 2, and this program understands version 1: run a newer raftmq on this node")]
     [InlineData(2, 3, 1,
         "the cluster is at version 1, and this program understands versions 2 to 3: run an older raftmq on this node")]
-    public void An_unsupported_version_is_refused_with_advice(int oldest, int newest, int version, string? objection) =>
-        new ClusterVersions(oldest, newest).ObjectionTo(version).ShouldBe(objection);
+    public void An_unsupported_version_is_refused_with_advice(int oldest, int newest, int version, string? problem) =>
+        new ClusterVersions(oldest, newest).Validate(version).ShouldBe(problem);
 
     [Fact]
     public void Unknown_versions_include_no_version()

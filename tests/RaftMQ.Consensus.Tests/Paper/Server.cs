@@ -315,6 +315,7 @@ internal sealed class Server
             BootstrapEntry.Position.Term,
             EntryKind.Bootstrap,
             default,
-            new BootstrapEntry(new ClusterId(1), members[0].Server, new Membership(members), ReadOnlyMemory<byte>.Empty).Encode());
+            new BootstrapEntry(
+                new ClusterId(1), members[0].Server, new Membership(members), ReadOnlyMemory<byte>.Empty).Encode());
     }
 }

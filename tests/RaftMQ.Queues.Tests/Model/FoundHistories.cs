@@ -6,8 +6,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Queues.Tests.Model;
 
 /// <summary>
-/// The shortest histories of differences that random ones found. Each entry is compared with the
-/// model.
+/// Random histories found these differences, which were then shortened. Each entry is compared with
+/// the model.
 /// </summary>
 public sealed class FoundHistories
 {

@@ -42,7 +42,7 @@ internal sealed class BatchCluster
 
     public void SendToLeader(ReadOnlyMemory<byte> entry) => _messages.Add((Leader, entry));
 
-    /// <summary>Something happens.</summary>
+    /// <summary>Makes one random step.</summary>
     public void Step()
     {
         BatchNode node = Nodes[_random.Next(Nodes.Count)];
@@ -73,7 +73,7 @@ internal sealed class BatchCluster
                 node.Restart();
                 break;
             default:
-                // The leader takes a live process for dead.
+                // The leader ends the run of a process that is still alive.
                 if (Leader.LiveRunOf(node.Id) is { } run)
                 {
                     Append(BatchWriter.Alone(new EndRun(run)));
@@ -135,7 +135,7 @@ internal sealed class BatchCluster
     public static byte[] PublishOf(string name, int bytes) =>
         Request.Encode(new Publish(MessageContent.For(s_queue, Encoding.UTF8.GetBytes(name.PadRight(bytes, '.')))));
 
-    /// <summary>The oldest message arrives, often also later ones before it.</summary>
+    /// <summary>Delivers a message. Later messages often overtake the oldest one.</summary>
     private void Deliver()
     {
         if (_messages.Count == 0)

@@ -24,7 +24,7 @@ public sealed class Sending
     }
 
     [Fact]
-    public void What_waits_is_sent_together()
+    public void Waiting_requests_are_sent_together()
     {
         Add(3);
         _sender.Send(0);

@@ -9,7 +9,7 @@ namespace RaftMQ.Replica.Tests.Parts;
 public sealed class AddressCheckTests
 {
     [Fact]
-    public void A_configuration_file_like_the_members_is_not_reported()
+    public void A_configuration_file_that_matches_the_members_is_not_reported()
     {
         var node = new SingleNode();
         new AddressCheck(node.Context, new PeerDirectory(node.Context)).CheckFile();

@@ -13,7 +13,7 @@ namespace RaftMQ.Replica.Tests.Parts;
 public sealed class EntrySourcesTests
 {
     [Fact]
-    public void Time_comes_before_requests_because_they_may_fill_the_log()
+    public void Time_is_advanced_before_requests_can_fill_the_log()
     {
         var node = new SingleNode();
         var delayed = new Publish(MessageContent.For(QueueName.Of("orders"), default)) { DelayMs = 1 };

@@ -51,7 +51,7 @@ public sealed class PeerDirectoryTests
     }
 
     [Fact]
-    public void Strangers_do_not_displace_nodes_that_have_a_link()
+    public void Unknown_nodes_do_not_displace_nodes_that_have_a_link()
     {
         Meet(2, ClusterId.None);
         _peers.OnLinkUp(new ServerId(new NodeId(2), 1), default);
@@ -61,7 +61,7 @@ public sealed class PeerDirectoryTests
         }
 
         _peers.TryGetIdentity(new NodeId(2), out _).ShouldBeTrue();
-        _peers.TryGetIdentity(new NodeId(999), out _).ShouldBeTrue("the newest stranger replaces another one");
+        _peers.TryGetIdentity(new NodeId(999), out _).ShouldBeTrue("the newest unknown node replaces another one");
         _peers.Identities.Count().ShouldBeLessThanOrEqualTo(4 * Membership.MaxMembers);
     }
 

@@ -56,7 +56,7 @@ internal sealed class SingleNode : IReplicaPorts
     /// <summary>The first entry of the log. It creates the cluster.</summary>
     public LogEntry FirstEntry { get; }
 
-    /// <summary>What the last entry led to.</summary>
+    /// <summary>The results of the last entry.</summary>
     public EngineResults Results { get; } = new();
 
     /// <summary>What the part asked of the disk.</summary>

@@ -144,7 +144,7 @@ public sealed class MessageCommands
     }
 
     [Fact]
-    public async Task A_look_at_messages_receives_nothing()
+    public async Task Peek_does_not_receive_messages()
     {
         using FakeApi api = new FakeApi().On(
             "GET /v1/queues/jobs/messages?state=parked&limit=10&maxBodyBytes=1048576",

@@ -18,7 +18,7 @@ public sealed class Tables
         Example().Text(isTerminal: false).ShouldBe("jobs\t12\ta\\tb\na\t3\t");
 
     [Fact]
-    public void Only_people_get_long_values_cut()
+    public void Long_values_are_cut_only_in_tables_for_people()
     {
         var table = new Table();
         table.Add(new string('x', 100));

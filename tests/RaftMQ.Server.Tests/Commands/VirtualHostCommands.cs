@@ -4,7 +4,7 @@ namespace RaftMQ.Server.Tests.Commands;
 public sealed class VirtualHostCommands
 {
     [Fact]
-    public async Task They_are_created_listed_and_deleted()
+    public async Task Virtual_hosts_are_created_listed_and_deleted()
     {
         using FakeApi api = new FakeApi()
             .On("PUT /v1/vhosts/a%2Fb", """{"vhost":"a/b","created":true}""", 201)
@@ -17,7 +17,7 @@ public sealed class VirtualHostCommands
     }
 
     [Fact]
-    public async Task Every_request_of_a_command_works_in_the_given_one()
+    public async Task Every_request_of_a_command_uses_the_given_virtual_host()
     {
         using FakeApi api = new FakeApi()
             .On("GET /v1/queues?limit=1000&vhost=a%2Fb", """{"queues":[],"next":null}""")

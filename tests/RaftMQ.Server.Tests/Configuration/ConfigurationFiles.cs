@@ -123,7 +123,7 @@ public sealed class ConfigurationFiles
     [InlineData("[]", "config.json: a list instead of an object")]
     [InlineData("{}", "config.json: the key \"nodeId\" is missing")]
     [InlineData("""{"nodeID": 1}""", "config.json: the key \"nodeID\" is not known; the nearest is \"nodeId\"")]
-    [InlineData("""{"nodeId": 1, "nodeId": 2}""", "config.json: the key \"nodeId\" stands twice")]
+    [InlineData("""{"nodeId": 1, "nodeId": 2}""", "config.json: the key \"nodeId\" occurs twice")]
     [InlineData("""{"nodeId": "1"}""", "config.json: nodeId: a string instead of a number")]
     [InlineData("""{"nodeId": 0}""", "config.json: nodeId: 0 is not a whole number from 1 to")]
     [InlineData("""{"nodeId": 1.5}""", "config.json: nodeId: 1.5 is not a whole number")]
@@ -193,7 +193,7 @@ public sealed class ConfigurationFiles
         "\"nodeId\": 1, \"timeouts\": {\"requestMs\": 100}", "timeouts.requestMs: 100 is less than timeouts.leaderWaitMs")]
     [InlineData("\"nodeId\": 1, \"wal\": {\"segmentBytes\": 18000000}", "wal.segmentBytes: 18000000 is not a multiple of 4096")]
     [InlineData(
-        "\"nodeId\": 1, \"limits\": {\"maxBytes\": 10}", "limits.maxBytes: 10 has no room for one message")]
+        "\"nodeId\": 1, \"limits\": {\"maxBytes\": 10}", "limits.maxBytes: 10 is too small for one message")]
     [InlineData(
         "\"nodeId\": 1, \"budgets\": {\"memoryBytes\": 50000000}",
         "budgets.memoryBytes: 50000000 is less than what requests under way may take by themselves, 142606336")]

@@ -48,9 +48,11 @@ public sealed class OpenApi : IAsyncLifetime
         foreach ((string method, string path, JsonElement operation) in Operations().Where(each => each.Path.StartsWith("/v1/queues", StringComparison.Ordinal)))
         {
             string target = path.Replace("{queue}", "jobs", StringComparison.Ordinal);
-            JsonElement[] parameters = [.. Parameters(operation), .. Parameters(_document.GetProperty("paths").GetProperty(path))];
+            JsonElement[] parameters =
+                [.. Parameters(operation), .. Parameters(_document.GetProperty("paths").GetProperty(path))];
             ShouldName(
-                await SendAsync(method, target + "?noSuchParameter=1", null), parameters.Where(parameter => !IsOfRawBody(parameter)));
+                await SendAsync(method, target + "?noSuchParameter=1", null),
+                parameters.Where(parameter => !IsOfRawBody(parameter)));
             if (parameters.Any(IsOfRawBody))
             {
                 ShouldName(await SendAsync(method, target + "?raw=true&noSuchParameter=1", null), parameters);
@@ -115,13 +117,16 @@ public sealed class OpenApi : IAsyncLifetime
     private static void ShouldName(Reply refusal, IEnumerable<JsonElement> parameters)
     {
         string names = string.Join(", ", parameters.Select(Name));
-        refusal.Detail.ShouldEndWith(names.Length == 0 ? "This request has none." : $"The parameters are {names}.", Case.Sensitive);
+        refusal.Detail.ShouldEndWith(
+            names.Length == 0 ? "This request has none." : $"The parameters are {names}.", Case.Sensitive);
     }
 
     private static void ShouldHaveRange(JsonElement schema, ValueRange range) =>
         (schema.GetProperty("minimum").GetInt64(), schema.GetProperty("maximum").GetInt64()).ShouldBe((range.Min, range.Max));
 
-    /// <summary>Requires that each field of a value is described, and each required field is there.</summary>
+    /// <summary>
+    /// Requires that each field of a value is described, and each required field is there.
+    /// </summary>
     private void ShouldFit(JsonElement value, JsonElement schema, string place)
     {
         schema = Resolve(schema);
@@ -153,19 +158,21 @@ public sealed class OpenApi : IAsyncLifetime
 
     private IEnumerable<JsonElement> Parameters(JsonElement operation) =>
         operation.TryGetProperty("parameters", out JsonElement parameters)
-            ? parameters.EnumerateArray().Select(Resolve).Where(parameter => parameter.GetProperty("in").GetString() == "query") : [];
+            ? parameters.EnumerateArray().Select(Resolve).Where(parameter =>
+                parameter.GetProperty("in").GetString() == "query") : [];
 
     private static bool IsOfRawBody(JsonElement parameter) => parameter.GetProperty("description").GetString() == "of a raw body";
 
     private static string Name(JsonElement parameter) => parameter.GetProperty("name").GetString()!;
 
-    /// <summary>The fields in the words of a refusal.</summary>
+    /// <summary>The fields that the text of a refusal names.</summary>
     private static string[] FieldsOf(Reply reply) => reply.Detail.Split("The fields are ")[1].TrimEnd('.').Split(", ");
 
     private string[] FieldsOf(JsonElement body)
     {
         JsonElement schema = Resolve(body.GetProperty("content").GetProperty("application/json").GetProperty("schema"));
-        IEnumerable<JsonElement> schemas = schema.TryGetProperty("oneOf", out JsonElement choices) ? choices.EnumerateArray() : [schema];
+        IEnumerable<JsonElement> schemas =
+            schema.TryGetProperty("oneOf", out JsonElement choices) ? choices.EnumerateArray() : [schema];
         return [.. schemas.SelectMany(each => Resolve(each).GetProperty("properties").EnumerateObject()).Select(field => field.Name)];
     }
 

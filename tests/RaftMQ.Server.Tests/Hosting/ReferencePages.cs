@@ -33,7 +33,8 @@ public sealed partial class ReferencePages
         scripts.ShouldNotBeEmpty();
         foreach (string script in scripts)
         {
-            (await client.GetStringAsync($"{ReferencePage.Path}/{script}", TestContext.Current.CancellationToken)).ShouldNotBeEmpty();
+            (await client.GetStringAsync($"{ReferencePage.Path}/{script}", TestContext.Current.CancellationToken))
+                .ShouldNotBeEmpty();
         }
 
         (await client.GetStringAsync("/v1/openapi.json", TestContext.Current.CancellationToken)).ShouldBe("the API");

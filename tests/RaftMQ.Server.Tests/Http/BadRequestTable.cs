@@ -3,7 +3,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>A request that is wrong, and what must come of it.</summary>
+/// <summary>An invalid request and its expected answer.</summary>
 /// <param name="Name">What is wrong with it.</param>
 /// <param name="Request">Its bytes.</param>
 /// <param name="Reason">The reason that the answer must give; its status follows from it.</param>
@@ -12,7 +12,7 @@ public sealed record BadRequestCase(string Name, byte[] Request, Reason Reason, 
 {
     public override string ToString() => Name;
 
-    /// <summary>Holds an answer to the contract of a malformed request.</summary>
+    /// <summary>Checks the answer to a malformed request.</summary>
     internal void ShouldBeAnsweredBy(Reply reply)
     {
         string path = Encoding.UTF8.GetString(Request).Split(' ')[1];
@@ -23,8 +23,8 @@ public sealed record BadRequestCase(string Name, byte[] Request, Reason Reason, 
 }
 
 /// <summary>
-/// All malformed requests that we know; sizes are for <see cref="MaxMessageBytes"/>. Real
-/// clusters are held to it too.
+/// All known kinds of malformed requests. Sizes are for <see cref="MaxMessageBytes"/>. The cluster
+/// tests use this table, too.
 /// </summary>
 internal static class BadRequestTable
 {

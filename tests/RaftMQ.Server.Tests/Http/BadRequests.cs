@@ -1,7 +1,7 @@
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// Every way to ask wrongly gets an answer that says what is wrong; nothing of it reaches the node.
+/// Every invalid request gets an answer that names the error. It never reaches the node.
 /// </summary>
 public sealed class BadRequests
 {
@@ -21,7 +21,7 @@ public sealed class BadRequests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public async Task Are_answered_with_what_is_wrong(int number, string name)
+    public async Task An_invalid_request_gets_an_answer_that_names_the_error(int number, string name)
     {
         BadRequestCase wrong = BadRequestTable.All.ElementAt(number);
         wrong.Name.ShouldBe(name);
@@ -34,6 +34,6 @@ public sealed class BadRequests
     }
 
     [Fact]
-    public void There_are_at_least_sixty_and_no_two_are_the_same() =>
+    public void The_table_has_at_least_sixty_different_requests() =>
         BadRequestTable.All.Select(each => each.Name).Distinct().Count().ShouldBeGreaterThanOrEqualTo(60);
 }

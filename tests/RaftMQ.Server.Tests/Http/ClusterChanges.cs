@@ -5,7 +5,9 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary><c>/v1/cluster</c>: what is asked of the node, and what its answers become.</summary>
+/// <summary>
+/// <c>/v1/cluster</c>: HTTP requests become changes, and their results become HTTP answers.
+/// </summary>
 public sealed class ClusterChanges
 {
     private const string Addresses = """{"client": "10.0.0.4:8080", "peer": "10.0.0.4:7001"}""";
@@ -47,8 +49,8 @@ public sealed class ClusterChanges
     }
 
     [Theory]
-    [InlineData("PUT", "/v1/cluster/members/0", Addresses, 400, "bad-member", "0 is no number of a node")]
-    [InlineData("DELETE", "/v1/cluster/members/four", null, 400, "bad-member", "four is no number of a node")]
+    [InlineData("PUT", "/v1/cluster/members/0", Addresses, 400, "bad-member", "0 is not a node number")]
+    [InlineData("DELETE", "/v1/cluster/members/four", null, 400, "bad-member", "four is not a node number")]
     [InlineData("PUT", Path, "", 400, "missing-field", "is missing. Send")]
     [InlineData("PUT", Path, """{"client": "10.0.0.4:8080"}""", 400, "missing-field", "is missing. Send")]
     [InlineData("PUT", Path, """{"client": "10.0.0.4:8080", "peer": "10.0.0.4"}""", 400, "bad-member", "has no port")]
@@ -96,7 +98,7 @@ public sealed class ClusterChanges
     [InlineData("POST", Path, Addresses, 405, "method-not-allowed", "DELETE, OPTIONS, PATCH, PUT")]
     [InlineData("GET", "/v1/cluster/leader", null, 405, "method-not-allowed", "PUT")]
     [InlineData("DELETE", "/v1/cluster/members/4/5", null, 404, "not-found", "/v1/cluster/members/4/5. GET /v1/openapi.json describes all paths.")]
-    public async Task What_is_wrong_is_said_and_nothing_is_asked(
+    public async Task An_invalid_change_is_refused_with_the_reason_and_does_not_reach_the_node(
         string method,
         string path,
         string? body,
@@ -112,14 +114,14 @@ public sealed class ClusterChanges
     }
 
     [Fact]
-    public async Task Ends_become_answers_and_a_node_that_does_not_lead_names_the_one_that_does()
+    public async Task Outcomes_become_answers_and_a_follower_names_the_leader()
     {
         await using Service service = await Service.StartAsync();
         (ChangeResult End, int Status, string? Reason)[] ends =
         [
             (new ChangeResult(ChangeOutcome.Refused, "node 4 is the last voter", null), 409, "change-refused"),
             (new ChangeResult(ChangeOutcome.Busy, null, null), 503, "change-under-way"),
-            (new ChangeResult(ChangeOutcome.TooFewVoters, "of the 2 voters that there would be", null), 503, "too-few-voters"),
+            (new ChangeResult(ChangeOutcome.TooFewVoters, "of the 2 future voters", null), 503, "too-few-voters"),
             (new ChangeResult(ChangeOutcome.OutcomeUnknown, null, null), 504, "outcome-unknown"),
             (new ChangeResult(ChangeOutcome.NotLeader, null, null), 503, "no-leader"),
             (new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(1)), 503, "no-leader"),
@@ -138,7 +140,7 @@ public sealed class ClusterChanges
     }
 
     [Fact]
-    public async Task The_report_names_every_member_and_how_far_the_others_are()
+    public async Task The_report_names_every_member_and_its_progress()
     {
         await using Service service = await Service.StartAsync();
         Member learner = Newcomer with { Suffrage = Suffrage.Learner, Replaces = new NodeId(2) };

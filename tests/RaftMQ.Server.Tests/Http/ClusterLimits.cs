@@ -34,7 +34,7 @@ public sealed class ClusterLimits
     [InlineData("""{"maxQueues":0}""", "bad-value", "a whole number from 1 to 1000000")]
     [InlineData("""{"maxQueues":"5"}""", "wrong-type", "is a string. It must be a number")]
     [InlineData("""{"maxQueue":5}""", "unknown-field", "there is no field \\\"maxQueue\\\". The fields are maxQueues, ")]
-    [InlineData("""{"maxBytes":5}""", "bad-limit", "limits.maxBytes: 5 has no room for one message of limits.maxMessageBytes, ")]
+    [InlineData("""{"maxBytes":5}""", "bad-limit", "limits.maxBytes: 5 is too small for one message of limits.maxMessageBytes, ")]
     [InlineData("""{"maxQueues":5,"maxQueues":6}""", "bad-json", "twice")]
     [InlineData("""{"maxQueues":""", "bad-json", "send {")]
     [InlineData("[]", "wrong-type", "the body is a list")]
@@ -51,7 +51,7 @@ public sealed class ClusterLimits
     }
 
     [Fact]
-    public async Task A_cluster_that_is_not_there_yet_has_no_limits()
+    public async Task An_uninitialised_node_has_no_cluster_limits()
     {
         await using Service service = await Service.StartAsync();
 

@@ -3,7 +3,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>The course's table, line by line: status and body to the byte.</summary>
+/// <summary>Each answer that the assignment specifies, with its exact status and body.</summary>
 public sealed class CourseContract
 {
     [Fact]
@@ -91,7 +91,7 @@ public sealed class CourseContract
     [InlineData("/topic")]
     [InlineData("/message/orders")]
     [InlineData("/v1/node")]
-    public async Task No_answer_may_be_stored(string path)
+    public async Task No_answer_may_be_cached(string path)
     {
         await using Service service = await Service.StartAsync();
 
@@ -130,12 +130,12 @@ public sealed class CourseContract
     }
 
     [Fact]
-    public async Task Fields_that_nobody_asked_for_and_a_query_are_ignored()
+    public async Task Unknown_fields_and_a_query_are_ignored()
     {
         await using Service service = await Service.StartAsync();
 
-        (await service.PutTopic("""{"id":1,"tags":[{"topic":"not this"}],"topic":"orders","message":null}""")).Status.ShouldBe(
-            201);
+        (await service.PutTopic("""{"id":1,"tags":[{"topic":"not this"}],"topic":"orders","message":null}"""))
+            .Status.ShouldBe(201);
         (await service.PutMessage("""{"when":null,"message":"one","topic":"orders"}""")).Status.ShouldBe(200);
         (await service.Get("/message/orders?x=1")).Body.ShouldContain("one");
     }
@@ -157,7 +157,7 @@ public sealed class CourseContract
     }
 
     [Fact]
-    public async Task A_request_given_up_by_its_client_is_given_up_at_the_node()
+    public async Task A_request_is_cancelled_on_the_node_when_its_client_cancels_it()
     {
         await using Service service = await Service.StartAsync();
         service.Node.Holds = true;
@@ -177,7 +177,7 @@ public sealed class CourseContract
     }
 
     [Fact]
-    public async Task The_clusters_limits_decide_and_not_the_nodes_file()
+    public async Task The_limits_of_the_cluster_override_the_configuration_file()
     {
         await using Service service = await Service.StartAsync(new EngineLimits { MaxMessageBytes = 10 });
         service.Node.Status = service.Node.Status with { Limits = new EngineLimits { MaxMessageBytes = 20 } };

@@ -8,7 +8,7 @@ namespace RaftMQ.Server.Tests.Http;
 public sealed class Diagnostics
 {
     [Fact]
-    public async Task A_node_tells_all_that_it_knows_about_itself()
+    public async Task A_node_reports_its_complete_status()
     {
         await using Service service = await Service.StartAsync();
         service.Node.Status = service.Node.Status with
@@ -62,7 +62,7 @@ public sealed class Diagnostics
     }
 
     [Fact]
-    public async Task A_node_tells_of_each_limit_how_much_of_it_is_in_use()
+    public async Task A_node_reports_the_use_of_each_limit()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { MaxConnections = 9 });
         service.Node.RequestsUnderWay = (11, 12);

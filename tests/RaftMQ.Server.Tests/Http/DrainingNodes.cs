@@ -3,8 +3,7 @@ using System.Text;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// A node that is about to stop sends its clients away with an answer, so that they lose no
-/// request.
+/// A draining node closes each connection after an answer, so that clients lose no request.
 /// </summary>
 public sealed class DrainingNodes
 {
@@ -33,7 +32,7 @@ public sealed class DrainingNodes
 
         service.Connections.BeginDraining();
 
-        // It asks for nothing of the kind, and reads until the server closes.
+        // The client does not ask to close the connection. It reads until the server closes it.
         Reply last = await RawRequest.SendAsync(
             service.Address,
             Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: test\r\n\r\n"));

@@ -15,7 +15,8 @@ public sealed class Exchanges
         (await service.Put(News, """{"type":"topic"}""")).Status.ShouldBe(200);
         (await service.Put(News, """{"type":"fanout"}""")).Reason.ShouldBe("exchange-differs");
         await service.Put("/v1/queues/a");
-        (await service.Post(News + "/bindings", """{"queue":"a","routingKey":"sport.*"}""")).ShouldAnswer(201, """{"id":1,"created":true}""");
+        (await service.Post(News + "/bindings", """{"queue":"a","routingKey":"sport.*"}"""))
+            .ShouldAnswer(201, """{"id":1,"created":true}""");
         (await service.Post(News + "/bindings", """{"queue":"b"}""")).Reason.ShouldBe("no-such-queue");
 
         JsonElement published = (await service.Post(News + "/messages", """{"body":"1:0","routingKey":"sport.chess"}""")).Json;
@@ -86,7 +87,8 @@ public sealed class Exchanges
         await service.Put("/v1/queues/in");
         await service.Put("/v1/queues/out");
         await service.Post("/v1/queues/in/messages", """{"body":"1"}""");
-        string receipt = (await service.Post("/v1/queues/in/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
+        string receipt =
+            (await service.Post("/v1/queues/in/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
         string body = $$"""
             {"settle":[{"queue":"in","outcome":"accept","receipts":["{{receipt}}"]}],"publish":[{"queue":"out","body":"2"}]}
             """;

@@ -12,8 +12,8 @@ using Refusal = RaftMQ.Queues.Results.Refusal;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// A node without Raft: the real queue engine behind a lock. Every request is committed at once,
-/// unless a test prescribes another end.
+/// A node without Raft: the real queue engine with a lock. Every request is committed at once,
+/// unless a test sets another outcome.
 /// </summary>
 internal sealed class FakeNode : IQueueService
 {
@@ -94,7 +94,7 @@ internal sealed class FakeNode : IQueueService
         return ChangeEnds;
     }
 
-    /// <summary>What a backup brings; it breaks off if it ends with null.</summary>
+    /// <summary>The pieces of a backup. If the last one is null, the backup fails there.</summary>
     public IReadOnlyList<byte[]?>? Backup { get; set; }
 
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -177,7 +177,8 @@ internal sealed class FakeNode : IQueueService
         {
             (OperationResult result, Task changed) = Apply(request);
             long waitMs = until - Environment.TickCount64;
-            bool isEmptyTake = request.Kind == OperationKind.Take && result.Reply.Refusal == Refusal.None && result.Messages.Count == 0;
+            bool isEmptyTake =
+                request.Kind == OperationKind.Take && result.Reply.Refusal == Refusal.None && result.Messages.Count == 0;
             if (!isEmptyTake || waitMs <= 0)
             {
                 return result;

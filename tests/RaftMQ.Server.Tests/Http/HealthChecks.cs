@@ -7,7 +7,7 @@ using RaftMQ.Node;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Load balancers and Kubernetes go by the status code alone.</summary>
+/// <summary>Load balancers and Kubernetes use only the status code.</summary>
 public sealed class HealthChecks
 {
     private static readonly NodeStatus Serving = new() { Phase = NodePhase.Member, Leader = new NodeId(2), IsCaughtUp = true };
@@ -83,7 +83,7 @@ public sealed class HealthChecks
     }
 
     [Fact]
-    public async Task A_node_is_alive_also_while_clients_that_say_nothing_keep_coming()
+    public async Task A_node_is_alive_while_silent_clients_keep_connecting()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { MaxConnections = 1 });
         var silent = new List<TcpClient>();

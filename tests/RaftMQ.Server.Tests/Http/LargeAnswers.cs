@@ -24,7 +24,7 @@ public sealed class LargeAnswers
     }
 
     [Fact]
-    public async Task A_message_comes_whole_to_a_client_that_has_closed_its_sending_side_and_had_to_wait()
+    public async Task A_half_closed_client_that_had_to_wait_gets_the_whole_message()
     {
         string message = new('m', 100_000);
         await using Service service = await ServiceWithAsync(message);

@@ -7,7 +7,7 @@ using RaftMQ.Http.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Bodies are received in bounded memory: one by one, and all together.</summary>
+/// <summary>The memory for request bodies is limited, for each body and for all together.</summary>
 public sealed class LargeBodies
 {
     private const int MaxBytes = 300_000;
@@ -15,7 +15,7 @@ public sealed class LargeBodies
     private readonly RequestReader _reader = new(maxLargeBytes: 500_000);
 
     [Fact]
-    public async Task What_does_not_fit_the_budget_is_refused_until_something_is_given_back()
+    public async Task A_body_beyond_the_budget_is_refused_until_memory_is_released()
     {
         var first = new Upload(contentLength: 300_000);
         await first.WriteAsync(100_000);
@@ -40,7 +40,7 @@ public sealed class LargeBodies
     }
 
     [Fact]
-    public async Task A_body_that_is_larger_than_the_budget_is_taken_alone_and_keeps_others_out()
+    public async Task A_body_larger_than_the_budget_is_accepted_alone_and_blocks_others()
     {
         var large = new Upload(contentLength: 600_000);
         await large.WriteAsync(100_000);
@@ -95,7 +95,7 @@ public sealed class LargeBodies
     }
 
     [Fact]
-    public async Task What_a_cut_body_took_of_the_budget_is_given_back()
+    public async Task The_memory_of_a_refused_body_is_released()
     {
         for (int i = 0; i < 10; i++)
         {

@@ -12,8 +12,7 @@ using Refusal = RaftMQ.Queues.Results.Refusal;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// Every refusal for a limit says which limit it is and its value, and when to come back where
-/// waiting helps.
+/// A refusal names the limit and its value. If waiting helps, it says when to try again.
 /// </summary>
 public sealed partial class LimitRefusals
 {
@@ -26,8 +25,8 @@ public sealed partial class LimitRefusals
         [Refusal.TooManyQueues, Refusal.TooManyMessages, Refusal.TooManyBytes, Refusal.MessageTooLarge, Refusal.TooManyKeys];
 
     /// <summary>
-    /// How requests end for a limit of a node: all limits but the disk's own end, which has no
-    /// number.
+    /// The outcome for each limit of a node. The size of the disk is left out, because it has no
+    /// value to report.
     /// </summary>
     public static TheoryData<RequestOutcome, NodeLimit> OfANode => new()
     {
@@ -60,7 +59,7 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
-    public void Every_limit_of_a_node_has_words_and_one_of_a_newer_node_has_none()
+    public void Every_known_limit_of_a_node_has_a_text_and_an_unknown_one_has_none()
     {
         foreach (NodeLimit limit in Enum.GetValues<NodeLimit>().Except([NodeLimit.None]))
         {
@@ -71,7 +70,7 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
-    public async Task A_body_that_is_too_large_is_told_how_large_it_may_be()
+    public async Task The_refusal_of_a_large_body_names_the_limit()
     {
         await using Service service = await Service.StartAsync();
         int most = HttpLimits.MaxBodyBytes(Service.SmallLimits);
@@ -83,7 +82,7 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
-    public async Task A_second_backup_is_told_that_there_is_one_at_a_time()
+    public async Task The_refusal_of_a_second_backup_names_the_limit()
     {
         await using Service service = await Service.StartAsync();
 
@@ -119,7 +118,7 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
-    public async Task What_is_not_even_HTTP_has_a_reason_too()
+    public async Task The_refusal_of_invalid_HTTP_has_a_reason()
     {
         await using Service service = await Service.StartAsync();
 
@@ -129,7 +128,7 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
-    public async Task A_connection_too_many_is_told_so_and_the_next_is_served_once_one_has_gone()
+    public async Task A_connection_over_the_limit_is_refused_until_another_one_closes()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { MaxConnections = 2 });
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
@@ -157,11 +156,11 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
-    public async Task Header_fields_that_take_longer_than_they_may_have_reason_and_limit_in_the_answer()
+    public async Task The_refusal_of_slow_header_fields_has_reason_and_limit()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { HeadersTimeoutMs = 1_000 });
 
-        // Well before the usual 15 s: it is the setting that counts.
+        // Much earlier than the default of 15 s, so the setting has an effect.
         Reply reply = await RawRequest
             .SendAsync(service.Address, "GET /status HTTP/1.1\r\nHost: t\r\n"u8.ToArray())
             .WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
@@ -174,7 +173,7 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
-    public async Task A_connection_that_is_silent_for_longer_than_it_may_is_closed()
+    public async Task An_idle_connection_is_closed_after_its_timeout()
     {
         await using Service service = await Service.StartAsync(http: new HttpOptions { KeepAliveMs = 1_000 });
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));

@@ -1,6 +1,6 @@
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Who only looks changes nothing.</summary>
+/// <summary>Requests that only read change nothing.</summary>
 public sealed class Looking
 {
     public static TheoryData<string> Paths =>

@@ -3,8 +3,8 @@ using RaftMQ.Http.Management;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>The management API as the clients of RabbitMQ use it. Statuses and fields were compared with
-/// RabbitMQ 3.10.</summary>
+/// <summary>The management API as the clients of RabbitMQ use it. Statuses and fields were compared
+/// with RabbitMQ 3.10.</summary>
 public sealed class ManagementApi
 {
     private const string Queue = "/api/queues/%2F/jobs";
@@ -44,7 +44,8 @@ public sealed class ManagementApi
     public async Task A_queue_is_declared_once_and_deleted()
     {
         await using Service service = await StartAsync();
-        const string Settings = """{"durable":true,"arguments":{"x-message-ttl":60000,"x-max-length":5,"x-queue-type":"quorum"}}""";
+        const string Settings =
+            """{"durable":true,"arguments":{"x-message-ttl":60000,"x-max-length":5,"x-queue-type":"quorum"}}""";
         (await service.Put(Queue, Settings)).ShouldAnswer(201, "");
         (await service.Put(Queue, Settings)).ShouldAnswer(204, "");
         Reply differs = await service.Put(Queue, "{}");
@@ -70,7 +71,7 @@ public sealed class ManagementApi
     [InlineData("ack_requeue_false", 0)]
     [InlineData("reject_requeue_true", 1)]
     [InlineData("reject_requeue_false", 0)]
-    public async Task A_message_is_looked_at_and_stays_if_the_client_wants(string mode, int left)
+    public async Task A_message_can_be_read_and_left_in_its_queue(string mode, int left)
     {
         await using Service service = await StartAsync();
         await service.Put(Queue);
@@ -176,12 +177,13 @@ public sealed class ManagementApi
         Should.Throw<RaftMQ.Broker.ProblemException>(() => PolicyPattern.FromRegex(regex));
 
     [Fact]
-    public async Task A_virtual_host_goes_with_its_queues()
+    public async Task A_virtual_host_is_deleted_with_its_queues()
     {
         await using Service service = await StartAsync();
         (await service.Put("/api/vhosts/test")).Status.ShouldBe(201);
         (await service.Put("/api/vhosts/test")).Status.ShouldBe(204);
-        (await service.Put("/api/permissions/test/guest", """{"configure":".*","write":".*","read":".*"}""")).Status.ShouldBe(204);
+        (await service.Put("/api/permissions/test/guest", """{"configure":".*","write":".*","read":".*"}"""))
+            .Status.ShouldBe(204);
         await service.Put("/api/queues/test/jobs");
         (await service.Get("/api/queues/%2F")).ShouldAnswer(200, "[]");
 
@@ -199,7 +201,8 @@ public sealed class ManagementApi
         await first.Put("/api/queues/test/jobs", """{"arguments":{"x-dead-letter-exchange":"dead","x-delivery-limit":3}}""");
         await first.Put("/api/exchanges/test/dead", """{"type":"headers"}""");
         await first.Post("/api/bindings/test/e/dead/q/jobs", """{"arguments":{"x-match":"any","size":1}}""");
-        await first.Put("/api/policies/test/short", """{"pattern":"^j","definition":{"max-length":7,"overflow":"reject-publish"}}""");
+        await first.Put(
+            "/api/policies/test/short", """{"pattern":"^j","definition":{"max-length":7,"overflow":"reject-publish"}}""");
         await first.Put("/api/policies/test/mirrored", """{"pattern":"^j","definition":{"ha-mode":"all"}}""");
         string definitions = (await first.Get("/api/definitions")).Body;
 
@@ -224,7 +227,8 @@ public sealed class ManagementApi
         Version.Parse(overview.GetProperty("rabbitmq_version").GetString()!).ShouldBeGreaterThan(new Version(3, 10));
         overview.GetProperty("product_name").GetString().ShouldBe("RaftMQ");
         (await service.Get("/api/feature-flags")).Body.ShouldContain("""{"name":"stream_queue","state":"enabled",""");
-        (await service.Get("/api/nodes?columns=name,running")).Json[0].GetRawText().ShouldBe("""{"name":"raftmq@1","running":true}""");
+        (await service.Get("/api/nodes?columns=name,running")).Json[0].GetRawText()
+            .ShouldBe("""{"name":"raftmq@1","running":true}""");
         (await service.Get("/api/aliveness-test/%2F")).Status.ShouldBe(503);
         service.Node.Status = service.Node.Status with { IsCaughtUp = true };
         (await service.Get("/api/aliveness-test/%2F")).ShouldAnswer(200, """{"status":"ok"}""");

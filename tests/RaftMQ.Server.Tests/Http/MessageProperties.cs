@@ -43,7 +43,8 @@ public sealed class MessageProperties
         await using Service service = await StartAsync();
         byte[] body = [0xFF, 0, .. Encoding.UTF8.GetBytes(new string('x', 50_000))];
         byte[] request = RawRequest.Bytes(
-            $"POST {Jobs}/messages?{query}messageId=m%201&type=t&priority=2", body, $"Content-Type: {type}", "RaftMQ-Header-Shop: 7");
+            $"POST {Jobs}/messages?{query}messageId=m%201&type=t&priority=2", body, $"Content-Type: {type}",
+            "RaftMQ-Header-Shop: 7");
 
         Reply published = await RawRequest.SendAsync(service.Address, request);
         JsonElement shown = (await service.Get(Jobs + "/messages?maxBodyBytes=0")).Json.GetProperty("messages")[0];
@@ -68,7 +69,8 @@ public sealed class MessageProperties
     {
         await using Service service = await StartAsync();
         await service.Post(
-            Jobs + "/messages", """{"body":"m","contentType":"a\nb","headers":{"a b":"x","line":"a\r\nb","größe":1,"good":true}}""");
+            Jobs + "/messages",
+            """{"body":"m","contentType":"a\nb","headers":{"a b":"x","line":"a\r\nb","größe":1,"good":true}}""");
 
         Reply message = await service.Post(Jobs + "/receive?raw=true");
 
@@ -97,7 +99,8 @@ public sealed class MessageProperties
         await using Service service = await StartAsync("""{"deadLetterQueue":"failed"}""");
         await service.Put("/v1/queues/failed");
         await service.Post(Jobs + "/messages", """{"body":"m"}""");
-        string receipt = (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
+        string receipt =
+            (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
 
         await service.Post(Jobs + "/settle", $$"""{"outcome":"reject","receipts":["{{receipt}}"]}""");
 

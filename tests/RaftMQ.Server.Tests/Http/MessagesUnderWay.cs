@@ -38,7 +38,8 @@ public sealed class MessagesUnderWay : IDisposable
     [InlineData("GET", "/message/jobs", null)]
     [InlineData("POST", Jobs + "/receive", null)]
     [InlineData("POST", Jobs + "/receive", """{"autoAccept":true}""")]
-    public async Task A_message_whose_client_is_gone_returns_as_if_nobody_had_received_it(string method, string path, string? body)
+    public async Task A_message_whose_client_is_gone_returns_as_if_nobody_had_received_it(
+        string method, string path, string? body)
     {
         await using Service service = await Service.StartAsync();
         await service.Put(Jobs);

@@ -8,14 +8,14 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// What an answer may claim: every outcome has one status, one reason, and says when to try again
-/// if trying again helps.
+/// Every outcome has one status and one reason. If a retry helps, the answer says when to try
+/// again.
 /// </summary>
 public sealed class OutcomeTable
 {
     /// <summary>
-    /// Nothing that HTTP clients can ask for is refused like this: it is about subscribed consumers,
-    /// sessions and runs.
+    /// HTTP clients never get these refusals. They are about subscribed consumers, sessions and
+    /// runs.
     /// </summary>
     private static readonly Refusal[] _notOfHttp =
     [
@@ -31,7 +31,7 @@ public sealed class OutcomeTable
     [InlineData(RequestOutcome.MemoryFull, 507, "memory-full", null)]
     [InlineData(RequestOutcome.Stopping, 503, "stopping", "1")]
     [InlineData(RequestOutcome.OutcomeUnknown, 504, "outcome-unknown", null)]
-    public async Task An_end_without_a_reply_says_what_is_certain(
+    public async Task An_outcome_without_a_reply_says_whether_the_request_may_have_been_done(
         RequestOutcome outcome,
         int status,
         string reason,
@@ -97,7 +97,7 @@ public sealed class OutcomeTable
     [InlineData(Refusal.QueueExists, 409, "queue-exists")]
     [InlineData(Refusal.NoSuchQueue, 404, "no-such-queue")]
     [InlineData(Refusal.None, 404, "empty")]
-    public async Task A_refusal_of_the_course_table_has_its_bare_body(Refusal refusal, int status, string reason)
+    public async Task A_refusal_that_the_assignment_specifies_has_exactly_its_body(Refusal refusal, int status, string reason)
     {
         await using Service service = await Service.StartAsync();
         service.Node.Prescribe(new RequestResult { Refusal = refusal });
@@ -170,7 +170,7 @@ public sealed class OutcomeTable
     }
 
     [Fact]
-    public async Task A_defect_is_called_one_and_the_next_request_is_served()
+    public async Task An_internal_error_is_reported_and_the_next_request_is_served()
     {
         await using Service service = await Service.StartAsync();
         service.Node.Prescribed = new OperationResult((RequestOutcome)200, null);

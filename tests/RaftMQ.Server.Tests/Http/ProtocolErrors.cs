@@ -3,8 +3,8 @@ using System.Text;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// What is not even HTTP is refused by the server before RaftMQ sees it: a status and no body, and
-/// the next connection is served.
+/// Kestrel refuses invalid HTTP before RaftMQ sees it, with a status and no body. It still serves
+/// the next connection.
 /// </summary>
 public sealed class ProtocolErrors
 {
@@ -19,7 +19,7 @@ public sealed class ProtocolErrors
     [InlineData("GET status HTTP/1.1\r\nHost: t\r\n\r\n", 405)]
     [InlineData("PUT /topic HTTP/1.1\r\nHost: t\r\nContent-Length: -1\r\n\r\n", 400)]
     [InlineData("PUT /topic HTTP/1.1\r\nHost: t\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", 400)]
-    public async Task Get_a_status_and_harm_nobody(string request, int status)
+    public async Task Invalid_HTTP_gets_a_status_and_does_not_affect_other_clients(string request, int status)
     {
         await using Service service = await Service.StartAsync();
 

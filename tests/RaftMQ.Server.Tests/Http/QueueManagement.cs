@@ -37,7 +37,8 @@ public sealed class QueueManagement
         await service.Put(Jobs);
         await service.Post(
             Jobs + "/messages", """{"messages":[{"body":"parked"},{"body":"held"},{"body":"ready"},{"body":"ready"},{"body":"delayed","delayMs":9}]}""");
-        string receipt = (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
+        string receipt =
+            (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
         await service.Post(Jobs + "/settle", $$"""{"outcome":"reject","receipts":["{{receipt}}"]}""");
         await service.Post(Jobs + "/receive");
 
@@ -73,7 +74,7 @@ public sealed class QueueManagement
     }
 
     [Fact]
-    public async Task A_look_brings_few_large_messages_at_a_time()
+    public async Task A_peek_returns_few_large_messages_at_a_time()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
         await service.Put(Jobs);
@@ -90,7 +91,8 @@ public sealed class QueueManagement
     {
         await using Service service = await Service.StartAsync(new EngineLimits { MaxMessagesPerPurge = 2 });
         await service.Put(Jobs);
-        await service.Post(Jobs + "/messages", $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("{\"body\":\"m\"}", 6))}}]}""");
+        await service.Post(
+            Jobs + "/messages", $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("{\"body\":\"m\"}", 6))}}]}""");
         await service.Post(Jobs + "/receive");
 
         (await service.Post(Jobs + "/purge")).Body.ShouldBe("""{"messages":5}""");
@@ -106,8 +108,10 @@ public sealed class QueueManagement
         await service.Put(Jobs);
         await service.Post(Jobs + "/messages", """{"body":"m"}""");
 
-        Reply refused = await service.Send(HttpMethod.Delete, Jobs + "?ifEmpty=true", cancellation: TestContext.Current.CancellationToken);
-        Reply deleted = await service.Send(HttpMethod.Delete, Jobs + "?ifUnused=true", cancellation: TestContext.Current.CancellationToken);
+        Reply refused =
+            await service.Send(HttpMethod.Delete, Jobs + "?ifEmpty=true", cancellation: TestContext.Current.CancellationToken);
+        Reply deleted =
+            await service.Send(HttpMethod.Delete, Jobs + "?ifUnused=true", cancellation: TestContext.Current.CancellationToken);
 
         (refused.Status, refused.Reason).ShouldBe((409, "queue-not-empty"));
         (deleted.Status, deleted.Body).ShouldBe((200, """{"messages":1}"""));
@@ -116,7 +120,8 @@ public sealed class QueueManagement
 
     private static string Names(Reply reply)
     {
-        IEnumerable<string?> names = reply.Json.GetProperty("queues").EnumerateArray().Select(queue => queue.GetProperty("queue").GetString());
+        IEnumerable<string?> names =
+            reply.Json.GetProperty("queues").EnumerateArray().Select(queue => queue.GetProperty("queue").GetString());
         return $"{string.Join(' ', names)}, next: {reply.Json.GetProperty("next").GetString() ?? "–"}";
     }
 }

@@ -82,18 +82,20 @@ public sealed class QueueRequests
     {
         await using Service service = await Service.StartAsync();
 
-        Reply reply = await service.Send(new HttpMethod(method), Jobs + path, body, cancellation: TestContext.Current.CancellationToken);
+        Reply reply =
+            await service.Send(new HttpMethod(method), Jobs + path, body, cancellation: TestContext.Current.CancellationToken);
 
         (reply.Status, reply.Reason).ShouldBe((404, "no-such-queue"));
         reply.Detail.ShouldContain("\"jobs\". Create it with PUT /v1/queues/jobs.");
     }
 
     [Fact]
-    public async Task Messages_are_received_in_order_with_what_is_known_of_them()
+    public async Task Messages_are_received_in_order_with_their_metadata()
     {
         await using Service service = await Service.StartAsync();
         await service.Put(Jobs);
-        Reply published = await service.Post(Jobs + "/messages", """{"messages":[{"body":"\"one\""},{"body":"two"},{"body":"three"}]}""");
+        Reply published =
+            await service.Post(Jobs + "/messages", """{"messages":[{"body":"\"one\""},{"body":"two"},{"body":"three"}]}""");
 
         Reply received = await service.Post(Jobs + "/receive", """{"maxMessages":2}""");
 

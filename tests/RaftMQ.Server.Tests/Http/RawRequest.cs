@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Requests as bytes, for what no HTTP library would send.</summary>
+/// <summary>Requests as raw bytes, for input that no HTTP library would send.</summary>
 internal static class RawRequest
 {
     /// <summary>
@@ -45,8 +45,8 @@ internal static class RawRequest
         }
         catch (IOException) when (answer.Length > 0 || closesSending)
         {
-            // The server cut a request it did not want to read to its end, or that had no end; what
-            // it answered has arrived before.
+            // The server closed the connection before the end of the request. Its answer has
+            // already arrived.
         }
 
         return Encoding.UTF8.GetString(answer.ToArray());

@@ -16,7 +16,8 @@ public sealed class RefusedUploads
     [InlineData("PUT /message", "Transfer-Encoding: chunked", "3938700\r\n", 413)]
     [InlineData("PUT /nothing-of-the-kind", "Content-Length: 60000000", "", 404)]
     [InlineData("GET /status", "Content-Length: 60000000", "", 200)]
-    public async Task The_answer_arrives(string firstLine, string length, string beforeBody, int status)
+    public async Task A_client_that_sends_too_much_can_read_the_refusal(
+        string firstLine, string length, string beforeBody, int status)
     {
         await using Service service = await Service.StartAsync();
         byte[] head = Encoding.ASCII.GetBytes(
@@ -29,7 +30,7 @@ public sealed class RefusedUploads
     }
 
     [Fact]
-    public async Task A_client_that_asks_first_is_refused_before_it_sends()
+    public async Task A_client_that_expects_100_Continue_is_refused_before_it_sends()
     {
         await using Service service = await Service.StartAsync();
         using var client = new HttpClient(new SocketsHttpHandler { Expect100ContinueTimeout = TimeSpan.FromMinutes(1) });
@@ -44,7 +45,7 @@ public sealed class RefusedUploads
     }
 
     [Fact]
-    public async Task The_connection_goes_on_after_a_publish_that_asked_first()
+    public async Task The_connection_stays_open_after_a_publish_with_100_Continue()
     {
         await using Service service = await Service.StartAsync();
         await service.PutTopic("""{"topic":"orders"}""");
@@ -52,7 +53,7 @@ public sealed class RefusedUploads
         const string Head = "PUT /message HTTP/1.1\r\nHost: t\r\nContent-Type: application/json\r\nExpect: 100-continue\r\n";
         string publish = $"{Head}Content-Length: {Body.Length}\r\n";
 
-        // The client does not wait for the word that it asks for, as curl does after a second.
+        // The client sends the body without waiting for 100 Continue, as curl does after a second.
         string answers = await RawRequest.ExchangeAsync(
             service.Address, Encoding.ASCII.GetBytes($"{publish}\r\n{Body}{publish}Connection: close\r\n\r\n{Body}"));
 

@@ -14,7 +14,9 @@ namespace RaftMQ.Server.Tests.Http;
 /// <summary>All requests that a node knows, as the routing has them.</summary>
 internal static class Routes
 {
-    /// <summary>Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.</summary>
+    /// <summary>
+    /// Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.
+    /// </summary>
     public static IReadOnlyList<(string Method, string Path)> All { get; } = Find();
 
     private static (string Method, string Path)[] Find()
@@ -24,7 +26,9 @@ internal static class Routes
         builder.WebHost.UseKestrelCore();
         IEndpointRouteBuilder routes = builder.Build();
         var options = new NodeOptions { Node = new NodeId(1), Members = [] };
-        HttpApi.Map(routes, new HttpService(new FakeNode(new EngineLimits()), options, new ClientConnections(new HttpOptions()), "0.0.0"));
+        HttpApi.Map(
+            routes,
+            new HttpService(new FakeNode(new EngineLimits()), options, new ClientConnections(new HttpOptions()), "0.0.0"));
         return
         [
             .. routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()

@@ -70,7 +70,8 @@ public sealed class Settlements
     {
         await using Service service = await Service.StartAsync(new EngineLimits { MaxMessagesPerPurge = 2 });
         await service.Put(Jobs);
-        await service.Post(Jobs + "/messages", $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("{\"body\":\"m\"}", 5))}}]}""");
+        await service.Post(
+            Jobs + "/messages", $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("{\"body\":\"m\"}", 5))}}]}""");
         Reply received = await service.Post(Jobs + "/receive", """{"maxMessages":5}""");
         await SettleAsync(service, "reject", "", [.. received.Json.GetProperty("messages").EnumerateArray().Select(ReceiptOf)]);
 
@@ -106,7 +107,7 @@ public sealed class Settlements
     }
 
     [Fact]
-    public async Task A_repeated_accept_is_no_error_and_other_outcomes_of_a_message_that_is_gone_are()
+    public async Task For_a_removed_message_only_a_repeated_accept_succeeds()
     {
         await using Service service = await Service.StartAsync();
         string receipt = await ReceiveOneAsync(service);
@@ -138,7 +139,8 @@ public sealed class Settlements
     {
         await using Service service = await Service.StartAsync();
         string old = await ReceiveOneAsync(service);
-        await service.Node.SubmitAsync(QueueRequest.Of(new DeleteQueue(QueueName.Of("jobs"))), TestContext.Current.CancellationToken);
+        await service.Node.SubmitAsync(
+            QueueRequest.Of(new DeleteQueue(QueueName.Of("jobs"))), TestContext.Current.CancellationToken);
         string current = await ReceiveOneAsync(service);
 
         int before = service.Node.Submitted;
@@ -160,7 +162,8 @@ public sealed class Settlements
         ReceiptOf((await service.Post(Jobs + "/receive", receive)).Json.GetProperty("messages")[0]);
 
     private static Task<Reply> SettleAsync(Service service, string outcome, string more, params string[] receipts) =>
-        service.Post(Jobs + "/settle", $$"""{"outcome":"{{outcome}}","receipts":["{{string.Join("\",\"", receipts)}}"]{{more}}}""");
+        service.Post(
+            Jobs + "/settle", $$"""{"outcome":"{{outcome}}","receipts":["{{string.Join("\",\"", receipts)}}"]{{more}}}""");
 
     private static string ReceiptOf(JsonElement message) => message.GetProperty("receipt").GetString()!;
 }

@@ -6,14 +6,15 @@ public sealed class VirtualHosts
     private const string Host = "?vhost=a%2Fb";
 
     [Fact]
-    public async Task They_are_created_listed_and_deleted()
+    public async Task Virtual_hosts_are_created_listed_and_deleted()
     {
         await using Service service = await Service.StartAsync();
 
         (await service.Put("/v1/vhosts/a%2Fb")).ShouldAnswer(201, """{"vhost":"a/b","created":true}""");
         (await service.Put("/v1/vhosts/a%2Fb")).ShouldAnswer(200, """{"vhost":"a/b","created":false}""");
         await service.Put("/v1/queues/jobs" + Host);
-        (await service.Get("/v1/vhosts")).ShouldAnswer(200, """{"vhosts":[{"vhost":"/","queues":0},{"vhost":"a/b","queues":1}]}""");
+        (await service.Get("/v1/vhosts"))
+            .ShouldAnswer(200, """{"vhosts":[{"vhost":"/","queues":0},{"vhost":"a/b","queues":1}]}""");
 
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).Reason.ShouldBe("vhost-not-empty");
         (await DeleteAsync(service, "/v1/queues/jobs" + Host)).Status.ShouldBe(200);
@@ -24,7 +25,7 @@ public sealed class VirtualHosts
     }
 
     [Fact]
-    public async Task Queues_of_the_same_name_are_different()
+    public async Task Queues_of_the_same_name_in_two_virtual_hosts_are_separate()
     {
         await using Service service = await Service.StartAsync();
         await service.Put("/v1/vhosts/a%2Fb");
@@ -34,14 +35,16 @@ public sealed class VirtualHosts
 
         (await service.Get("/v1/queues/jobs")).Json.GetProperty("ready").GetInt32().ShouldBe(0);
         (await service.Get("/v1/queues/jobs/messages" + Host)).Json.GetProperty("messages").GetArrayLength().ShouldBe(1);
-        string receipt = (await service.Post("/v1/queues/jobs/receive" + Host)).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
+        string receipt =
+            (await service.Post("/v1/queues/jobs/receive" + Host)).Json.GetProperty("messages")[0]
+                .GetProperty("receipt").GetString()!;
         string settle = $$"""{"outcome":"accept","receipts":["{{receipt}}"]}""";
         (await service.Post("/v1/queues/jobs/settle", settle)).Reason.ShouldBe("bad-receipt");
         (await service.Post("/v1/queues/jobs/settle" + Host, settle)).ShouldAnswer(200, """{"results":["done"]}""");
     }
 
     [Fact]
-    public async Task Exchanges_bindings_policies_and_transactions_work_in_one()
+    public async Task Exchanges_bindings_policies_and_transactions_work_in_a_virtual_host()
     {
         await using Service service = await Service.StartAsync();
         await service.Put("/v1/vhosts/a%2Fb");
@@ -73,7 +76,7 @@ public sealed class VirtualHosts
     [InlineData("/v1/queues/jobs?vhost=none", "no-such-vhost", "\"none\". Create it with PUT /v1/vhosts/none.")]
     [InlineData("/v1/queues/jobs?vhost=%2F&vhost=%2F", "bad-value", "The parameter \"vhost\" is there 2 times. Send it once.")]
     [InlineData("/v1/vhosts?vhost=%2F", "unknown-field", "There is no parameter \"vhost\". This request has none.")]
-    public async Task A_wrong_one_is_refused(string path, string reason, string detail)
+    public async Task An_invalid_virtual_host_is_refused(string path, string reason, string detail)
     {
         await using Service service = await Service.StartAsync();
         await service.Put("/v1/queues/jobs");

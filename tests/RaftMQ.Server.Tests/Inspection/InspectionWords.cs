@@ -38,7 +38,9 @@ public sealed class InspectionWords
     public void Control_characters_in_a_log_are_escaped()
     {
         string content = EntryText.ContentOf(
-            Entry(EntryKind.Command, NodeFolder.Requests(1, new Take(QueueName.Of("a\u001b[2J\n\u009b" + new string('x', 200)), 1, 1))));
+            Entry(
+                EntryKind.Command,
+                NodeFolder.Requests(1, new Take(QueueName.Of("a\u001b[2J\n\u009b" + new string('x', 200)), 1, 1))));
 
         content.ShouldBe("batch 1 of run 1: take \"a\\u001B[2J\\n\\u009B" + new string('x', 80 - 7) + "…\"");
     }
@@ -58,7 +60,8 @@ public sealed class InspectionWords
     {
         var queue = QueueName.Of("a");
         byte[] batch = NodeFolder.Requests(
-            7, new DeclareQueue(queue, QueueSettings.Default), new RedriveQueue(queue), new PurgeQueue(queue), new DeleteQueue(queue));
+            7, new DeclareQueue(queue, QueueSettings.Default), new RedriveQueue(queue), new PurgeQueue(queue),
+            new DeleteQueue(queue));
 
         EntryText.ContentOf(Entry(EntryKind.Command, batch))
             .ShouldBe("batch 7 of run 1: declare-queue \"a\", redrive-queue \"a\", purge-queue \"a\" and 1 more");

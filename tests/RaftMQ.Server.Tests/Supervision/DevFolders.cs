@@ -25,10 +25,10 @@ public sealed class DevFolders : IDisposable
         DevPlan read = second.ReadPlan()!;
         read.FirstClientPort.ShouldBe(8080);
         read.Nodes.ShouldBe(plan.Nodes);
-        string founder = File.ReadAllText(second.ConfigurationOf(1));
-        founder.ShouldNotContain("join");
-        founder.ShouldContain("127.0.0.1:8083");
-        founder.ShouldContain("127.0.0.1:7004");
+        string firstNode = File.ReadAllText(second.ConfigurationOf(1));
+        firstNode.ShouldNotContain("join");
+        firstNode.ShouldContain("127.0.0.1:8083");
+        firstNode.ShouldContain("127.0.0.1:7004");
         File.ReadAllText(second.ConfigurationOf(4)).ShouldContain("\"join\": \"http://127.0.0.1:8080/\"");
     }
 
@@ -142,15 +142,15 @@ public sealed class DevFolders : IDisposable
         using Socket taken = Listen(0);
         int port = ((IPEndPoint)taken.LocalEndPoint!).Port;
 
-        var founding = Should.Throw<CommandFailedException>(() => DevPlan.Found(port, 1));
-        founding.ExitCode.ShouldBe(ExitCode.AddressUnavailable);
-        founding.Message.ShouldStartWith($"port {port} is in use by another process");
+        var failure = Should.Throw<CommandFailedException>(() => DevPlan.Create(port, 1));
+        failure.ExitCode.ShouldBe(ExitCode.AddressUnavailable);
+        failure.Message.ShouldStartWith($"port {port} is in use by another process");
 
         int free = FreePorts(1)[0];
         Should.Throw<CommandFailedException>(
             () => new DevPlan(free, [new DevNode(1, port, Joins: false)]).RequireFreePorts("")).Message.ShouldStartWith(
                 $"port {port} ");
-        DevPlan.Found(free, 1).Nodes[0].PeerPort.ShouldNotBe(free);
+        DevPlan.Create(free, 1).Nodes[0].PeerPort.ShouldNotBe(free);
     }
 
     [Fact]

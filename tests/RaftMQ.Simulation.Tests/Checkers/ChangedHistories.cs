@@ -26,7 +26,8 @@ public sealed class ChangedHistories
         ["a settle is told another result"] = (operations, _, random) =>
             Change(random.OneOf([.. Replied(operations, OperationKind.Settle)]), result => result with
             {
-                Settled = [result.Settled[0] == SettleResult.Done ? SettleResult.Stale : SettleResult.Done, .. result.Settled.Skip(1)],
+                Settled =
+                    [result.Settled[0] == SettleResult.Done ? SettleResult.Stale : SettleResult.Done, .. result.Settled.Skip(1)],
             }),
         ["a transaction is told the id of another message"] = (operations, _, random) =>
             Change(random.OneOf([.. Transactions(operations)]), result => result with
@@ -34,7 +35,8 @@ public sealed class ChangedHistories
                 Published = [result.Published[0] with { Message = new MessageId(1, 1) }, .. result.Published.Skip(1)],
             }),
         ["a publish that was done is refused"] = (operations, _, random) =>
-            Change(Publish(operations, random), result => result with { Reply = new RequestResult { Refusal = Refusal.QueueFull } }),
+            Change(Publish(operations, random), result =>
+                result with { Reply = new RequestResult { Refusal = Refusal.QueueFull } }),
         ["a publish that was done is called not done"] = (operations, _, random) =>
             Publish(operations, random).Ending = Ending.NotDone,
         ["a reply names the entry before its own"] = (operations, _, random) => Publish(operations, random).Index--,

@@ -206,7 +206,9 @@ internal sealed partial class WrittenHistory
     }
 
     private static ulong Number(Match line, string group, ulong otherwise = 0) =>
-        line.Groups[group] is { Success: true, Value: string value } ? ulong.Parse(value, CultureInfo.InvariantCulture) : otherwise;
+        line.Groups[group] is { Success: true, Value: string value }
+            ? ulong.Parse(value, CultureInfo.InvariantCulture)
+            : otherwise;
 
     [GeneratedRegex(@"^log +(?<index>\d+) +(?<what>.+?)( at (?<time>\d+))?$")]
     private static partial Regex LogLine();

@@ -37,7 +37,7 @@ internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson,
         return reply.IsMissing ? null : reply.Required();
     }
 
-    /// <summary>Prints an answer as JSON, or says it in one line.</summary>
+    /// <summary>Prints an answer as JSON, or as one line of text.</summary>
     public void Print(JsonElement answer, string text) => Console.Out.WriteLine(IsJson ? answer.GetRawText() : text);
 
     /// <summary>Prints an answer as JSON, or as a table.</summary>

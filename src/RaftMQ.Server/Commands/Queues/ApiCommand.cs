@@ -4,7 +4,7 @@ using RaftMQ.Server.Operation.Api;
 
 namespace RaftMQ.Server.Commands.Queues;
 
-/// <summary>What the commands have in common that send requests to a node.</summary>
+/// <summary>The shared parts of commands that send requests to a node.</summary>
 internal static class ApiCommand
 {
     /// <summary>Adds the shared options, and says what the command does.</summary>

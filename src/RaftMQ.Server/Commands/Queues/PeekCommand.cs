@@ -7,7 +7,7 @@ namespace RaftMQ.Server.Commands.Queues;
 /// <summary><c>raftmq peek</c>: shows messages and changes nothing.</summary>
 internal static class PeekCommand
 {
-    /// <summary>Nobody reads more of each message in a table.</summary>
+    /// <summary>A table shows only the beginning of each message.</summary>
     private const int BodyBytesOnTerminal = 1_024;
 
     /// <summary>The most that the API allows.</summary>

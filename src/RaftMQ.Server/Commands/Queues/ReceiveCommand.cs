@@ -7,7 +7,7 @@ namespace RaftMQ.Server.Commands.Queues;
 /// <summary><c>raftmq receive</c>: writes messages to standard output, and accepts them.</summary>
 internal static class ReceiveCommand
 {
-    /// <summary>EPIPE: the next program of the pipeline has enough (errno(3)).</summary>
+    /// <summary>EPIPE: the next program of the pipeline has closed its input (errno(3)).</summary>
     private const int BrokenPipe = 32;
 
     public static Command Build()

@@ -31,7 +31,7 @@ internal sealed class ApiClient(Uri url, Action<string> print) : IDisposable
         Timeout = Timeout.InfiniteTimeSpan,
     };
 
-    /// <summary>Whether the address was right once. If not, waiting does not help.</summary>
+    /// <summary>Whether the node has been reached before. If not, waiting does not help.</summary>
     private bool _hasAnswered;
 
     /// <summary>How long a request is repeated at most. Elections take far less.</summary>
