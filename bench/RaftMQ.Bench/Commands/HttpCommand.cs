@@ -109,7 +109,7 @@ internal static class HttpCommand
         report.Row("", "closed loop: each connection sends its next request when it has its answer");
     }
 
-    /// <summary>How many entries the leader made durable with one sync, warm-up included.</summary>
+    /// <summary>How many messages the leader made durable with one sync, warm-up included.</summary>
     private static void AddGroupCommit(Report report, NodeView before, NodeView after, TimeSpan duration)
     {
         if (after.Pid != before.Pid)
@@ -121,11 +121,7 @@ internal static class HttpCommand
         long syncs = after.LogSyncs - before.LogSyncs;
         report.Add("  syncs of the leader's log", "syncsPerSecond", syncs / duration.TotalSeconds, "per second", "#,0");
         report.Add(
-            "  entries made durable by one",
-            "entriesPerSync",
-            (after.CommitIndex - before.CommitIndex) / (double)syncs,
-            "",
-            "0.0");
+            "  messages made durable by one", "messagesPerSync", (after.Messages - before.Messages) / (double)syncs, "", "0.0");
     }
 
     private static IReadOnlyList<int> PortsOf(Cluster cluster, Target target)

@@ -39,6 +39,7 @@ internal static class QueuesCommand
             run.MeasureManyQueues();
             run.MeasureBacklog();
             run.MeasureLargeChanges();
+            run.MeasureKeys();
             report.Save(arguments.GetValue(json));
             return report.HasMissed ? 1 : 0;
         });

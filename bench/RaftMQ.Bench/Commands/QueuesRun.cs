@@ -16,6 +16,7 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
     private const string Live = "live";
     private const string Large = "large";
     private const int BatchSize = 100;
+    private const int KeyedPerSecond = 5_000;
     private const int LongMs = 3_600_000;
 
     /// <summary>Connections of the live traffic beside a large change: few, so that it has CPU time left.</summary>
@@ -34,15 +35,28 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
     public void MeasureRequests()
     {
         Create(Live);
+
+        // The nodes compile their code during the first seconds.
+        Run((client, _, _) => Work(client, Live, 1));
         foreach (int size in (int[])[1, BatchSize])
         {
             string key = size == 1 ? "One" : "Batch";
             string what = size == 1 ? "1 message" : $"{size} messages";
             Add($"publish {what}", $"publish{key}", Run((client, _, _) => client.Publish(Live, size)), size);
+            MeasureReceiveAndAccept(what, key, size);
             Purge(Live);
             Add($"publish, receive, accept {what}", $"work{key}", Run((client, _, _) => Work(client, Live, size)), size);
             Purge(Live);
         }
+    }
+
+    /// <summary>Publishes that each have a new request key.</summary>
+    public void MeasureKeys()
+    {
+        LoadResult load = Run((client, lane, count) => client.PublishWithKey(Live, $"{lane}-{count}"));
+        Add("publish with a request key", "keyed", load, 1);
+        report.Aim("keyed", $"at least {KeyedPerSecond:#,0} a second", load.PerSecond >= KeyedPerSecond, $"{load.PerSecond:#,0}");
+        Purge(Live);
     }
 
     /// <summary>The same work spread over more and more queues.</summary>
@@ -131,6 +145,23 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
         }
     }
 
+    /// <summary>Receives all messages of the queue, and then accepts them.</summary>
+    private void MeasureReceiveAndAccept(string what, string key, int size)
+    {
+        using var counter = new QueueClient(port);
+        string[][] receipts = new string[counter.Count(Live, "ready") / size][];
+        LoadResult received = QueueLoad.Repeat(
+            port, connections, receipts.Length, (client, number) => receipts[number] = [.. client.Receive(Live, size, LongMs)]);
+        Add($"receive {what}", $"receive{key}", received, size);
+        LoadResult accepted = QueueLoad.Repeat(
+            port, connections, receipts.Length, (client, number) => client.Accept(Live, receipts[number]));
+        Add($"accept {what}", $"accept{key}", accepted, size);
+        if (counter.Count(Live, "ready") + counter.Count(Live, "held") is > 0 and var left)
+        {
+            throw new BenchFailedException($"{left} messages were not received and accepted");
+        }
+    }
+
     private void Create(string queue)
     {
         using var client = new QueueClient(port);
@@ -147,26 +178,7 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
         All(messages / QueueClient.LargestBatch, (client, _) => client.Publish(queue, QueueClient.LargestBatch));
 
     /// <summary>Does something so many times, with a few connections.</summary>
-    private void All(int times, Action<QueueClient, int> action)
-    {
-        const int Fillers = 8;
-        int taken = 0;
-        try
-        {
-            Parallel.For(0, Fillers, new ParallelOptions { MaxDegreeOfParallelism = Fillers }, _ =>
-            {
-                using var client = new QueueClient(port);
-                for (int number; (number = Interlocked.Increment(ref taken) - 1) < times;)
-                {
-                    action(client, number);
-                }
-            });
-        }
-        catch (AggregateException failed) when (failed.InnerException is BenchFailedException first)
-        {
-            throw first;
-        }
-    }
+    private void All(int times, Action<QueueClient, int> action) => QueueLoad.Repeat(port, connections: 8, times, action);
 
     private LoadResult Run(QueueStep step)
     {

@@ -34,6 +34,10 @@ internal sealed class QueueClient(int port) : IDisposable
     /// </summary>
     public void PublishDelayed(string queue, int messages, long delayMs) => Send(PublishRequest(queue, messages, delayMs));
 
+    /// <summary>Publishes a message of 100 bytes with a request key.</summary>
+    public void PublishWithKey(string queue, string key) =>
+        Send(HttpConnection.Request("POST", $"/v1/queues/{queue}/messages", $$"""{"body":"{{Body}}"}""", key));
+
     /// <summary>Receives messages. Their receipts are valid until the next call.</summary>
     public IReadOnlyList<string> Receive(string queue, int messages, int visibilityTimeoutMs = 60_000)
     {

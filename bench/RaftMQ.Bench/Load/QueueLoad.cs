@@ -15,15 +15,28 @@ internal sealed class QueueLoad : IDisposable
 {
     private readonly Lane[] _lanes;
     private readonly Thread[] _threads;
+    private readonly long _times;
+    private long _started;
     private long _began = Stopwatch.GetTimestamp();
     private volatile bool _isStopped;
     private volatile string? _failure;
 
-    public QueueLoad(int port, int connections, QueueStep step)
+    public QueueLoad(int port, int connections, QueueStep step, long times = long.MaxValue)
     {
+        _times = times;
         _lanes = [.. Enumerable.Range(0, connections).Select(_ => new Lane())];
         _threads = [.. _lanes.Select((lane, number) => new Thread(() => Run(port, lane, number, step)) { IsBackground = true })];
         Array.ForEach(_threads, thread => thread.Start());
+    }
+
+    /// <summary>Does a step a number of times. The step gets its number, from 0.</summary>
+    /// <exception cref="BenchFailedException">A step failed.</exception>
+    public static LoadResult Repeat(int port, int connections, int times, Action<QueueClient, int> step)
+    {
+        int last = -1;
+        using var load = new QueueLoad(port, connections, (client, _, _) => step(client, Interlocked.Increment(ref last)), times);
+        Array.ForEach(load._threads, thread => thread.Join());
+        return load.Take();
     }
 
     /// <summary>Measures for some time.</summary>
@@ -63,7 +76,7 @@ internal sealed class QueueLoad : IDisposable
         try
         {
             using var client = new QueueClient(port);
-            for (long count = 0; !_isStopped && _failure is null; count++)
+            for (long count = 0; !_isStopped && _failure is null && Interlocked.Increment(ref _started) <= _times; count++)
             {
                 long started = Stopwatch.GetTimestamp();
                 step(client, number, count);
