@@ -10,11 +10,16 @@ namespace RaftMQ.Queues.Properties;
 /// their length.</param>
 public readonly record struct Field(ReadOnlyMemory<byte> Name, char Type, ReadOnlyMemory<byte> Value)
 {
+    /// <summary>Deeper lists count as null, because they could overflow the stack.</summary>
+    private const int MostLevels = 32;
+
     /// <summary>
     /// The value as a bool, long, double, string, byte[], <see cref="FieldTable"/>, list of such
     /// objects, or null. Decimal numbers become a double, timestamps the seconds since 1970.
     /// </summary>
-    public object? ToObject()
+    public object? ToObject() => Read(MostLevels);
+
+    private object? Read(int levels)
     {
         ReadOnlySpan<byte> value = Value.Span;
         return Type switch
@@ -33,18 +38,18 @@ public readonly record struct Field(ReadOnlyMemory<byte> Name, char Type, ReadOn
             'S' => Encoding.UTF8.GetString(value),
             'x' => value.ToArray(),
             'F' => new FieldTable(Value),
-            'A' => ReadList(),
+            'A' when levels > 0 => ReadList(levels - 1),
             _ => null,
         };
     }
 
-    private List<object?> ReadList()
+    private List<object?> ReadList(int levels)
     {
         var values = new List<object?>();
         var reader = new FieldReader(Value);
         while (reader.TryReadValue(out char type, out ReadOnlyMemory<byte> value))
         {
-            values.Add(new Field(default, type, value).ToObject());
+            values.Add(new Field(default, type, value).Read(levels));
         }
 
         return values;
