@@ -39,7 +39,7 @@ public static class ExchangeArguments
                 Reason.BadValue, $"unknown exchange type '{routing}'", "use direct, fanout, topic or headers")),
         })
         {
-            Alternate = Utf8Text.Of(alternate),
+            Alternate = Utf8Text.Of(QueueArguments.Name(Alternate, alternate)!),
         };
     }
 

@@ -11,7 +11,7 @@ public static class QueueArguments
     /// <summary>How often a message may return.</summary>
     public const string DeliveryLimit = "x-delivery-limit";
 
-    /// <summary>The kind of queue, which makes no difference here.</summary>
+    /// <summary>The kind of queue, which is only remembered.</summary>
     public const string QueueType = "x-queue-type";
 
     private const string TimeToLive = "x-message-ttl";
@@ -24,6 +24,32 @@ public static class QueueArguments
     private const string DeadLetterRoutingKey = "x-dead-letter-routing-key";
     private const string Overflow = "x-overflow";
     private const string RejectPublish = "reject-publish";
+
+    /// <summary>Reads the arguments of a declaration, and refuses what RabbitMQ refuses.</summary>
+    /// <exception cref="ProblemException">A value is not allowed.</exception>
+    public static QueueSettings ReadDeclaration(FieldTable arguments)
+    {
+        QueueSettings settings = Read(arguments);
+        foreach (Field argument in arguments)
+        {
+            string name = Encoding.UTF8.GetString(argument.Name.Span);
+            object? value = argument.ToObject();
+            string? advice = (name, value) switch
+            {
+                (QueueType, not ("classic" or "quorum")) => "use classic or quorum",
+                (Overflow, not ("drop-head" or RejectPublish or "reject-publish-dlx")) => $"use drop-head or {RejectPublish}",
+                (Expires, 0L) => "use at least 1",
+                (DeadLetterExchange or DeadLetterRoutingKey, not string) => "use a text",
+                (DeadLetterRoutingKey, _) when settings.DeadLetters is null => $"add {DeadLetterExchange}",
+                _ => null,
+            };
+            settings = advice is not null ? throw Refused($"invalid arg '{name}': {value}", advice)
+                : name == QueueType ? settings with { Quorum = value is "quorum" }
+                : settings;
+        }
+
+        return settings;
+    }
 
     /// <summary>Reads arguments. Those that we do not know are ignored, as in RabbitMQ.</summary>
     /// <exception cref="ProblemException">A value is not allowed.</exception>
@@ -53,8 +79,8 @@ public static class QueueArguments
                 SingleActiveConsumer => settings with { SingleActiveConsumer = value is true },
                 _ => settings,
             };
-            exchange = name == DeadLetterExchange ? value as string : exchange;
-            key = name == DeadLetterRoutingKey ? value as string : key;
+            exchange = name == DeadLetterExchange ? Name(name, value) : exchange;
+            key = name == DeadLetterRoutingKey ? Name(name, value) : key;
             overflow = name == Overflow ? value as string : overflow;
         }
 
@@ -86,11 +112,15 @@ public static class QueueArguments
             (SingleActiveConsumer, settings.SingleActiveConsumer ? true : null),
             (DeadLetterExchange, settings.DeadLetters?.Exchange.ToString()),
             (DeadLetterRoutingKey, settings.DeadLetters?.RoutingKey?.ToString()),
+            (QueueType, settings.Quorum is null ? null : TypeOf(settings)),
         ];
         return arguments
             .Where(argument => argument.Value is not null)
             .Select(argument => KeyValuePair.Create(argument.Name, argument.Value));
     }
+
+    /// <summary>The kind of queue that clients see.</summary>
+    public static string TypeOf(QueueSettings settings) => settings.Quorum is false ? "classic" : "quorum";
 
     /// <summary>
     /// How often a message may return and still be delivered again; −1 for no limit. RabbitMQ
@@ -104,6 +134,11 @@ public static class QueueArguments
     /// </summary>
     private static long Time(string name, object? value) =>
         Math.Min(Number(name, value, new ValueRange(0, long.MaxValue)), EngineLimits.MaxDelayMs);
+
+    /// <summary>The name of an exchange or a routing key; null if the value is no text.</summary>
+    internal static string? Name(string name, object? value) =>
+        value is string text && Encoding.UTF8.GetByteCount(text) > byte.MaxValue
+            ? throw Refused($"invalid arg '{name}'", $"use at most {byte.MaxValue} bytes") : value as string;
 
     private static long Number(string name, object? value, QueueSetting setting) =>
         Number(name, value, QueueSettings.RangeOf(setting));

@@ -20,7 +20,8 @@ public static class SettingText
     /// <param name="value">Its value; −1 if that is null.</param>
     public static string ValueOf(QueueSetting setting, long value) =>
         setting == QueueSetting.Overflow ? Overflows[(int)value]
-        : setting is QueueSetting.SingleActiveConsumer or QueueSetting.AutoDelete ? value == 0 ? "false" : "true"
+        : setting is QueueSetting.SingleActiveConsumer or QueueSetting.AutoDelete or QueueSetting.Durable or QueueSetting.Quorum
+            ? value == 0 ? "false" : "true"
         : value < 0 ? "null"
         : value.ToString(CultureInfo.InvariantCulture);
 }

@@ -6,6 +6,10 @@ namespace RaftMQ.Queues;
 /// <param name="Type">How it chooses bindings.</param>
 public readonly record struct ExchangeSettings(ExchangeType Type)
 {
+    private const int InternalBit = 1;
+    private const int DurableBit = 2;
+    private const int TransientBit = 4;
+
     /// <summary>Whether it is deleted with its last binding to a queue or exchange.</summary>
     public bool AutoDelete { get; init; }
 
@@ -17,11 +21,22 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     /// </summary>
     public Utf8Text Alternate { get; init; }
 
+    /// <summary>
+    /// Whether a client of RabbitMQ has declared it as durable. It is only compared with later
+    /// declarations, and null fits both values.
+    /// </summary>
+    public bool? Durable { get; init; }
+
+    /// <summary>Whether another declaration describes the same exchange.</summary>
+    internal bool Fits(in ExchangeSettings other) =>
+        this with { Durable = Durable ?? other.Durable } == other with { Durable = other.Durable ?? Durable };
+
     internal void Write(PayloadWriter writer)
     {
         writer.Byte((byte)Type);
         writer.Flag(AutoDelete);
-        writer.Flag(IsInternal);
+        int durability = Durable is null ? 0 : Durable.Value ? DurableBit : TransientBit;
+        writer.Byte((byte)((IsInternal ? InternalBit : 0) | durability));
         writer.Text(Alternate);
     }
 
@@ -29,10 +44,14 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     {
         var type = (ExchangeType)reader.Byte();
         reader.Require(type is >= ExchangeType.Direct and <= ExchangeType.Headers);
+        bool autoDelete = reader.Flag();
+        byte bits = reader.Byte();
+        reader.Require(bits <= (TransientBit | InternalBit));
         return new ExchangeSettings(type)
         {
-            AutoDelete = reader.Flag(),
-            IsInternal = reader.Flag(),
+            AutoDelete = autoDelete,
+            IsInternal = (bits & InternalBit) != 0,
+            Durable = (bits & (DurableBit | TransientBit)) == 0 ? null : (bits & DurableBit) != 0,
             Alternate = reader.Text().Copy(),
         };
     }

@@ -49,4 +49,10 @@ public enum QueueSetting : byte
 
     /// <summary><see cref="QueueSettings.DeadLetters"/>, which is no number.</summary>
     DeadLetters = 14,
+
+    /// <summary><see cref="QueueSettings.Durable"/>.</summary>
+    Durable = 15,
+
+    /// <summary><see cref="QueueSettings.Quorum"/>.</summary>
+    Quorum = 16,
 }

@@ -11,7 +11,7 @@ public sealed record QueueSettings
     public static QueueSettings Default { get; } = new();
 
     /// <summary>The last setting that is a number.</summary>
-    internal const QueueSetting Last = QueueSetting.Overflow;
+    internal const QueueSetting Last = QueueSetting.Quorum;
 
     /// <summary>
     /// A message that has failed this often is parked. 0 to 4,095; 0 means never. Default 10.
@@ -83,6 +83,18 @@ public sealed record QueueSettings
     public DeadLetterTarget? DeadLetters { get; init; }
 
     /// <summary>
+    /// Whether a client of RabbitMQ has declared the queue as durable. It is only compared with
+    /// later declarations, and null fits both values. Default null.
+    /// </summary>
+    public bool? Durable { get; init; }
+
+    /// <summary>
+    /// Whether such a client has asked for a quorum queue or for a classic one. It is compared like
+    /// <see cref="Durable"/>. Default null.
+    /// </summary>
+    public bool? Quorum { get; init; }
+
+    /// <summary>
     /// The value of one setting; 0 or 1 if it is true or false. Null for
     /// <see cref="QueueSetting.DeadLetters"/>.
     /// </summary>
@@ -103,6 +115,8 @@ public sealed record QueueSettings
         QueueSetting.MaxBytes => MaxBytes,
         QueueSetting.Overflow => (long)Overflow,
         QueueSetting.DeadLetters => null,
+        QueueSetting.Durable => NumberOf(Durable),
+        QueueSetting.Quorum => NumberOf(Quorum),
         _ => throw new ArgumentOutOfRangeException(nameof(setting), setting, "there is no such setting"),
     };
 
@@ -114,6 +128,7 @@ public sealed record QueueSettings
         QueueSetting.TimeToLiveMs => new ValueRange(0, EngineLimits.MaxDelayMs, MayBeNull: true),
         QueueSetting.MaxPriority => new ValueRange(0, Position.MaxPriority),
         QueueSetting.SingleActiveConsumer or QueueSetting.AutoDelete => new ValueRange(0, 1),
+        QueueSetting.Durable or QueueSetting.Quorum => new ValueRange(0, 1, MayBeNull: true),
         QueueSetting.MaxMessages or QueueSetting.MaxBytes => new ValueRange(0, EngineLimits.Highest, MayBeNull: true),
         QueueSetting.Overflow => new ValueRange(0, (long)QueueOverflow.DeadLetterOldest),
         QueueSetting.RetryDelayMs
@@ -130,13 +145,19 @@ public sealed record QueueSettings
     {
         for (QueueSetting setting = QueueSetting.None + 1; setting <= Last; setting++)
         {
-            if (this[setting] != other[setting])
+            bool differs = setting switch
+            {
+                QueueSetting.DeadLetters => DeadLetters != other.DeadLetters,
+                QueueSetting.Durable or QueueSetting.Quorum => (this[setting], other[setting]) is (0, 1) or (1, 0),
+                _ => this[setting] != other[setting],
+            };
+            if (differs)
             {
                 return setting;
             }
         }
 
-        return DeadLetters == other.DeadLetters ? QueueSetting.None : QueueSetting.DeadLetters;
+        return QueueSetting.None;
     }
 
     /// <summary>These settings with another value for one of them.</summary>
@@ -156,6 +177,10 @@ public sealed record QueueSettings
         QueueSetting.DeduplicationWindowMs => this with { DeduplicationWindowMs = value!.Value },
         QueueSetting.MaxMessages => this with { MaxMessages = value },
         QueueSetting.MaxBytes => this with { MaxBytes = value },
+        QueueSetting.Durable => this with { Durable = value is null ? null : value != 0 },
+        QueueSetting.Quorum => this with { Quorum = value is null ? null : value != 0 },
         _ => this with { Overflow = (QueueOverflow)value!.Value },
     };
+
+    private static long? NumberOf(bool? flag) => flag is null ? null : flag.Value ? 1 : 0;
 }

@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Changes settings of a queue. Messages stay where they are, unless the queue is over a new limit
-/// and drops the oldest ones.
+/// and drops the oldest ones. A change that names no setting counts as a use of the queue.
 /// </summary>
 /// <param name="Queue">Its name.</param>
 /// <param name="Changes">The new values.</param>

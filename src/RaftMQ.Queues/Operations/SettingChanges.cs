@@ -18,6 +18,9 @@ public sealed class SettingChanges
 
     private SettingChanges(NumberedValues values) => _values = values;
 
+    /// <summary>Whether no setting is named.</summary>
+    public bool IsEmpty => _values.Count == 0 && !_deadLetters.IsSet;
+
     /// <summary>Changes one setting.</summary>
     /// <param name="setting">Which.</param>
     /// <param name="value">Its new value, as <see cref="QueueSettings"/> has it; 0 for false and 1

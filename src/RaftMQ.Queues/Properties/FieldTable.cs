@@ -31,6 +31,18 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded)
         return new FieldTable(writer.Written);
     }
 
+    /// <summary>A table with fields of other tables. They keep their bytes.</summary>
+    public static FieldTable Join(IEnumerable<Field> fields)
+    {
+        var writer = new FieldWriter();
+        foreach (Field field in fields)
+        {
+            writer.Copy(field);
+        }
+
+        return new FieldTable(writer.Written);
+    }
+
     /// <summary>Reads the fields in order, up to the first one that is not valid.</summary>
     public Enumerator GetEnumerator() => new(encoded);
 

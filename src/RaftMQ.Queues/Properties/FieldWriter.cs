@@ -47,6 +47,22 @@ internal sealed class FieldWriter
         _bytes.Write(text);
     }
 
+    /// <summary>Writes a field as it was read.</summary>
+    public void Copy(in Field field)
+    {
+        Byte((byte)field.Name.Length);
+        _bytes.Write(field.Name.Span);
+        Byte((byte)field.Type);
+        if (field.Type is 'S' or 'x' or 'A' or 'F')
+        {
+            LongText(field.Value.Span);
+        }
+        else
+        {
+            _bytes.Write(field.Value.Span);
+        }
+    }
+
     /// <summary>Writes a type and a value.</summary>
     /// <exception cref="ArgumentException">The value has another type than
     /// <see cref="Field.ToObject"/> returns, and is no <see cref="Timestamp"/>.</exception>

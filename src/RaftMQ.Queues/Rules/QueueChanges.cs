@@ -74,6 +74,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     public RequestResult Execute(in ChangeQueue change)
     {
         Queue queue = state.Queues.Find(change.Queue)!;
+        queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
         state.Queues.Declare(queue, change.Changes.ApplyTo(queue.Declared));
         state.Policies.Apply(queue);
         scope.Change(queue);

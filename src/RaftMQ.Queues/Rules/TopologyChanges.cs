@@ -15,7 +15,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         Exchange? exchange = Topology.Find(declare.VirtualHost, declare.Exchange);
         Refusal refusal = !new QueueName(declare.Exchange.Bytes).IsValid ? Refusal.InvalidName
             : !state.VirtualHosts.Exists(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
-            : exchange is not null ? (exchange.Settings == declare.Settings ? Refusal.None : Refusal.SettingsDiffer)
+            : exchange is not null ? (exchange.Settings.Fits(declare.Settings) ? Refusal.None : Refusal.SettingsDiffer)
             : Topology.IsPredefined(declare.Exchange) ? Refusal.Reserved
             : Topology.Declared >= state.Limits.MaxExchanges ? Refusal.TooManyExchanges
             : Refusal.None;

@@ -132,10 +132,12 @@ internal sealed class ModelExchanges(ModelEngine engine)
     {
         ModelExchange? existing = Find(declare.VirtualHost, declare.Exchange);
         var exchange = new ModelExchange(declare.VirtualHost, declare.Exchange, declare.Settings);
+        ExchangeSettings compared = existing?.Settings.Durable is null || declare.Settings.Durable is null
+            ? declare.Settings with { Durable = existing?.Settings.Durable } : declare.Settings;
         (Refusal refusal, long limit) =
             !IsValid(declare.Exchange) ? (Refusal.InvalidName, 0)
             : !HasVirtualHost(declare.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
-            : existing is not null && existing != exchange ? (Refusal.SettingsDiffer, 0)
+            : existing is not null && existing.Settings != compared ? (Refusal.SettingsDiffer, 0)
             : existing is null && exchange.IsPredefined ? (Refusal.Reserved, 0)
             : existing is null && All.Count(other => !other.IsPredefined) >= engine.Limits.MaxExchanges
                 ? (Refusal.TooManyExchanges, engine.Limits.MaxExchanges)

@@ -55,6 +55,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         queue!.Declared = change.Changes.ApplyTo(queue.Declared);
+        queue.UsedMs = change.Changes.IsEmpty ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);
         return new RequestResult { Number = queue.Number };
     }
@@ -142,6 +143,9 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     }
 
     private static QueueSetting FirstDifference(QueueSettings one, QueueSettings other) =>
-        Enum.GetValues<QueueSetting>().Skip(1).FirstOrDefault(setting => setting == QueueSetting.DeadLetters
-            ? one.DeadLetters != other.DeadLetters : one[setting] != other[setting]);
+        Enum.GetValues<QueueSetting>().Skip(1)
+            .Where(setting => setting is not (QueueSetting.Durable or QueueSetting.Quorum)
+                || (one[setting] is not null && other[setting] is not null))
+            .FirstOrDefault(setting => setting == QueueSetting.DeadLetters
+                ? one.DeadLetters != other.DeadLetters : one[setting] != other[setting]);
 }

@@ -12,6 +12,9 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 {
     private static readonly string[] Exchanges = ["x", "y", "z", "amq.direct", "amq.fanout", "amq.topic", "amq.headers"];
 
+    /// <summary>For the settings that only declarations have.</summary>
+    private readonly Random _labels = new(seed);
+
     /// <summary>
     /// Each history uses some of the features. So those that it uses meet each other more often.
     /// </summary>
@@ -68,7 +71,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     {
         QueueSettings settings = NextSettings(random.Next('a', 'd'), random.Next(int.MaxValue));
         var changes = new SettingChanges();
-        foreach (QueueSetting setting in Enum.GetValues<QueueSetting>().Skip(1).Where(_ => random.OneIn(oneIn)))
+        foreach (QueueSetting setting in Enum.GetValues<QueueSetting>().Skip(1)
+            .Where(setting => setting <= QueueSetting.DeadLetters && random.OneIn(oneIn)))
         {
             _ = setting == QueueSetting.DeadLetters
                 ? changes.SetDeadLetters(settings.DeadLetters)
@@ -97,6 +101,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             MaxBytes = own.Next(6) == 0 ? own.Next(40) : null,
             Overflow = (QueueOverflow)own.Next(3),
             DeadLetters = HasDeadLetters && own.Next(4) != 0 ? NextDeadLetters(own, name) : null,
+            Durable = NextLabel(oneIn: 4),
+            Quorum = NextLabel(oneIn: 4),
         };
     }
 
@@ -122,8 +128,11 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     {
         AutoDelete = random.OneIn(4),
         IsInternal = random.OneIn(8),
+        Durable = NextLabel(oneIn: 2),
         Alternate = random.OneIn(3) ? NextExchange() : default,
     };
+
+    private bool? NextLabel(int oneIn) => _labels.Next(oneIn) == 0 ? _labels.Next(2) == 0 : null;
 
     private Bind NextBind(uint session)
     {
