@@ -318,6 +318,10 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason UnsupportedMediaType = new(
         "unsupported-media-type", 415, "the body is not declared as JSON in UTF-8", "send Content-Type: application/json");
 
+    /// <summary>A browser has sent the request for a page of another web site.</summary>
+    public static readonly Reason CrossSite = new(
+        "cross-site", 403, "requests of other web sites are refused", "send the request from a program, or type the address");
+
     /// <summary>The route does not know this method.</summary>
     public static readonly Reason MethodNotAllowed = new(
         "method-not-allowed", 405, "this path does not support the method", "use one of the methods in the Allow header");
@@ -396,6 +400,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         BadRequest,
         RequestTimeout,
         UnsupportedMediaType,
+        CrossSite,
         MethodNotAllowed,
         NotFound,
         Internal,

@@ -19,6 +19,7 @@ public static class HttpApi
     {
         app.Use(new RequestFrame(service.Connections, logger).HandleAsync);
         app.Use(ManagementFrame.HandleAsync);
+        app.Use(OtherSites.HandleAsync);
         app.UseRouting();
         app.Use(new VirtualHostLookup(service.Queues).HandleAsync);
         app.UseEndpoints(routes =>

@@ -84,7 +84,7 @@ internal sealed class DefinitionRoutes(ManagementQueues queues)
     private static JsonObject DescribeQueue(QueueInfo queue, string host)
     {
         JsonObject arguments = QueueJson.ArgumentsOf(queue.Declared);
-        if (arguments.ContainsKey(QueueArguments.DeliveryLimit))
+        if (queue.Declared.Quorum is null && arguments.ContainsKey(QueueArguments.DeliveryLimit))
         {
             // RabbitMQ has this limit for quorum queues only.
             arguments[QueueArguments.QueueType] = "quorum";
@@ -94,7 +94,7 @@ internal sealed class DefinitionRoutes(ManagementQueues queues)
         {
             ["name"] = queue.Name.ToString(),
             ["vhost"] = host,
-            ["durable"] = true,
+            ["durable"] = queue.Declared.Durable ?? true,
             ["auto_delete"] = queue.Declared.AutoDelete,
             ["arguments"] = arguments,
         };

@@ -34,6 +34,7 @@ internal sealed class ExchangeRoutes(ManagementQueues queues)
         {
             AutoDelete = fields.Flag("auto_delete"),
             IsInternal = fields.Flag("internal"),
+            Durable = fields.OptionalFlag("durable"),
         };
         var declare = new DeclareExchange(host, name, settings);
         return (await queues.DoWithExchangeAsync(context, declare, name.ToString())).Reply.Count > 0;

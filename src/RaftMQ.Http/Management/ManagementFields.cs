@@ -28,6 +28,9 @@ internal readonly struct ManagementFields(JsonElement json)
     public bool Flag(string name) => Find(name) is { } value
         && (value.ValueKind == JsonValueKind.True || (value.ValueKind == JsonValueKind.String && value.ValueEquals("true"u8)));
 
+    /// <summary>True or false, or null if it is missing.</summary>
+    public bool? OptionalFlag(string name) => Find(name) is null ? null : Flag(name);
+
     /// <summary>A whole number, or null if it is missing.</summary>
     /// <exception cref="ProblemException">It is something else.</exception>
     public long? Number(string name) => Find(name) is not { } value ? null

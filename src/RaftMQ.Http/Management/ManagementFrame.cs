@@ -48,11 +48,8 @@ internal static class ManagementFrame
     /// <summary>Why the client may not do this, or null.</summary>
     private static string? WhyNot(HttpContext context)
     {
-        // Browsers say so when a page of another site sends a request with the login of the user.
-        bool isForeign = context.Request.Headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site";
         string login = context.Request.Headers.Authorization.ToString();
-        return isForeign ? "Requests of other web sites are refused"
-            : !login.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) || Decode(login[Scheme.Length..]) != Login
+        return !login.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) || Decode(login[Scheme.Length..]) != Login
             ? "Login failed; use guest with the password guest"
             : context.Connection.RemoteIpAddress is { } client && !IPAddress.IsLoopback(client)
             ? "User can only log in via localhost"
@@ -74,6 +71,7 @@ internal static class ManagementFrame
         (int known, string error) = status switch
         {
             StatusCodes.Status404NotFound => (status, "not_found"),
+            _ when problem.Reason == Reason.CrossSite => (status, "not_authorised"),
             < StatusCodes.Status413PayloadTooLarge => (StatusCodes.Status400BadRequest, "bad_request"),
             _ => (status, problem.Reason.Token.Replace('-', '_')),
         };

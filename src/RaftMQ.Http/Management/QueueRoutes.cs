@@ -32,7 +32,11 @@ internal sealed class QueueRoutes(ManagementQueues queues)
     public static async Task<bool> DeclareAsync(
         ManagementQueues queues, HttpContext context, QueueName name, ManagementFields fields)
     {
-        QueueSettings settings = QueueArguments.Read(fields.Table("arguments")) with { AutoDelete = fields.Flag("auto_delete") };
+        QueueSettings settings = QueueArguments.ReadDeclaration(fields.Table("arguments")) with
+        {
+            AutoDelete = fields.Flag("auto_delete"),
+            Durable = fields.OptionalFlag("durable"),
+        };
         return (await queues.DoAsync(context, new DeclareQueue(name, settings), name.ToString())).Reply.Count > 0;
     }
 

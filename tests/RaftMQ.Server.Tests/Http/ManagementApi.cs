@@ -25,8 +25,8 @@ public sealed class ManagementApi
     }
 
     [Theory]
-    [InlineData("cross-site", 401)]
-    [InlineData("same-site", 401)]
+    [InlineData("cross-site", 403)]
+    [InlineData("same-site", 403)]
     [InlineData("same-origin", 200)]
     public async Task A_page_of_another_web_site_cannot_use_the_login_of_the_user(string site, int status)
     {
@@ -38,6 +38,21 @@ public sealed class ManagementApi
         using HttpResponseMessage answer = await browser.GetAsync("/api/whoami", TestContext.Current.CancellationToken);
 
         ((int)answer.StatusCode).ShouldBe(status);
+    }
+
+    [Theory]
+    [InlineData("POST", "/v1/queues/jobs/messages")]
+    [InlineData("GET", "/message/jobs")]
+    public async Task A_page_of_another_web_site_cannot_use_the_other_APIs_either(string method, string path)
+    {
+        await using Service service = await StartAsync();
+        using var browser = new HttpClient { BaseAddress = new Uri($"http://{service.Address}") };
+        using var request = new HttpRequestMessage(new HttpMethod(method), path);
+        request.Headers.Add("Sec-Fetch-Site", "cross-site");
+
+        using HttpResponseMessage answer = await browser.SendAsync(request, TestContext.Current.CancellationToken);
+
+        ((int)answer.StatusCode).ShouldBe(403);
     }
 
     [Fact]
@@ -54,7 +69,9 @@ public sealed class ManagementApi
         JsonElement queue = (await service.Get(Queue)).Json;
         queue.GetProperty("name").GetString().ShouldBe("jobs");
         queue.GetProperty("vhost").GetString().ShouldBe("/");
-        queue.GetProperty("arguments").GetRawText().ShouldBe("""{"x-message-ttl":60000,"x-max-length":5}""");
+        queue.GetProperty("arguments").GetRawText()
+            .ShouldBe("""{"x-message-ttl":60000,"x-max-length":5,"x-queue-type":"quorum"}""");
+        (await service.Put(Queue, Settings.Replace("true", "false", StringComparison.Ordinal))).Status.ShouldBe(400);
         queue.GetProperty("effective_policy_definition").ValueKind.ShouldBe(JsonValueKind.Object);
 
         (await Delete(service, Queue)).ShouldAnswer(204, "");
