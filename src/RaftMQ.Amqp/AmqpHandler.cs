@@ -17,6 +17,7 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
     private const int ManyClients = 100;
 
     private readonly PublishWindow _publishes = new(options.MaxPublishes, options.MaxPublishBytes);
+    private readonly UnfinishedBytes _unfinished = new(options.MaxUnfinishedBytes);
     private readonly CancellationTokenSource _stopping = new();
     private int _connections;
 
@@ -50,7 +51,8 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
         {
             if (Interlocked.Increment(ref _connections) <= options.MaxConnections)
             {
-                await new AmqpConnection(queues, options, connection, _publishes, logger).RunAsync(_stopping.Token);
+                using var client = new AmqpConnection(queues, options, connection, _publishes, _unfinished, logger);
+                await client.RunAsync(_stopping.Token);
             }
         }
         finally

@@ -11,6 +11,7 @@ using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Transport.Tests.Support;
@@ -35,16 +36,23 @@ internal sealed class AmqpCluster : IAsyncDisposable
     /// <summary>The numbers of the nodes.</summary>
     public IEnumerable<uint> Nodes => _ports.Keys;
 
+    /// <summary>The node that leads, if any.</summary>
+    public uint? Leader => _nodes.Leader;
+
     /// <summary>The connections of all nodes.</summary>
     public ClientDirectory Clients { get; } = new();
 
-    public static async Task<AmqpCluster> StartAsync(int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null)
+    public static async Task<AmqpCluster> StartAsync(
+        int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null)
     {
-        var cluster = new AmqpCluster(new TestCluster(nodes, configure));
+        // Fast publishers fill whole batches, and each batch must fit into the log.
+        configure ??= options => options;
+        var cluster = new AmqpCluster(new TestCluster(nodes, options =>
+            configure(options with { Wal = options.Wal with { MaxPayloadBytes = 2 * BatchWriter.DefaultMaxBytes } })));
         await cluster._nodes.StartAllAsync();
         foreach (uint id in cluster._nodes.Ids)
         {
-            await cluster.ListenAsync(id);
+            await cluster.ListenAsync(id, limits ?? (options => options));
         }
 
         return cluster;
@@ -61,6 +69,9 @@ internal sealed class AmqpCluster : IAsyncDisposable
 
     /// <summary>Tells the clients of a node to leave.</summary>
     public Task StopListeningAsync(uint node, TimeSpan time) => _handlers[node].StopAsync(time);
+
+    /// <summary>Stops a node without a transfer of its leadership.</summary>
+    public Task StopNodeAsync(uint node) => _nodes.StopAsync(node, handOver: false);
 
     /// <summary>A node as other protocols see it.</summary>
     public IQueueService QueuesOf(uint node) => new NodeQueues(_nodes[node]);
@@ -85,10 +96,10 @@ internal sealed class AmqpCluster : IAsyncDisposable
         await _nodes.DisposeAsync();
     }
 
-    private async Task ListenAsync(uint id)
+    private async Task ListenAsync(uint id, Func<AmqpOptions, AmqpOptions> limits)
     {
         Queues = new NodeQueues(_nodes[id]);
-        var handler = new AmqpHandler(Queues, new AmqpOptions { Node = new NodeId(id), Clients = Clients }, Logs);
+        var handler = new AmqpHandler(Queues, limits(new AmqpOptions { Node = new NodeId(id), Clients = Clients }), Logs);
         _handlers.Add(id, handler);
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();

@@ -44,7 +44,7 @@ public sealed class InvalidInput
         frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "news", "a.b", (byte)1);
         frames.Content(1, properties, "hello"u8, 131_072);
         frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "work", (byte)0);
-        frames.Add(1, AmqpMethod.BasicNack, 1UL, (byte)3);
+        frames.Add(1, AmqpMethod.BasicNack, 0UL, (byte)3);
         frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "work", "me", (byte)0, default(FieldTable));
         frames.Add(1, AmqpMethod.BasicCancel, "me", (byte)0);
         frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "bye", 0u);

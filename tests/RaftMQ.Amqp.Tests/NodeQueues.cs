@@ -17,6 +17,12 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     /// <summary>How many were refused.</summary>
     public int Refused { get; private set; }
 
+    /// <summary>The requests of AMQP clients wait for this task.</summary>
+    public Task Pause { get; set; } = Task.CompletedTask;
+
+    /// <summary>How many clients have stopped to receive replies.</summary>
+    public int EndedReplies { get; private set; }
+
     public NodeStatus Status => node.Status;
 
     public (int Count, long Bytes) RequestsUnderWay => node.RequestsUnderWay;
@@ -24,21 +30,26 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         node.SubmitAsync(request, cancellation);
 
-    public ValueTask<OperationResult> SubmitAsync(
+    public async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
+        await Pause;
         if (!IsRefusing)
         {
-            return node.SubmitAsync(request, consumer, cancellation);
+            return await node.SubmitAsync(request, consumer, cancellation);
         }
 
         Refused++;
-        return ValueTask.FromResult(new OperationResult { Outcome = RequestOutcome.NotReady });
+        return new OperationResult { Outcome = RequestOutcome.NotReady };
     }
 
     public string BeginReplies(Utf8Text name, Action<MessageContent> receive) => node.BeginReplies(name, receive);
 
-    public void EndReplies(Utf8Text name) => node.EndReplies(name);
+    public void EndReplies(Utf8Text name)
+    {
+        node.EndReplies(name);
+        EndedReplies++;
+    }
 
     public void Release(in OperationResult result) => node.Release(result);
 

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 
 namespace RaftMQ.Cluster.Tests;
@@ -23,6 +25,23 @@ public sealed class Dev : IDisposable
         dev.Output.ShouldNotContain('\u001b');
         Node second = _run[2];
         (await second.CreateAsync("orders")).IsDone.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_taken_AMQP_port_is_named_and_another_one_is_used()
+    {
+        int port = DevRun.ConsecutivePorts(2);
+        using var other = new TcpListener(IPAddress.Loopback, port);
+        other.Start();
+
+        RaftMqProcess dev = _run.Start(
+            "dev", "--nodes", "1", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(port),
+            "--management-port", DevRun.Text(port + 1), "--data", _run.Folder);
+
+        await Eventually.TrueAsync(() => dev.Output.Contains("Ctrl-C stops it", StringComparison.Ordinal), () => dev.Output);
+        Match chosen = Regex.Match(dev.Output, $@"port {port} is in use: node 1 listens for AMQP clients on port (\d+)");
+        chosen.Success.ShouldBeTrue(dev.Output);
+        dev.Output.ShouldContain($"amqp://127.0.0.1:{chosen.Groups[1].Value}");
     }
 
     [Fact]

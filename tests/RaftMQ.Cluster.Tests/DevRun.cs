@@ -28,7 +28,7 @@ internal sealed class DevRun : IDisposable
     /// </summary>
     public RaftMqProcess Start(params string[] arguments)
     {
-        bool isCluster = arguments is ["dev", ['-', ..], ..];
+        bool isCluster = arguments is ["dev", ['-', ..], ..] && !arguments.Contains("--amqp-port");
         RaftMqProcess process = RaftMqProcess.Start(
             isCluster ? [.. arguments, "--amqp-port", Text(ConsecutivePorts(5)), "--management-port", Text(ConsecutivePorts(5))] : arguments);
         _started.Add(process);

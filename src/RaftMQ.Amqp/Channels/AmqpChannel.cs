@@ -35,7 +35,7 @@ internal sealed class AmqpChannel
         _exchanges = new ExchangeMethods(this);
         _consumers = new ConsumerMethods(this, _queues);
         Settlements = new Settlements(session);
-        Running = _confirms.RunAsync();
+        _ = _confirms.RunAsync();
     }
 
     public ushort Number { get; }
@@ -50,8 +50,8 @@ internal sealed class AmqpChannel
 
     public CancelNotices Cancels { get; }
 
-    /// <summary>Ends when all results of publishes were reported.</summary>
-    public Task Running { get; }
+    /// <summary>The limit of all consumers together; null if the client never set one.</summary>
+    public SharedPrefetch? Prefetch { get; set; }
 
     /// <summary>Whether the client gets no more messages.</summary>
     public bool HasEnded => _hasEnded || _isClosing || Session.HasEnded;
@@ -68,6 +68,7 @@ internal sealed class AmqpChannel
     {
         ValueTask published = _confirms.SendAsync();
         Settlements.Send();
+        Prefetch?.Resume();
         return published;
     }
 
@@ -96,6 +97,7 @@ internal sealed class AmqpChannel
         {
             if (frame.Type != FrameType.Method || _publisher.IsUnderWay)
             {
+                method = AmqpMethod.BasicPublish;
                 await _publisher.AddAsync(frame);
             }
             else
@@ -107,6 +109,11 @@ internal sealed class AmqpChannel
         {
             await EndAsync();
             Close(wrong, method);
+        }
+        catch (AmqpException wrong)
+        {
+            wrong.Method = method;
+            throw;
         }
         catch (ProblemException wrong)
         {
@@ -143,13 +150,25 @@ internal sealed class AmqpChannel
             return;
         }
 
-        _hasEnded = true;
-        await _confirms.WhenReportedAsync();
-        _confirms.Complete();
-        Replies.End();
-        Settlements.Send();
+        await EndWithConnectionAsync();
         await _consumers.EndAsync();
         ReturnAll();
+        Settlements.Send();
+        await Settlements.Returned;
+    }
+
+    /// <summary>
+    /// Completes what the client has sent, and releases the memory. The end of the session returns
+    /// the messages.
+    /// </summary>
+    public async Task EndWithConnectionAsync()
+    {
+        _hasEnded = true;
+        _publisher.ReleaseBody();
+        _transaction.Rollback();
+        Replies.End();
+        await _confirms.WhenReportedAsync();
+        _confirms.Complete();
         Settlements.Send();
     }
 
@@ -165,6 +184,11 @@ internal sealed class AmqpChannel
     /// <summary>Returns a message that no queue got to the client.</summary>
     public void Return(in MessageContent content)
     {
+        if (_isClosing)
+        {
+            return;
+        }
+
         var frames = new FrameWriter();
         frames.BeginMethod(Number, AmqpMethod.BasicReturn);
         frames.Short((ushort)ReplyCode.NoRoute);
@@ -183,7 +207,7 @@ internal sealed class AmqpChannel
         {
             Session.Close(Refusals.Of(RequestOutcome.NoLeader));
         }
-        else if (Session.WantsCancels)
+        else if (Session.WantsCancels && !HasEnded)
         {
             Cancels.Add(consumer.Tag);
         }
@@ -200,6 +224,8 @@ internal sealed class AmqpChannel
             case AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject:
                 Settle(method, ref arguments);
                 return ValueTask.CompletedTask;
+            case AmqpMethod.ChannelOpen:
+                throw new AmqpException(ReplyCode.ChannelError, $"channel {Number} is open already");
             case AmqpMethod.ChannelFlow when arguments.Octet() != 0:
                 Reply(AmqpMethod.ChannelFlowOk, writer => writer.Flag(true));
                 return ValueTask.CompletedTask;
@@ -213,6 +239,13 @@ internal sealed class AmqpChannel
     {
         Settlements.Send();
         await _confirms.WhenReportedAsync();
+        await Settlements.Returned;
+        await Session.Outbox.WhenSpaceAsync();
+        if (_isClosing)
+        {
+            return;
+        }
+
         await (((uint)method >> 16) switch
         {
             40 => _exchanges.HandleAsync(method, payload),

@@ -26,6 +26,9 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
 
     public bool HasEnded => channel.HasEnded;
 
+    /// <summary>Whether the client has cancelled it, or its queue was deleted.</summary>
+    public bool IsCancelled { get; private set; }
+
     /// <summary>The answer goes out before the first message.</summary>
     public void OnSubscribed()
     {
@@ -38,7 +41,18 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
     public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) =>
         channel.Session.Outbox.Send(new ConsumerMessage(this, delivery, content));
 
-    public void OnEnded(SubscriptionEnd end) => channel.OnConsumerEnded(this, end);
+    public void OnEnded(SubscriptionEnd end)
+    {
+        IsCancelled = true;
+        channel.OnConsumerEnded(this, end);
+    }
+
+    /// <summary>The client has cancelled it.</summary>
+    public void OnCancelled()
+    {
+        IsCancelled = true;
+        channel.Prefetch?.OnCancelled(this);
+    }
 
     /// <summary>The next delivery tag of the channel, which is that of this message.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>

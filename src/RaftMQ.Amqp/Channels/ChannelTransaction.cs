@@ -1,4 +1,5 @@
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -29,14 +30,15 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
                 ReplyCode.PreconditionFailed, $"a transaction may publish {Transaction.MostOperations} messages; commit earlier");
         }
 
-        _bytes += publish.Content.Body.Length;
-        if (_bytes > MessageContent.MaxBodyBytes)
+        if (_publishes.Count > 0 && _bytes + publish.Content.EncodedBytes > MessageContent.MaxBodyBytes)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed, $"a transaction may publish {MessageContent.MaxBodyBytes} bytes; commit earlier");
         }
 
         MessageContent content = publish.Content;
+        channel.Session.Unfinished.Reserve(content.EncodedBytes);
+        _bytes += content.EncodedBytes;
         _publishes.Add(publish with
         {
             Content = new MessageContent(content.Exchange.ToArray(), content.RoutingKey.ToArray(), content.Body.ToArray())
@@ -67,18 +69,33 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
                 channel.Reply(AmqpMethod.TxCommitOk);
                 break;
             default:
-                channel.Unsettled.Return(_settled.Select(settled => settled.Message));
-                Clear();
+                Rollback();
                 channel.Reply(AmqpMethod.TxRollbackOk);
                 break;
         }
     }
 
+    /// <summary>Forgets what was published. What was settled is unsettled again.</summary>
+    public void Rollback()
+    {
+        channel.Unsettled.Return(_settled.Select(settled => settled.Message));
+        Clear();
+    }
+
     private async ValueTask CommitAsync()
     {
+        var groups = _settled.GroupBy(settled => (settled.Message.Queue, settled.Outcome)).ToList();
+        if (_settled.Count > ReceiptList.MostReceipts || groups.Count > Transaction.MostOperations)
+        {
+            throw new AmqpException(
+                ReplyCode.PreconditionFailed,
+                $"a transaction may settle {ReceiptList.MostReceipts} messages of {Transaction.MostOperations} queues; "
+                    + "commit earlier");
+        }
+
         Settle[] settles =
         [
-            .. _settled.GroupBy(settled => (settled.Message.Queue, settled.Outcome)).Select(group =>
+            .. groups.Select(group =>
                 new Settle(
                     group.Key.Queue, group.Key.Outcome, ReceiptList.Of([.. group.Select(settled => settled.Message.Receipt)]))
                 {
@@ -87,10 +104,12 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         ];
         Publish[] publishes = [.. _publishes];
         Publish[] optional = [.. publishes.Select(publish => publish with { MustRoute = false })];
-        Clear();
         if (settles.Length + publishes.Length > 0)
         {
-            OperationResult result = await channel.Session.DoAsync(new Transaction(settles, optional), "message");
+            IEnumerable<Utf8Text> exchanges = publishes.Select(publish => new Utf8Text(publish.Content.Exchange)).Distinct();
+            OperationResult result = await channel.Session.DoAsync(
+                new Transaction(settles, optional), $"exchange '{string.Join("' or '", exchanges)}'");
+            Clear();
             foreach ((Publish publish, RequestResult reply) in publishes.Zip(result.Published))
             {
                 if (publish.MustRoute && reply.Count == 0)
@@ -103,6 +122,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
 
     private void Clear()
     {
+        channel.Session.Unfinished.Release(_bytes);
         _bytes = 0;
         _publishes.Clear();
         _settled.Clear();

@@ -177,7 +177,7 @@ internal sealed class Confirms(AmqpChannel channel)
         }
 
         Confirm(ref confirmed);
-        Session.Blocked.OnRefused(outcome);
+        Session.Blocked.OnRefused(outcome, reply.Refusal, content.EncodedBytes);
         if (reply.Refusal is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge)
         {
             string exchange = System.Text.Encoding.UTF8.GetString(content.Exchange.Span);
@@ -192,10 +192,10 @@ internal sealed class Confirms(AmqpChannel channel)
                 writer.Octet(0);
             });
         }
-        else if (tag == 0 && outcome != RequestOutcome.Replied)
+        else if (tag == 0 && reply.Refusal != Refusal.QueueFull)
         {
             // Without confirms there is no other way to say that a message is lost.
-            Session.Close(Refusals.Of(outcome));
+            Session.Close(outcome == RequestOutcome.Replied ? Refusals.OfLostMessage(reply) : Refusals.Of(outcome));
         }
     }
 

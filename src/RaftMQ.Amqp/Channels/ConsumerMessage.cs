@@ -14,6 +14,9 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
 {
     private readonly Delivery _delivery = delivery;
     private MessageContent? _content = content.IsEmpty ? null : MessageContent.Of(content);
+    private bool _isWritten;
+
+    public AmqpConsumer Consumer => consumer;
 
     public ref readonly Delivery Delivery => ref _delivery;
 
@@ -38,16 +41,34 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     {
         if (consumer.HasEnded)
         {
-            consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
-            consumer.Channel.Settlements.Send();
-            return;
+            ReturnUnseen();
         }
+        else if (consumer is { Channel.Prefetch: { } prefetch, NeedsNoAck: false })
+        {
+            prefetch.Write(this, frames);
+        }
+        else
+        {
+            WriteFrames(frames);
+        }
+    }
 
+    /// <summary>Returns the message to its place, as if it had never left it.</summary>
+    public void ReturnUnseen()
+    {
+        consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
+        consumer.Channel.Settlements.Send();
+    }
+
+    /// <summary>Writes the frames, unless the message has left the queue.</summary>
+    public void WriteFrames(FrameWriter frames)
+    {
         if (_content is not { } content)
         {
             return;
         }
 
+        _isWritten = true;
         Origin? origin = _delivery.Origin;
         frames.BeginMethod(consumer.Channel.Number, AmqpMethod.BasicDeliver);
         frames.ShortBytes(consumer.EncodedTag.Span);
@@ -63,7 +84,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     /// <summary>The socket has taken it.</summary>
     public void OnWritten()
     {
-        if (consumer is { NeedsNoAck: true, HasEnded: false } && HasContent)
+        if (consumer.NeedsNoAck && _isWritten)
         {
             consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Accept, Receipt);
         }

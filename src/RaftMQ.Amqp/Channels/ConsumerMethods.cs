@@ -18,15 +18,25 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     private const int NoWait = 8;
 
     private readonly Dictionary<string, AmqpConsumer> _consumers = [];
-    private int _credit = DefaultCredit;
+    private readonly GetMethod _get = new(channel, queues);
+    private int _prefetch;
+
+    /// <summary>The credit of each consumer: the lower one of the limits that are set.</summary>
+    private int CreditOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
+    {
+        (0, 0) => DefaultCredit,
+        (0, int shared) => shared,
+        (int own, 0) => own,
+        (int own, int shared) => Math.Min(own, shared),
+    };
 
     public ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload) => method switch
     {
         AmqpMethod.BasicQos => SetCreditAsync(payload),
         AmqpMethod.BasicConsume => ConsumeAsync(payload),
         AmqpMethod.BasicCancel => CancelAsync(payload),
-        AmqpMethod.BasicGet => GetAsync(payload),
-        AmqpMethod.BasicRecover or AmqpMethod.BasicRecoverAsync => Recover(method),
+        AmqpMethod.BasicGet => _get.HandleAsync(payload),
+        AmqpMethod.BasicRecover or AmqpMethod.BasicRecoverAsync => Recover(method, payload),
         AmqpMethod.BasicCancelOk => ValueTask.CompletedTask,
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
@@ -37,7 +47,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
             var cancel = new Cancel(consumer.Number, ReturnHeld: true);
-            await channel.Session.Queues.SubmitAsync(QueueRequest.Of(cancel), consumer, CancellationToken.None);
+            await channel.Session.DoOrRepeatAsync(QueueRequest.Of(cancel), consumer);
         }
 
         _consumers.Clear();
@@ -54,10 +64,19 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         int count = reader.Short();
-        _credit = count == 0 ? DefaultCredit : count;
+        bool isGlobal = (reader.Octet() & 1) != 0;
+        if (isGlobal)
+        {
+            (channel.Prefetch ??= new SharedPrefetch(channel)).Limit = count;
+        }
+        else
+        {
+            _prefetch = count;
+        }
+
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
-            await channel.Session.DoAsync(new Credit(consumer.Number, _credit), $"consumer '{consumer.Tag}'");
+            await channel.Session.DoIfFoundAsync(new Credit(consumer.Number, CreditOfEach), $"consumer '{consumer.Tag}'");
         }
 
         channel.Reply(AmqpMethod.BasicQosOk);
@@ -73,13 +92,14 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             return;
         }
 
+        RemoveCancelled();
         var consumer = new AmqpConsumer(channel, tag, needsNoAck: (flags & NoAck) != 0, repliesAtOnce: (flags & NoWait) == 0);
         if (!_consumers.TryAdd(tag, consumer))
         {
             throw new AmqpException(ReplyCode.NotAllowed, $"attempt to reuse consumer tag '{tag}'");
         }
 
-        var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, _credit)
+        var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, CreditOfEach)
         {
             Priority = priority,
             Exclusive = (flags & Exclusive) != 0,
@@ -92,6 +112,15 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         {
             _consumers.Remove(tag);
             throw;
+        }
+    }
+
+    /// <summary>Forgets the consumers of deleted queues, so that their tags are free.</summary>
+    private void RemoveCancelled()
+    {
+        foreach (AmqpConsumer cancelled in _consumers.Values.Where(consumer => consumer.IsCancelled))
+        {
+            _consumers.Remove(cancelled.Tag);
         }
     }
 
@@ -123,7 +152,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             priority = argument.Name.Span.SequenceEqual("x-priority"u8) && argument.ToObject() is long value ? value : priority;
         }
 
-        return (queue, tag, flags, (byte)Math.Clamp(priority, 0, byte.MaxValue));
+        return (queue, tag, flags, (byte)(Math.Clamp(priority, sbyte.MinValue, sbyte.MaxValue) - sbyte.MinValue));
     }
 
     private async ValueTask CancelAsync(ReadOnlyMemory<byte> payload)
@@ -132,7 +161,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         if (_consumers.Remove(tag, out AmqpConsumer? consumer))
         {
             // The client may still settle what it has.
-            await channel.Session.DoAsync(new Cancel(consumer.Number, ReturnHeld: false), $"consumer '{tag}'", consumer);
+            await channel.Session.DoIfFoundAsync(new Cancel(consumer.Number, ReturnHeld: false), $"consumer '{tag}'", consumer);
+            consumer.OnCancelled();
         }
         else if (channel.Replies.Has(tag))
         {
@@ -151,49 +181,14 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
     }
 
-    private async ValueTask GetAsync(ReadOnlyMemory<byte> payload)
-    {
-        (QueueName queue, bool needsNoAck) = Read();
-        var take = new Take(queue, 1, 0) { Consumer = ClientSession.NextNumber(), Session = channel.Session.Number };
-        OperationResult result = await channel.Session.DoAsync(take, $"queue '{queue}'");
-        if (result.Messages.Count == 0)
-        {
-            channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
-            return;
-        }
-
-        long left = await channel.Session.ReadAsync(state => state.FindQueue(queue)?.Ready ?? 0);
-        TakenMessage message = result.Messages[0];
-        ulong tag = channel.Unsettled.Add(message.Delivery.Queue, message.Receipt, isRemembered: !needsNoAck);
-        Origin? origin = message.Delivery.Origin;
-        var frames = new FrameWriter();
-        frames.BeginMethod(channel.Number, AmqpMethod.BasicGetOk);
-        frames.LongLong(tag);
-        frames.Flag(message.Delivery.Message.IsRedelivered);
-        frames.ShortBytes((origin is null ? message.Content.Exchange : origin.Exchange.Bytes).Span);
-        frames.ShortBytes((origin is null ? message.Content.RoutingKey : origin.RoutingKey.Bytes).Span);
-        frames.Long((uint)Math.Min(left, uint.MaxValue));
-        frames.EndFrame();
-        ReadOnlyMemory<byte> properties = DeliveryHeaders.AddTo(message.Content.Properties, message.Delivery);
-        frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Session.MaxFrameBytes);
-        channel.Session.Outbox.Send(frames.Written);
-        channel.Session.Queues.Release(result);
-        if (needsNoAck)
-        {
-            channel.Settlements.Add(message.Delivery.Queue, SettleOutcome.Accept, message.Receipt);
-        }
-
-        (QueueName, bool) Read()
-        {
-            var reader = new ArgumentReader(payload);
-            reader.Short();
-            return (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
-        }
-    }
-
     /// <summary>Returns all messages that the client has not settled.</summary>
-    private ValueTask Recover(AmqpMethod method)
+    private ValueTask Recover(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
+        if ((new ArgumentReader(payload).Octet() & 1) == 0)
+        {
+            throw new AmqpException(ReplyCode.NotImplemented, "requeue=false");
+        }
+
         channel.ReturnAll();
         if (method == AmqpMethod.BasicRecover)
         {

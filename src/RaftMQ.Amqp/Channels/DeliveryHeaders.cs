@@ -1,3 +1,4 @@
+using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
@@ -22,6 +23,7 @@ internal static class DeliveryHeaders
             return properties;
         }
 
+        FieldTable own = published.Headers ?? default;
         var added = new List<KeyValuePair<string, object?>>();
         if (failures > 0)
         {
@@ -30,14 +32,59 @@ internal static class DeliveryHeaders
 
         if (deaths.Count > 0)
         {
-            added.Add(new("x-death", deaths.Select(death => (object?)TableOf(death)).ToArray()));
-            Add(added, "x-first-death", deaths[^1]);
+            added.Add(new("x-death", History(deaths, own, published.Expiration)));
+            if (Find(own, "x-first-death-reason"u8) is null)
+            {
+                Add(added, "x-first-death", deaths[^1]);
+            }
+
             Add(added, "x-last-death", deaths[0]);
+            properties = PropertyBytes.With(properties, PropertyBytes.Expiration, []);
         }
 
-        ReadOnlyMemory<byte> own = published.Headers?.Encoded ?? default;
-        var headers = new FieldTable((byte[])[.. own.Span, .. FieldTable.Of(added).Encoded.Span]);
-        return (published with { Headers = headers }).Encode();
+        FieldTable ours = FieldTable.Of(added);
+        List<Field> kept = [.. own];
+        kept.RemoveAll(header => Find(ours, header.Name.Span) is not null);
+        return PropertyBytes.With(properties, PropertyBytes.Headers, FieldTable.Join([.. kept, .. ours]).Encoded.Span);
+    }
+
+    /// <summary>
+    /// A client may publish a dead letter again, with its headers. The counts go on from there,
+    /// because clients limit their retries by them.
+    /// </summary>
+    private static List<object?> History(IReadOnlyList<Death> deaths, FieldTable headers, string? expiration)
+    {
+        List<FieldTable> earlier = [.. (Find(headers, "x-death"u8) as List<object?> ?? []).OfType<FieldTable>()];
+        var history = new List<object?>();
+        foreach (Death death in deaths)
+        {
+            bool IsSame(FieldTable entry) =>
+                Equals(Find(entry, "queue"u8), death.Queue.ToString()) && Equals(Find(entry, "reason"u8), NameOf(death.Reason));
+
+            List<KeyValuePair<string, object?>> fields = FieldsOf(death, Find(earlier.Find(IsSame), "count"u8) as long? ?? 0);
+            if (expiration is not null && history.Count == deaths.Count - 1)
+            {
+                fields.Add(new("original-expiration", expiration));
+            }
+
+            history.Add(FieldTable.Of(fields));
+            earlier.RemoveAll(IsSame);
+        }
+
+        return [.. history, .. earlier];
+    }
+
+    private static object? Find(FieldTable table, ReadOnlySpan<byte> name)
+    {
+        foreach (Field field in table)
+        {
+            if (field.Name.Span.SequenceEqual(name))
+            {
+                return field.ToObject();
+            }
+        }
+
+        return null;
     }
 
     private static void Add(List<KeyValuePair<string, object?>> headers, string prefix, in Death death)
@@ -47,15 +94,15 @@ internal static class DeliveryHeaders
         headers.Add(new($"{prefix}-exchange", death.Exchange.ToString()));
     }
 
-    private static FieldTable TableOf(Death death) => FieldTable.Of(
+    private static List<KeyValuePair<string, object?>> FieldsOf(Death death, long earlierCount) =>
     [
-        new("count", (long)death.Count),
+        new("count", earlierCount + death.Count),
         new("reason", NameOf(death.Reason)),
         new("queue", death.Queue.ToString()),
         new("time", new Timestamp(death.FirstSeconds)),
         new("exchange", death.Exchange.ToString()),
         new("routing-keys", new object?[] { death.RoutingKey.ToString() }),
-    ]);
+    ];
 
     private static string NameOf(DeathReason reason) => reason switch
     {

@@ -16,7 +16,9 @@ internal sealed class DirectReplies(AmqpChannel channel)
     public const string QueueName = "amq.rabbitmq.reply-to";
 
     private const int RandomBytes = 12;
-    private const int ReplyToFlag = 1 << 9;
+
+    /// <summary>Replies have no credit, so this limits them if the client does not read.</summary>
+    private const int MostWaitingBytes = 2 * MessageContent.MaxBodyBytes;
 
     private Utf8Text _name;
     private string? _key;
@@ -53,7 +55,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
     /// <exception cref="AmqpException">The client does not consume replies.</exception>
     public ReadOnlyMemory<byte> Address(ReadOnlyMemory<byte> properties, int flags)
     {
-        if ((flags & ReplyToFlag) == 0
+        if ((flags & PropertyBytes.ReplyTo) == 0
             || !MessageProperties.TryRead(properties, out MessageProperties published)
             || published.ReplyTo != QueueName)
         {
@@ -62,11 +64,22 @@ internal sealed class DirectReplies(AmqpChannel channel)
 
         return _key is null
             ? throw new AmqpException(ReplyCode.PreconditionFailed, "fast reply consumer does not exist")
-            : (published with { ReplyTo = _key }).Encode();
+            : PropertyBytes.With(properties, PropertyBytes.ReplyTo, FrameWriter.Encode(_key).Span);
     }
 
     private void Receive(MessageContent reply)
     {
+        if (channel.Session.Outbox.AnswerBytes > MostWaitingBytes)
+        {
+            channel.Session.Close(new AmqpException(
+                ReplyCode.ResourceError, $"more than {MostWaitingBytes} bytes of replies wait; read faster, or use a queue"));
+        }
+
+        if (channel.HasEnded)
+        {
+            return;
+        }
+
         var frames = new FrameWriter();
         frames.BeginMethod(channel.Number, AmqpMethod.BasicDeliver);
         frames.ShortText(_tag);

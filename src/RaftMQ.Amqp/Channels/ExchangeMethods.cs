@@ -10,6 +10,7 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class ExchangeMethods(AmqpChannel channel)
 {
     private const int Passive = 1;
+    private const int Durable = 2;
     private const int AutoDelete = 4;
     private const int Internal = 8;
     private const int NoWait = 16;
@@ -30,24 +31,36 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         (Utf8Text name, string type, byte flags, FieldTable arguments) = ReadDeclaration(payload);
         if ((flags & Passive) != 0)
         {
-            if (!name.IsEmpty && await channel.Session.ReadAsync(state => state.FindExchange(Host, name)) is null)
-            {
-                throw new AmqpException(
-                    ReplyCode.NotFound, $"no exchange '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
-            }
+            await Bindings.RequireExchangeAsync(channel.Session, name);
+        }
+        else if (name.IsEmpty)
+        {
+            throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange");
         }
         else
         {
             ExchangeSettings settings = ExchangeArguments.Read(type, arguments) with
             {
+                Durable = (flags & Durable) != 0,
                 AutoDelete = (flags & AutoDelete) != 0,
                 IsInternal = (flags & Internal) != 0,
             };
-            var declare = new DeclareExchange(Host, name, settings);
-            await channel.Session.DoAsync(declare, $"exchange '{name}'");
+            await DeclareAsync(new DeclareExchange(Host, name, settings));
         }
 
         ReplyUnless(flags, NoWait, AmqpMethod.ExchangeDeclareOk);
+    }
+
+    private async ValueTask DeclareAsync(DeclareExchange declare)
+    {
+        try
+        {
+            await channel.Session.DoAsync(declare, $"exchange '{declare.Exchange}'");
+        }
+        catch (AmqpException refused) when (refused.Code == ReplyCode.PreconditionFailed)
+        {
+            throw await Inequivalence.FindAsync(channel.Session, declare) ?? refused;
+        }
     }
 
     private static (Utf8Text Name, string Type, byte Flags, FieldTable Arguments) ReadDeclaration(ReadOnlyMemory<byte> payload)
@@ -61,15 +74,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     {
         (Utf8Text name, byte flags) = Read(payload);
         var delete = new DeleteExchange(Host, name) { IfUnused = (flags & 1) != 0 };
-        try
-        {
-            await channel.Session.DoAsync(delete, $"exchange '{name}'");
-        }
-        catch (AmqpException wrong) when (wrong.Code == ReplyCode.NotFound)
-        {
-            // As in RabbitMQ, it is no error to delete what is not there.
-        }
-
+        await channel.Session.DoIfFoundAsync(delete, $"exchange '{name}'");
         ReplyUnless(flags, 2, AmqpMethod.ExchangeDeleteOk);
 
         static (Utf8Text, byte) Read(ReadOnlyMemory<byte> payload)
@@ -83,7 +88,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     private async ValueTask BindAsync(ReadOnlyMemory<byte> payload, bool removes)
     {
         (Bind bind, byte flags) = Read(payload);
-        await channel.Session.DoAsync(bind with { Removes = removes }, $"exchange '{bind.Exchange}' or '{bind.Target}'");
+        await Bindings.ChangeAsync(channel.Session, bind with { Removes = removes });
         ReplyUnless(flags, 1, removes ? AmqpMethod.ExchangeUnbindOk : AmqpMethod.ExchangeBindOk);
 
         (Bind, byte) Read(ReadOnlyMemory<byte> payload)

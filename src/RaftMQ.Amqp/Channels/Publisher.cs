@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues.Entries;
@@ -16,8 +17,8 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
     private const int SizeAt = 4;
     private const int PropertiesAt = 12;
 
-    /// <summary>The flags of the properties priority and expiration.</summary>
-    private const int PriorityOrExpiration = (1 << 11) | (1 << 8);
+    /// <summary>The flags of the properties that the node has to read.</summary>
+    private const int ReadProperties = PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId;
 
     private const int InitialHeadBytes = 512;
 
@@ -79,8 +80,23 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
 
         _next = FrameType.Method;
         Publish operation = ToOperation();
+        _body = default;
+        return _parts.Length == 0 ? publish(operation) : PublishPartsAsync(operation);
+    }
+
+    /// <summary>Releases the memory of a body that came in several frames.</summary>
+    public void ReleaseBody()
+    {
+        channel.Session.Unfinished.Release(_parts.Length);
         (_body, _parts) = (default, []);
-        return publish(operation);
+    }
+
+    /// <summary>The body counts as unfinished until the publish window counts it.</summary>
+    private async ValueTask PublishPartsAsync(Publish operation)
+    {
+        await publish(operation);
+        await channel.SendCollectedAsync();
+        ReleaseBody();
     }
 
     private void BeginBody(ReadOnlyMemory<byte> header)
@@ -131,7 +147,9 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
         if (part.Length > _parts.Length - _received)
         {
             // Memory is taken for what has come, not for what the header announces.
-            Array.Resize(ref _parts, Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2)));
+            int bytes = Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2));
+            channel.Session.Unfinished.Reserve(bytes - _parts.Length);
+            Array.Resize(ref _parts, bytes);
         }
 
         part.Span.CopyTo(_parts.AsSpan(_received));
@@ -150,7 +168,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
             VirtualHost = channel.Session.VirtualHost.Number,
             MustRoute = _isMandatory,
         };
-        bool isSpecial = (flags & PriorityOrExpiration) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0;
+        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0;
         if (!isSpecial)
         {
             return operation;
@@ -161,6 +179,9 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
             throw new AmqpException(ReplyCode.SyntaxError, "the properties of a message are not valid");
         }
 
-        return PropertyRules.Apply(operation, properties);
+        return properties.UserId is null or Handshake.User ? PropertyRules.Apply(operation, properties)
+            : throw new AmqpException(
+                ReplyCode.PreconditionFailed,
+                $"user_id property set to '{properties.UserId}' but authenticated user was '{Handshake.User}'");
     }
 }

@@ -4,6 +4,7 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
@@ -12,6 +13,7 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class QueueMethods(AmqpChannel channel)
 {
     private const int Passive = 1;
+    private const int Durable = 2;
     private const int Exclusive = 4;
     private const int AutoDelete = 8;
     private const int NoWait = 16;
@@ -46,20 +48,20 @@ internal sealed class QueueMethods(AmqpChannel channel)
 
     private async ValueTask DeclareAsync(ReadOnlyMemory<byte> payload)
     {
-        (QueueName name, byte flags, QueueSettings settings) = ReadDeclaration(payload);
-        if ((flags & Passive) == 0)
-        {
-            uint owner = (flags & Exclusive) != 0 ? channel.Session.Number : 0;
-            await DeclareAsync(new DeclareQueue(name, settings, owner));
-        }
-
+        var reader = new ArgumentReader(payload);
+        reader.Short();
+        (ReadOnlyMemory<byte> given, byte flags, FieldTable arguments) = (reader.ShortBytes(), reader.Octet(), reader.Table());
+        bool isPassive = (flags & Passive) != 0;
+        QueueName name = given.IsEmpty && !isPassive ? NewName() : Named(given);
         bool isPseudoQueue = name.ToString().StartsWith(DirectReplies.QueueName, StringComparison.Ordinal);
-        QueueInfo? queue = isPseudoQueue ? null : await channel.Session.ReadAsync(state => state.FindQueue(name));
-        if (queue is null && !isPseudoQueue)
+        if (!isPassive && !isPseudoQueue)
         {
-            throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
+            await DeclareAsync(given.Span.StartsWith("amq."u8)
+                ? throw new AmqpException(ReplyCode.AccessRefused, $"queue name '{name}' contains reserved prefix 'amq.*'")
+                : DeclarationOf(name, flags, arguments));
         }
 
+        QueueInfo? queue = isPseudoQueue ? null : await FindAsync(name, isPassive);
         _last = name;
         if ((flags & NoWait) == 0)
         {
@@ -70,6 +72,19 @@ internal sealed class QueueMethods(AmqpChannel channel)
                 writer.Long((uint)(queue?.Subscribed ?? 1));
             });
         }
+    }
+
+    private async ValueTask<QueueInfo> FindAsync(QueueName name, bool isPassive)
+    {
+        QueueInfo queue = await channel.Session.ReadAsync(state => state.FindQueue(name))
+            ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
+        if (isPassive && (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0))
+        {
+            // An empty change checks the owner, and counts as a use of the queue.
+            await channel.Session.DoAsync(new ChangeQueue(name, new SettingChanges(), channel.Session.Number), $"queue '{name}'");
+        }
+
+        return queue;
     }
 
     private async ValueTask DeclareAsync(DeclareQueue declare)
@@ -86,18 +101,22 @@ internal sealed class QueueMethods(AmqpChannel channel)
             {
                 await Task.Delay(LockedRetryMs);
             }
+            catch (AmqpException refused) when (refused.Code == ReplyCode.PreconditionFailed)
+            {
+                throw await Inequivalence.FindAsync(channel.Session, declare) ?? refused;
+            }
         }
     }
 
-    private (QueueName Name, byte Flags, QueueSettings Settings) ReadDeclaration(ReadOnlyMemory<byte> payload)
+    private DeclareQueue DeclarationOf(QueueName name, byte flags, FieldTable arguments)
     {
-        var reader = new ArgumentReader(payload);
-        reader.Short();
-        ReadOnlyMemory<byte> name = reader.ShortBytes();
-        byte flags = reader.Octet();
-        bool isNew = name.IsEmpty && (flags & Passive) == 0;
-        QueueSettings settings = QueueArguments.Read(reader.Table()) with { AutoDelete = (flags & AutoDelete) != 0 };
-        return (isNew ? NewName() : Named(name), flags, settings);
+        bool isExclusive = (flags & Exclusive) != 0;
+        QueueSettings settings = QueueArguments.ReadDeclaration(arguments) with
+        {
+            AutoDelete = (flags & AutoDelete) != 0,
+            Durable = (flags & Durable) != 0 && !isExclusive,
+        };
+        return new DeclareQueue(name, settings, isExclusive ? channel.Session.Number : 0);
     }
 
     private QueueName NewName() =>
@@ -112,7 +131,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
             throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange");
         }
 
-        await channel.Session.DoAsync(bind, $"queue '{bind.Target}' or exchange '{bind.Exchange}'");
+        await Bindings.ChangeAsync(channel.Session, bind);
         if (!noWait)
         {
             channel.Reply(removes ? AmqpMethod.QueueUnbindOk : AmqpMethod.QueueBindOk);
@@ -122,9 +141,11 @@ internal sealed class QueueMethods(AmqpChannel channel)
         {
             var reader = new ArgumentReader(payload);
             reader.Short();
-            var queue = new Utf8Text(Named(reader.ShortBytes()).Utf8);
+            ReadOnlyMemory<byte> given = reader.ShortBytes();
+            var queue = new Utf8Text(Named(given).Utf8);
             Utf8Text exchange = new(reader.ShortBytes());
             Utf8Text key = new(reader.ShortBytes());
+            key = given.IsEmpty && key.IsEmpty ? queue : key;
             bool isUnanswered = !removes && reader.Octet() != 0;
             var operation = new Bind(channel.Session.VirtualHost.Number, exchange, queue, key)
             {
@@ -156,17 +177,8 @@ internal sealed class QueueMethods(AmqpChannel channel)
     {
         (QueueName name, byte flags) = ReadName(payload);
         var delete = new DeleteQueue(name, channel.Session.Number) { IfUnused = (flags & 1) != 0, IfEmpty = (flags & 2) != 0 };
-        long count = 0;
         channel.Cancels.Hold();
-        try
-        {
-            count = (await channel.Session.DoAsync(delete, $"queue '{name}'")).Reply.Count;
-        }
-        catch (AmqpException wrong) when (wrong.Code == ReplyCode.NotFound)
-        {
-            // As in RabbitMQ, it is no error to delete what is not there.
-        }
-
+        long count = (await channel.Session.DoIfFoundAsync(delete, $"queue '{name}'")).Count;
         ReplyWithCount((flags & 4) != 0, AmqpMethod.QueueDeleteOk, count);
         channel.Cancels.Release();
     }

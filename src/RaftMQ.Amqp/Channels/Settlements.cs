@@ -1,12 +1,13 @@
 using System.Runtime.InteropServices;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
-/// Collects what a client settles, so that many acknowledgements become one request. Nobody waits
-/// for the result: a late receipt changes nothing.
+/// Collects what a client settles, so that many acknowledgements become one request. Nobody needs
+/// the result: a late receipt changes nothing.
 /// </summary>
 /// <param name="session">The connection.</param>
 internal sealed class Settlements(ClientSession session)
@@ -16,6 +17,12 @@ internal sealed class Settlements(ClientSession session)
     private readonly Lock _gate = new();
     private readonly List<Receipt> _receipts = [];
     private (uint Queue, SettleOutcome Outcome) _kind;
+
+    /// <summary>
+    /// Ends when the messages that were sent back are in their queues. A read before that would
+    /// not find them.
+    /// </summary>
+    public Task Returned { get; private set; } = Task.CompletedTask;
 
     public void Add(uint queue, SettleOutcome outcome, Receipt receipt)
     {
@@ -47,7 +54,9 @@ internal sealed class Settlements(ClientSession session)
             // A message that a client returns is ready at once, as in RabbitMQ.
             long? delayMs = _kind.Outcome == SettleOutcome.Fail ? 0 : null;
             var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(_receipts));
-            session.Do(new Settle(_kind.Queue, _kind.Outcome, receipts) { DelayMs = delayMs });
+            var settle = new Settle(_kind.Queue, _kind.Outcome, receipts) { DelayMs = delayMs };
+            Task done = session.DoOrRepeatAsync(QueueRequest.Of(settle));
+            Returned = _kind.Outcome == SettleOutcome.Accept ? Returned : done;
             _receipts.Clear();
         }
     }

@@ -16,6 +16,17 @@ internal sealed class UnsettledMessages
     /// <summary>All tags below were settled.</summary>
     private ulong _lowest = 1;
 
+    public int Count
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _byTag.Count;
+            }
+        }
+    }
+
     /// <summary>Gives a message the next tag.</summary>
     /// <param name="queue">The number of its queue.</param>
     /// <param name="receipt">Its receipt.</param>
@@ -51,19 +62,19 @@ internal sealed class UnsettledMessages
     {
         lock (_gate)
         {
+            if (tag != 0 && !_byTag.ContainsKey(tag))
+            {
+                throw Unknown(tag);
+            }
+
             var taken = new List<UnsettledMessage>();
             ulong last = tag == 0 ? _last : tag;
-            for (ulong next = _lowest; next <= last && last <= _last; next++)
+            foreach (ulong next in TagsUpTo(last))
             {
                 if (_byTag.Remove(next, out UnsettledMessage message))
                 {
                     taken.Add(message);
                 }
-            }
-
-            if (taken.Count == 0 && tag != 0)
-            {
-                throw Unknown(tag);
             }
 
             _lowest = last + 1;
@@ -83,6 +94,11 @@ internal sealed class UnsettledMessages
             }
         }
     }
+
+    /// <summary>The tags to look at. The client may have settled billions one by one.</summary>
+    private IEnumerable<ulong> TagsUpTo(ulong last) => last < _lowest + (ulong)_byTag.Count && last >= _lowest
+        ? Enumerable.Sequence(_lowest, last, 1UL)
+        : [.. _byTag.Keys.Where(tag => tag <= last).Order()];
 
     private static AmqpException Unknown(ulong tag) => new(ReplyCode.PreconditionFailed, $"unknown delivery tag {tag}");
 }

@@ -14,7 +14,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>One client, from its first byte to its last.</summary>
-internal sealed class AmqpConnection
+internal sealed class AmqpConnection : IDisposable
 {
     private static readonly byte[] ProtocolHeader = [(byte)'A', (byte)'M', (byte)'Q', (byte)'P', 0, 0, 9, 1];
 
@@ -26,30 +26,39 @@ internal sealed class AmqpConnection
     private readonly ClientSession _session;
     private readonly FrameReader _frames;
     private readonly Dictionary<ushort, AmqpChannel> _channels = [];
-    private ListedClient? _listed;
 
+    /// <summary>Ends the connection of a client that takes too long to log in or to go.</summary>
+    private readonly Timer _deadline;
 
     /// <summary>The channels that have had frames since what they collected was sent.</summary>
     private readonly List<AmqpChannel> _used = [];
-    private bool _wasClosed;
+    private ListedClient? _listed;
+
+    /// <summary>The method with which the client has ended the connection, if any.</summary>
+    private AmqpMethod _lastMethod;
 
     public AmqpConnection(
-        IConsumerService queues, AmqpOptions options, ConnectionContext client, PublishWindow publishes, ILogger logger)
+        IConsumerService queues, AmqpOptions options, ConnectionContext client, PublishWindow publishes,
+        UnfinishedBytes unfinished, ILogger logger)
     {
         (_queues, _options, _client, _logger) = (queues, options, client, logger);
         _session = new ClientSession(queues, _outbox, publishes)
         {
             Close = reason => Close(reason, AmqpMethod.None),
             Fail = Fail,
+            Unfinished = unfinished,
         };
         _frames = new FrameReader(client.Transport.Input, _session);
+        _deadline = new Timer(_ => Abort("the client took too long"), null, options.HandshakeMs, Timeout.Infinite);
     }
+
+    public void Dispose() => _deadline.Dispose();
 
     /// <summary>Serves the client until it has gone.</summary>
     /// <param name="stopping">The node accepts no clients any more.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
-        Task sending = _outbox.RunAsync(_client.Transport.Output, LoadAsync);
+        Task sending = SendAsync();
         using CancellationTokenRegistration stop = stopping.Register(
             () => Close(Refusals.Of(RequestOutcome.Stopping), AmqpMethod.None));
         try
@@ -61,7 +70,7 @@ internal sealed class AmqpConnection
         }
         catch (AmqpException wrong)
         {
-            Close(wrong, AmqpMethod.None);
+            Close(wrong, wrong.Method);
         }
         catch (LoginRefusedException refused)
         {
@@ -74,10 +83,6 @@ internal sealed class AmqpConnection
         {
             // The client has closed the connection.
         }
-        catch (TimeoutException)
-        {
-            _client.Abort(new ConnectionAbortedException("the client took too long to open the connection"));
-        }
         catch (Exception defect)
         {
             Fail(defect);
@@ -88,14 +93,29 @@ internal sealed class AmqpConnection
         }
     }
 
+    private async Task SendAsync()
+    {
+        try
+        {
+            await _outbox.RunAsync(_client.Transport.Output, LoadAsync);
+        }
+        catch (Exception defect) when (defect is not (IOException or OperationCanceledException))
+        {
+            Log.Defect(_logger, defect);
+            Abort("an internal error");
+        }
+    }
+
     private async Task ServeAsync()
     {
         var handshake = new Handshake(_session, _options, _frames, (_client.RemoteEndPoint as IPEndPoint)?.Address);
-        await handshake.RunAsync().WaitAsync(TimeSpan.FromMilliseconds(_options.HandshakeMs));
+        await handshake.RunAsync();
+        SetDeadline(_session.HasEnded ? _options.LeaveMs : Timeout.Infinite);
         _listed = new ListedClient(_session, handshake, _client);
         _options.Clients.Add(_listed);
         using var ended = new CancellationTokenSource();
-        Task heartbeat = SendHeartbeatsAsync(handshake.HeartbeatSeconds, ended.Token);
+        Task heartbeat = new Heartbeats(_frames, _outbox, () => Abort("the client was silent for two heartbeats"))
+            .RunAsync(handshake.HeartbeatSeconds, ended.Token);
         try
         {
             await _frames.RunAsync(HandleAsync, OnReadAsync);
@@ -133,7 +153,7 @@ internal sealed class AmqpConnection
 
         if (frame.Channel == 0)
         {
-            return HandleOwn((AmqpMethod)new ArgumentReader(frame.Payload).Long());
+            return HandleOwn(ArgumentReader.MethodOf(frame));
         }
 
         if (!_channels.TryGetValue(frame.Channel, out AmqpChannel? channel))
@@ -160,18 +180,14 @@ internal sealed class AmqpConnection
     {
         switch (method)
         {
-            case AmqpMethod.ConnectionClose:
-                _wasClosed = true;
-                _session.HasEnded = true;
-                _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk));
-                return false;
-            case AmqpMethod.ConnectionCloseOk:
+            case AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk:
+                _lastMethod = method;
                 return false;
             case AmqpMethod.ConnectionUpdateSecret:
                 _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUpdateSecretOk));
                 return true;
             default:
-                throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method} on channel 0");
+                throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method} on channel 0") { Method = method };
         }
     }
 
@@ -186,7 +202,7 @@ internal sealed class AmqpConnection
 
         if (method != AmqpMethod.ChannelOpen)
         {
-            throw new AmqpException(ReplyCode.ChannelError, $"channel {frame.Channel} is not open");
+            throw new AmqpException(ReplyCode.ChannelError, $"channel {frame.Channel} is not open") { Method = method };
         }
 
         if (_channels.Count >= _options.MaxChannels)
@@ -219,36 +235,9 @@ internal sealed class AmqpConnection
         _used.Clear();
     }
 
-    /// <summary>Sends heartbeats, and ends the connection of a client that is silent.</summary>
-    private async Task SendHeartbeatsAsync(int seconds, CancellationToken ended)
-    {
-        if (seconds == 0)
-        {
-            return;
-        }
+    private void SetDeadline(int milliseconds) => _deadline.Change(milliseconds, Timeout.Infinite);
 
-        byte[] heartbeat = [(byte)FrameType.Heartbeat, 0, 0, 0, 0, 0, 0, Frame.End];
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(seconds / 2.0));
-        (long bytes, int silent) = (_frames.Bytes, 0);
-        try
-        {
-            while (await timer.WaitForNextTickAsync(ended))
-            {
-                _outbox.Send(heartbeat);
-                silent = bytes == _frames.Bytes ? silent + 1 : 0;
-                bytes = _frames.Bytes;
-                if (silent > 4)
-                {
-                    _client.Abort(new ConnectionAbortedException("the client was silent for two heartbeats"));
-                    return;
-                }
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // The connection has ended.
-        }
-    }
+    private void Abort(string reason) => _client.Abort(new ConnectionAbortedException(reason));
 
     private void Fail(Exception defect)
     {
@@ -264,6 +253,7 @@ internal sealed class AmqpConnection
         }
 
         _session.HasEnded = true;
+        SetDeadline(_options.LeaveMs);
         _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionClose, writer =>
         {
             writer.Short((ushort)reason.Code);
@@ -274,12 +264,26 @@ internal sealed class AmqpConnection
 
     private async Task EndAsync(Task sending)
     {
-        bool wasTold = _session.HasEnded;
-        _session.HasEnded = true;
-        await SendCollectedAsync();
+        foreach (AmqpChannel channel in _channels.Values)
+        {
+            await channel.EndWithConnectionAsync();
+        }
 
-        // One request returns what the client has not settled, and deletes its exclusive queues.
-        _session.Do(new EndSession(_session.Number, Lost: !_wasClosed));
+        bool wasTold = _session.HasEnded || _lastMethod == AmqpMethod.ConnectionClose;
+        _session.HasEnded = true;
+        if (_listed is not null)
+        {
+            // One request returns the unsettled messages, and deletes the exclusive queues.
+            var end = new EndSession(_session.Number, Lost: _lastMethod == AmqpMethod.None);
+            await _session.DoOrRepeatAsync(QueueRequest.Of(end));
+        }
+
+        if (_lastMethod == AmqpMethod.ConnectionClose)
+        {
+            _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk));
+        }
+
+        SetDeadline(_options.LeaveMs);
         _outbox.Complete();
         try
         {
@@ -301,12 +305,11 @@ internal sealed class AmqpConnection
     /// </summary>
     private async Task WhenGoneAsync()
     {
-        using var limit = new CancellationTokenSource(_options.LeaveMs);
         PipeReader input = _client.Transport.Input;
         ReadResult read;
         do
         {
-            read = await input.ReadAsync(limit.Token);
+            read = await input.ReadAsync();
             input.AdvanceTo(read.Buffer.End);
         }
         while (!read.IsCompleted);

@@ -15,6 +15,12 @@ public sealed record AmqpOptions
     /// <summary>The most bytes of these messages. A single one may be larger.</summary>
     public long MaxPublishBytes { get; init; } = 32 * 1024 * 1024;
 
+    /// <summary>
+    /// The most bytes of all clients in messages of several frames that are not published yet, and
+    /// in transactions that are not committed yet.
+    /// </summary>
+    public long MaxUnfinishedBytes { get; init; } = 512 * 1024 * 1024;
+
     /// <summary>The most channels of a connection.</summary>
     public int MaxChannels { get; init; } = 2_047;
 

@@ -28,6 +28,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     public PublishWindow Publishes => publishes;
 
+    public required UnfinishedBytes Unfinished { get; init; }
+
     /// <summary>The virtual host that the client has opened.</summary>
     public VirtualHostInfo VirtualHost { get; set; }
 
@@ -73,8 +75,31 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// Carries out an operation whose result nobody needs, and which may be done twice. It is
     /// repeated until it is done. Otherwise messages would stay with a client that has gone.
     /// </summary>
-    public void Do<T>(in T operation)
-        where T : IOperation => _ = RepeatAsync(QueueRequest.Of(operation));
+    /// <param name="request">The request.</param>
+    /// <param name="consumer">The consumer that it cancels, if it does.</param>
+    /// <returns>Ends after the first attempt.</returns>
+    public async Task DoOrRepeatAsync(QueueRequest request, IDeliveryTarget? consumer = null)
+    {
+        if (MustRepeat(await queues.SubmitAsync(request, consumer, CancellationToken.None)))
+        {
+            _ = RepeatAsync(request, consumer);
+        }
+    }
+
+    /// <summary>Carries out an operation whose object may be gone already.</summary>
+    /// <inheritdoc cref="DoAsync"/>
+    public async ValueTask<RequestResult> DoIfFoundAsync<T>(T operation, string what, IDeliveryTarget? consumer = null)
+        where T : IOperation
+    {
+        try
+        {
+            return (await DoAsync(operation, what, consumer)).Reply;
+        }
+        catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound)
+        {
+            return default;
+        }
+    }
 
     /// <summary>Reads the state. The read is linearizable.</summary>
     /// <exception cref="AmqpException">The node cannot read now.</exception>
@@ -84,12 +109,15 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
         return result.Outcome == RequestOutcome.Replied ? result.Value : throw Refusals.Of(result.Outcome);
     }
 
-    private async Task RepeatAsync(QueueRequest request)
+    private static bool MustRepeat(in OperationResult result) =>
+        result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);
+
+    private async Task RepeatAsync(QueueRequest request, IDeliveryTarget? consumer)
     {
-        while ((await queues.SubmitAsync(request, null, CancellationToken.None)).Outcome
-            is not (RequestOutcome.Replied or RequestOutcome.Stopping))
+        do
         {
             await Task.Delay(RetryInterval);
         }
+        while (MustRepeat(await queues.SubmitAsync(request, consumer, CancellationToken.None)));
     }
 }

@@ -9,10 +9,14 @@ namespace RaftMQ.Amqp.Connections;
 /// <param name="session">Knows the largest frame that was agreed on.</param>
 internal sealed class FrameReader(PipeReader input, ClientSession session)
 {
-    private long _bytes;
+    private volatile int _reads;
+    private volatile bool _isWaiting;
 
-    /// <summary>How many bytes have come. A client that is alive sends some.</summary>
-    public long Bytes => Volatile.Read(ref _bytes);
+    /// <summary>How often bytes have come. A client that is alive sends some.</summary>
+    public int Reads => _reads;
+
+    /// <summary>Whether all frames are handled, so that the client has to send more.</summary>
+    public bool IsWaiting => _isWaiting;
 
     /// <summary>Handles frames until the client has gone or the handler says that it is
     /// enough.</summary>
@@ -23,9 +27,11 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
     {
         while (true)
         {
+            _isWaiting = true;
             ReadResult read = await input.ReadAsync();
+            _isWaiting = false;
+            _reads++;
             ReadOnlySequence<byte> buffer = read.Buffer;
-            long before = buffer.Length;
             bool goesOn = true;
             try
             {
@@ -39,7 +45,6 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
                 input.AdvanceTo(buffer.Start, goesOn ? buffer.End : buffer.Start);
             }
 
-            Interlocked.Add(ref _bytes, before - buffer.Length);
             await onRead();
             if (!goesOn || read.IsCompleted)
             {

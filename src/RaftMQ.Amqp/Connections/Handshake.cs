@@ -11,6 +11,9 @@ namespace RaftMQ.Amqp.Connections;
 /// </summary>
 internal sealed class Handshake(ClientSession session, AmqpOptions options, FrameReader frames, IPAddress? client)
 {
+    /// <summary>The only user.</summary>
+    public const string User = "guest";
+
     private const int LowestFrameBytes = 4_096;
 
     /// <summary>What we are able to do. Clients look for these names.</summary>
@@ -78,7 +81,7 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
         };
 
         bool isLocal = client is null || IPAddress.IsLoopback(client);
-        if (user != "guest" || password != "guest" || !isLocal)
+        if (user != User || password != "guest" || !isLocal)
         {
             throw new LoginRefusedException(
                 $"Login was refused using authentication mechanism {mechanism}. The user guest can log in from this machine only",
@@ -137,6 +140,6 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
     {
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
         session.VirtualHost = await session.ReadAsync(state => state.FindVirtualHost(name))
-            ?? throw new AmqpException(ReplyCode.NotAllowed, $"vhost {name} not found");
+            ?? throw new AmqpException(ReplyCode.NotAllowed, $"vhost {name} not found") { Method = AmqpMethod.ConnectionOpen };
     }
 }

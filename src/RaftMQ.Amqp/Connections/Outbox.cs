@@ -34,15 +34,20 @@ internal sealed class Outbox
     /// <summary>Whether nothing more is sent.</summary>
     public bool HasEnded { get; private set; }
 
+    /// <summary>The bytes of the frames that wait.</summary>
+    public long AnswerBytes => Volatile.Read(ref _answerBytes);
+
     /// <summary>Sends frames.</summary>
-    public void Send(ReadOnlyMemory<byte> frames)
+    /// <param name="frames">The frames.</param>
+    /// <param name="complete">Changes the frames when their turn has come.</param>
+    public void Send(ReadOnlyMemory<byte> frames, Action? complete = null)
     {
         lock (_gate)
         {
             _answerBytes += frames.Length;
         }
 
-        _waiting.Writer.TryWrite(new Outgoing(frames, null));
+        _waiting.Writer.TryWrite(new Outgoing(frames, null, complete));
     }
 
     /// <summary>Sends a message to a consumer.</summary>
@@ -114,6 +119,7 @@ internal sealed class Outbox
 
             foreach (Outgoing next in taken)
             {
+                next.Complete?.Invoke();
                 frames.Bytes(next.Frames.Span);
                 next.Message?.Write(frames);
             }
@@ -165,5 +171,5 @@ internal sealed class Outbox
         }
     }
 
-    private readonly record struct Outgoing(ReadOnlyMemory<byte> Frames, ConsumerMessage? Message);
+    private readonly record struct Outgoing(ReadOnlyMemory<byte> Frames, ConsumerMessage? Message, Action? Complete = null);
 }

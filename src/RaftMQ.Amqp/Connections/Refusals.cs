@@ -19,6 +19,13 @@ internal static class Refusals
             _ => $"the node cannot do this now ({outcome}); try again",
         });
 
+    /// <summary>Why a message of a client without confirms was not stored.</summary>
+    public static AmqpException OfLostMessage(in RequestResult result) => result.Refusal == Refusal.NoSuchVirtualHost
+        ? new(ReplyCode.ConnectionForced, "the vhost was deleted")
+        : new(
+            ReplyCode.ResourceError,
+            $"a message was refused ({result.Refusal}, the limit is {result.Limit}); consume messages or raise the limit");
+
     /// <summary>Why a request was refused.</summary>
     /// <param name="result">Its result.</param>
     /// <param name="what">What it was about, for example "queue 'a' in vhost '/'".</param>
@@ -30,6 +37,10 @@ internal static class Refusals
         Refusal.SettingsDiffer => new(
             ReplyCode.PreconditionFailed,
             $"inequivalent arg {ArgumentOf(result)}for {what}; raftmq queue set changes settings"),
+        Refusal.SingleActiveConsumer => new(
+            ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, which has a single active consumer"),
+        Refusal.StaleReceipt => new(
+            ReplyCode.PreconditionFailed, "the transaction settles a message that has left its queue; nothing was committed"),
         Refusal.ExclusiveConsumer => new(ReplyCode.AccessRefused, $"{what} in exclusive use"),
         Refusal.Reserved => new(ReplyCode.AccessRefused, $"the predefined {what} cannot be changed like this"),
         Refusal.InternalExchange => new(ReplyCode.AccessRefused, $"cannot publish to internal {what}"),

@@ -9,6 +9,9 @@ internal sealed class AmqpException(ReplyCode code, string message) : Exception(
 {
     public ReplyCode Code => code;
 
+    /// <summary>The method that has caused it, if any.</summary>
+    public AmqpMethod Method { get; set; }
+
     public bool ClosesConnection =>
         code is ReplyCode.ConnectionForced or ReplyCode.InvalidPath or >= ReplyCode.FrameError;
 

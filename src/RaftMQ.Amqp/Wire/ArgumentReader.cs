@@ -10,6 +10,9 @@ internal ref struct ArgumentReader(ReadOnlyMemory<byte> payload)
 {
     private ReadOnlyMemory<byte> _rest = payload;
 
+    /// <summary>What is not read yet.</summary>
+    public readonly ReadOnlyMemory<byte> Rest => _rest;
+
     /// <summary>The method of a frame; <see cref="AmqpMethod.None"/> if it has none.</summary>
     public static AmqpMethod MethodOf(in Frame frame) =>
         frame.Type == FrameType.Method ? (AmqpMethod)new ArgumentReader(frame.Payload).Long() : AmqpMethod.None;

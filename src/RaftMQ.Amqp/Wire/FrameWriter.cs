@@ -91,6 +91,9 @@ internal sealed class FrameWriter
 
     public void LongLong(ulong value) => BinaryPrimitives.WriteUInt64BigEndian(Reserve(sizeof(ulong)), value);
 
+    /// <summary>Replaces a number that was written before.</summary>
+    public void SetLongLong(int at, ulong value) => BinaryPrimitives.WriteUInt64BigEndian(_bytes.AsSpan(at), value);
+
     public void Bytes(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));
 
     /// <summary>At most 255 bytes, after their length.</summary>

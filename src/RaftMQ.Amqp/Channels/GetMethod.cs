@@ -1,0 +1,71 @@
+using RaftMQ.Amqp.Connections;
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Amqp.Channels;
+
+/// <summary><c>basic.get</c>: the client asks for one message.</summary>
+internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
+{
+    public async ValueTask HandleAsync(ReadOnlyMemory<byte> payload)
+    {
+        var reader = new ArgumentReader(payload);
+        reader.Short();
+        (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
+        var take = new Take(queue, 1, 0) { Consumer = ClientSession.NextNumber(), Session = channel.Session.Number };
+        OperationResult result = await channel.Session.DoAsync(take, $"queue '{queue}'");
+        if (result.Messages.Count == 0)
+        {
+            channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
+            return;
+        }
+
+        try
+        {
+            Send(result.Messages[0], await channel.Session.ReadAsync(state => state.FindQueue(queue)?.Ready ?? 0), needsNoAck);
+        }
+        finally
+        {
+            channel.Session.Queues.Release(result);
+        }
+    }
+
+    private void Send(TakenMessage message, long left, bool needsNoAck)
+    {
+        Origin? origin = message.Delivery.Origin;
+        var frames = new FrameWriter();
+        frames.BeginMethod(channel.Number, AmqpMethod.BasicGetOk);
+        int tagAt = frames.Count;
+        frames.LongLong(0);
+        frames.Flag(message.Delivery.Message.IsRedelivered);
+        frames.ShortBytes((origin is null ? message.Content.Exchange : origin.Exchange.Bytes).Span);
+        frames.ShortBytes((origin is null ? message.Content.RoutingKey : origin.RoutingKey.Bytes).Span);
+        frames.Long((uint)Math.Min(left, uint.MaxValue));
+        frames.EndFrame();
+        ReadOnlyMemory<byte> properties = DeliveryHeaders.AddTo(message.Content.Properties, message.Delivery);
+        frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Session.MaxFrameBytes);
+
+        // Tags must rise in the order of sending. Otherwise an acknowledgement of all messages up
+        // to a tag would remove a message that the client has not seen.
+        (uint queue, Receipt receipt) = (message.Delivery.Queue, message.Receipt);
+        channel.Session.Outbox.Send(frames.Written, () => frames.SetLongLong(tagAt, NextTag(queue, receipt, needsNoAck)));
+        if (needsNoAck)
+        {
+            channel.Settlements.Add(queue, SettleOutcome.Accept, receipt);
+        }
+    }
+
+    private ulong NextTag(uint queue, Receipt receipt, bool needsNoAck)
+    {
+        ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck);
+        if (channel.HasEnded && !needsNoAck)
+        {
+            channel.Settlements.Add(queue, SettleOutcome.Release, receipt);
+            channel.Settlements.Send();
+        }
+
+        return tag;
+    }
+}

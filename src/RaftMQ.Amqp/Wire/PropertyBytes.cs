@@ -1,0 +1,59 @@
+namespace RaftMQ.Amqp.Wire;
+
+/// <summary>
+/// Changes one property of a message. All others keep their bytes, also if they are not UTF-8.
+/// </summary>
+internal static class PropertyBytes
+{
+    public const int Headers = 1 << 13;
+    public const int Priority = 1 << 11;
+    public const int ReplyTo = 1 << 9;
+    public const int Expiration = 1 << 8;
+    public const int UserId = 1 << 4;
+
+    private const int First = 1 << 15;
+    private const int DeliveryMode = 1 << 12;
+
+    /// <param name="properties">Valid properties; empty for none.</param>
+    /// <param name="flag"><see cref="Headers"/>, <see cref="ReplyTo"/> or
+    /// <see cref="Expiration"/>.</param>
+    /// <param name="value">The new value without its length; empty to remove the property.</param>
+    public static ReadOnlyMemory<byte> With(ReadOnlyMemory<byte> properties, int flag, ReadOnlySpan<byte> value)
+    {
+        var reader = new ArgumentReader(properties);
+        int flags = properties.IsEmpty ? 0 : reader.Short();
+        ReadOnlySpan<byte> values = reader.Rest.Span;
+        for (int earlier = First; earlier > flag; earlier >>= 1)
+        {
+            Skip(ref reader, flags & earlier);
+        }
+
+        var writer = new FrameWriter();
+        writer.Short((ushort)(value.IsEmpty ? flags & ~flag : flags | flag));
+        writer.Bytes(values[..^reader.Rest.Length]);
+        if (!value.IsEmpty && flag == Headers)
+        {
+            writer.LongBytes(value);
+        }
+        else if (!value.IsEmpty)
+        {
+            writer.ShortBytes(value);
+        }
+
+        Skip(ref reader, flags & flag);
+        writer.Bytes(reader.Rest.Span);
+        return writer.Written;
+    }
+
+    private static void Skip(ref ArgumentReader reader, int flag)
+    {
+        if (flag is DeliveryMode or Priority)
+        {
+            reader.Octet();
+        }
+        else if (flag != 0)
+        {
+            _ = flag == Headers ? reader.LongBytes() : reader.ShortBytes();
+        }
+    }
+}

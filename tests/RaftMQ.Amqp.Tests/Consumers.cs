@@ -1,0 +1,144 @@
+using RabbitMQ.Client;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>Which consumer gets a message, and when the message returns.</summary>
+public sealed class Consumers : ChannelTest
+{
+    [Fact]
+    public async Task A_global_prefetch_limits_all_consumers_of_a_channel_together()
+    {
+        await FillAsync("a", 3);
+        await FillAsync("b", 3);
+        await Channel.BasicQosAsync(0, 3, global: true);
+        await ConsumeAsync("a", "a");
+        await ConsumeAsync("b", "b");
+        await WhenDeliveredAsync(3);
+
+        await Channel.BasicAckAsync(1, multiple: false);
+        await WhenDeliveredAsync(4);
+        await Channel.BasicCancelAsync("b");
+
+        await WhenReadyAsync("b", 2);
+        Delivered.ShouldBe(["a:1", "a:2", "a:3", "b:1"]);
+        (await Channel.BasicGetAsync("b", autoAck: true))!.Redelivered.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task More_consumers_than_the_global_prefetch_get_all_messages_in_order()
+    {
+        string[] queues = ["a", "b", "c"];
+        await Channel.BasicQosAsync(0, 2, global: true);
+        foreach (string queue in queues)
+        {
+            await FillAsync(queue, 20);
+            await ConsumeAsync(queue, queue);
+        }
+
+        for (int tag = 1; tag <= 60; tag++)
+        {
+            await WhenDeliveredAsync(tag);
+            Delivered.Count.ShouldBeLessThanOrEqualTo(tag + 1);
+            await Channel.BasicAckAsync((ulong)tag, multiple: false);
+        }
+
+        Delivered.OrderBy(message => message[0])
+            .ShouldBe(queues.SelectMany(queue => Enumerable.Range(1, 20).Select(number => $"{queue}:{number}")));
+    }
+
+    [Fact]
+    public async Task A_channel_goes_on_after_the_queue_of_its_consumer_was_deleted()
+    {
+        await DeclareAsync("a");
+        await ConsumeAsync("a", "me");
+        await Channel.QueueDeleteAsync("a");
+
+        await Channel.BasicQosAsync(0, 1, global: false);
+        await FillAsync("a", 3);
+        await ConsumeAsync("a", "me");
+        await Channel.BasicQosAsync(0, 2, global: false);
+
+        await WhenDeliveredAsync(2);
+        (await Channel.MessageCountAsync("a")).ShouldBe(1u);
+    }
+
+    [Fact]
+    public async Task A_negative_priority_is_lower_than_none()
+    {
+        await DeclareAsync("a");
+        await ConsumeAsync("a", "spare", ("x-priority", -1));
+        await ConsumeAsync("a", "usual");
+
+        await FillAsync("a", 2);
+
+        await WhenDeliveredAsync(2);
+        Delivered.ShouldBe(["usual:1", "usual:2"]);
+    }
+
+    [Fact]
+    public async Task The_single_active_consumer_gets_all_messages_of_an_alternate_exchange_by_priority()
+    {
+        await DeclareAsync("a", ("x-single-active-consumer", true), ("x-max-priority", 5));
+        await Channel.QueueBindAsync("a", "amq.fanout", "");
+        await Channel.ExchangeDeclareAsync(
+            "x", "direct", arguments: new Dictionary<string, object?> { ["alternate-exchange"] = "amq.fanout" });
+        await Channel.BasicPublishAsync("x", "", "low"u8.ToArray());
+        await Channel.BasicPublishAsync("x", "", mandatory: false, new BasicProperties { Priority = 5 }, "high"u8.ToArray());
+        await Channel.BasicQosAsync(0, 1, global: false);
+        await ConsumeAsync("a", "first");
+        await ConsumeAsync("a", "second");
+
+        await WhenDeliveredAsync(1);
+        await Channel.BasicAckAsync(1, multiple: false);
+
+        await WhenDeliveredAsync(2);
+        Delivered.ShouldBe(["first:high", "first:low"]);
+    }
+
+    [Fact]
+    public async Task The_consumer_of_a_closed_channel_ends_also_if_the_node_refuses_that_at_first()
+    {
+        await DeclareAsync("a");
+        await ConsumeAsync("a", "me");
+
+        Cluster.Queues.IsRefusing = true;
+        await Channel.CloseAsync();
+        Cluster.Queues.IsRefusing = false;
+
+        await OpenChannelAsync();
+        await TestCluster.EventuallyAsync(() => Channel.ConsumerCountAsync("a").Result == 0);
+    }
+
+    [Fact]
+    public async Task A_message_returns_if_the_transaction_that_settles_it_fails()
+    {
+        await FillAsync("a", 1);
+        await Channel.TxSelectAsync();
+        await Channel.BasicAckAsync((await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, multiple: false);
+        await Channel.BasicPublishAsync("x", "", "one"u8.ToArray());
+
+        string refusal = await RefusalAsync(Channel.TxCommitAsync());
+
+        await WhenReadyAsync("a", 1);
+        refusal.ShouldBe("404 NOT_FOUND - no exchange 'x' in vhost '/'");
+    }
+
+    [Fact]
+    public async Task A_dead_letter_that_is_published_again_keeps_its_count_and_has_no_expiration()
+    {
+        await DeclareAsync("dead");
+        await DeclareAsync("a", ("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", "dead"));
+        var properties = new BasicProperties { Expiration = "600000", MessageId = "7" };
+        for (long count = 1; count <= 2; count++)
+        {
+            await Channel.BasicPublishAsync("", "a", mandatory: false, properties, default);
+            await Channel.BasicRejectAsync((await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, requeue: false);
+            await WhenReadyAsync("dead", 1);
+            properties = new BasicProperties((await Channel.BasicGetAsync("dead", autoAck: true))!.BasicProperties);
+
+            var death = (Dictionary<string, object>)((List<object>)properties.Headers!["x-death"]!).ShouldHaveSingleItem();
+            (death["count"], properties.Expiration, properties.MessageId).ShouldBe((count, null, "7"));
+            death.ContainsKey("original-expiration").ShouldBe(count == 1);
+        }
+    }
+}

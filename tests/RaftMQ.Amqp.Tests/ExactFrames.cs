@@ -1,0 +1,90 @@
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>Details of frames that the stock client hides.</summary>
+public sealed class ExactFrames
+{
+    private const int FrameBytes = 131_072;
+
+    [Fact]
+    public async Task No_method_is_answered_after_a_publish_has_closed_the_channel()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        FrameWriter frames = WithQueue();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "missing", "", (byte)0);
+        frames.Content(1, default, default, FrameBytes);
+        frames.Add(1, AmqpMethod.QueuePurge, (ushort)0, "a", (byte)0);
+
+        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith("ChannelClose 404");
+    }
+
+    [Fact]
+    public async Task An_error_of_the_connection_names_its_method()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = WithQueue();
+        frames.Add(1, AmqpMethod.BasicRecover, (byte)0);
+        await client.SendAsync(frames.Written);
+
+        var close = new ArgumentReader((await client.ReadAsync(AmqpMethod.ConnectionClose)).Arguments);
+
+        $"{close.Short()} {close.ShortText()} {(AmqpMethod)close.Long()}"
+            .ShouldBe("540 NOT_IMPLEMENTED - requeue=false BasicRecover");
+    }
+
+    [Fact]
+    public async Task A_property_that_is_not_text_keeps_its_bytes_when_headers_are_added()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        using var client = new RawConnection(cluster);
+        byte[] correlationId = [200, .. Enumerable.Repeat((byte)0xFF, 200)];
+        FrameWriter frames = WithQueue();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, [0x04, 0, .. correlationId], default, FrameBytes);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "me", (byte)0, default(FieldTable));
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
+
+        frames.Clear();
+        frames.Add(1, AmqpMethod.BasicReject, 1UL, (byte)1);
+        await client.SendAsync(frames.Written);
+
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
+        (await client.ReadFrameAsync())[^202..^1].ShouldBe(correlationId);
+    }
+
+    [Fact]
+    public async Task A_get_has_a_higher_tag_than_the_deliveries_that_wait_before_it()
+    {
+        const int Prefetch = 200;
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = WithQueue();
+        for (int i = 0; i <= Prefetch; i++)
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+            frames.Content(1, default, new byte[60_000], FrameBytes);
+        }
+
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)Prefetch, (byte)0);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "me", (byte)0, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)0);
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "done", (byte)0, default(FieldTable));
+        await client.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() =>
+            cluster.Queues.ReadAsync(state => state.FindQueue(QueueName.Of("done")), default).AsTask().Result.Value is not null);
+
+        new ArgumentReader((await client.ReadAsync(AmqpMethod.BasicGetOk)).Arguments).LongLong().ShouldBe(Prefetch + 1UL);
+    }
+
+    private static FrameWriter WithQueue()
+    {
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));
+        return frames;
+    }
+}
