@@ -50,6 +50,9 @@ public sealed partial class SimulatedDisk : IFileSystem
     /// <summary>How many reads there were.</summary>
     public int Reads { get; private set; }
 
+    /// <summary>The number of writes that ended within a page.</summary>
+    public int PartialPageWrites { get; private set; }
+
     /// <summary>Pages of the log that are written and not synced.</summary>
     public int UnsyncedLogPages
     {
@@ -323,6 +326,7 @@ public sealed partial class SimulatedDisk : IFileSystem
         {
             disk.Operate();
             disk.Grow(file, offset + bytes.Length);
+            disk.PartialPageWrites += (offset + bytes.Length) % SimulatedFile.PageBytes == 0 ? 0 : 1;
             bool isShort = disk._shortenNextWrite || disk._faults.PerMillion(disk.ShortWritesPerMillion);
             disk._shortenNextWrite = false;
             file.Write((int)offset, isShort ? bytes[..disk._faults.Below(bytes.Length)] : bytes);

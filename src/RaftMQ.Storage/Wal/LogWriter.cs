@@ -274,6 +274,7 @@ public sealed class LogWriter : IDisposable
     /// <summary>Makes a write unit durable. The rest of its last page stays empty.</summary>
     private void EndUnit(SegmentWriter segment)
     {
+        segment.FillLastPage();
         segment.Sync();
         PaddingBytes += segment.UnitStart - segment.End.Offset;
     }

@@ -83,6 +83,21 @@ internal sealed class SegmentWriter : IDisposable
     }
 
     /// <summary>
+    /// Adds zeros up to the end of the page. <see cref="Sync"/> must follow. To write only a part
+    /// of a page, the operating system first reads the page from the disk, unless it is cached.
+    /// </summary>
+    public void FillLastPage()
+    {
+        if (_buffered > 0)
+        {
+            int filled = Page.AlignUp(_lastEnd) - _written;
+            EnsureBuffer(filled);
+            _buffer.AsSpan(_buffered..filled).Clear();
+            _buffered = filled;
+        }
+    }
+
+    /// <summary>
     /// Writes the collected records and makes the unit durable. The next unit begins on a new page.
     /// </summary>
     public void Sync()
