@@ -80,13 +80,13 @@ public sealed partial class RaftNode
             };
         }
 
-        string? objection = !_options.RepairsItself ? "repair.automatic is off"
+        string? refusal = !_options.RepairsItself ? "repair.automatic is off"
             : _repairs > MaxRepairsInARow ? $"it has been set aside {MaxRepairsInARow} times in a row, so the disk may be faulty"
             : DamagedFolder.SetAside(_files, _options.Node, _options.ForReplica(), _options.Wal, damage.Message);
-        if (objection is not null)
+        if (refusal is not null)
         {
             throw new StorageDamagedException(
-                $"{damage.Message}. The node did not repair itself: {objection}. Nothing was changed. "
+                $"{damage.Message}. The node did not repair itself: {refusal}. Nothing was changed. "
                 + "If a majority of the other nodes is running, empty this folder and start the node: "
                 + "it receives all data again");
         }

@@ -109,7 +109,7 @@ internal static class HttpCommand
         report.Row("", "closed loop: each connection sends its next request when it has its answer");
     }
 
-    /// <summary>How many messages the leader made durable with one sync, warm-up included.</summary>
+    /// <summary>How many messages one sync of the leader stored, warm-up included.</summary>
     private static void AddGroupCommit(Report report, NodeView before, NodeView after, TimeSpan duration)
     {
         if (after.Pid != before.Pid)

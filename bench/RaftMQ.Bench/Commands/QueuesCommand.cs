@@ -27,7 +27,8 @@ internal static class QueuesCommand
         command.SetAction(arguments =>
         {
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
-            var report = new Report($"queues --connections {arguments.GetValue(connections)} --messages {arguments.GetValue(messages)}");
+            var report = new Report(
+                $"queues --connections {arguments.GetValue(connections)} --messages {arguments.GetValue(messages)}");
             using NodeSet nodes = NodeSet.Start(arguments.GetRequiredValue(server), 3, folder.Path);
             var run = new QueuesRun(
                 report,

@@ -19,7 +19,7 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
     private const int KeyedPerSecond = 5_000;
     private const int LongMs = 3_600_000;
 
-    /// <summary>Connections of the live traffic beside a large change: few, so that it has CPU time left.</summary>
+    /// <summary>Few connections work beside a large change, so that CPU time is left.</summary>
     private const int LiveConnections = 4;
 
     /// <summary>A backlog and many queues may cost so much throughput (engine.md).</summary>
@@ -71,7 +71,7 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
         }
     }
 
-    /// <summary>Work in a queue that is empty, has a backlog, and has as many held messages.</summary>
+    /// <summary>Work in a queue that is empty, has a backlog, and has held messages.</summary>
     public void MeasureBacklog()
     {
         Create(Large);
@@ -89,7 +89,8 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
         using var live = new QueueLoad(port, LiveConnections, (client, _, _) => Work(client, Live, 1));
         using var client = new QueueClient(port);
         string many = messages.ToString("#,0", CultureInfo.InvariantCulture);
-        Beside(live, $"{many} held are deleted", "delete", () => client.Send(HttpConnection.Request("DELETE", $"/v1/queues/{Large}")));
+        Beside(live, $"{many} held are deleted", "delete", () =>
+            client.Send(HttpConnection.Request("DELETE", $"/v1/queues/{Large}")));
 
         Create(Large);
         Stopwatch filling = Stopwatch.StartNew();
@@ -100,7 +101,7 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
             filler.PublishDelayed(Large, QueueClient.LargestBatch, Math.Max(1, due - Environment.TickCount64)));
         if (due - Environment.TickCount64 < 0)
         {
-            throw new BenchFailedException("the machine became slower: messages were due before all were published; run it again");
+            throw new BenchFailedException("messages were due before all were published; run it again");
         }
 
         WaitUntil(() => due - Environment.TickCount64 < 2 * duration.TotalMilliseconds);
@@ -204,7 +205,8 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
 
         double slowdown = _perSecond / load.PerSecond;
         report.Aim(
-            key, $"at most {MostSlowdown} times slower", slowdown <= MostSlowdown, slowdown.ToString("0.00", CultureInfo.InvariantCulture));
+            key, $"at most {MostSlowdown} times slower", slowdown <= MostSlowdown,
+            slowdown.ToString("0.00", CultureInfo.InvariantCulture));
     }
 
     private void Beside(QueueLoad live, string name, string key, Action change)

@@ -11,9 +11,9 @@ using RaftMQ.Http.Reports;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// The connections of clients, counted and bounded. One too many gets an answer that says so before
-/// it is closed, so that the client knows to come back later. It has to ask for it soon: only a few
-/// wait for their client's first bytes.
+/// Counts and limits the connections of clients. A connection over the limit gets an error as the
+/// answer to its first request, and is closed. Only a few of these connections wait for a request
+/// at a time.
 /// </summary>
 /// <param name="options">How many there may be, and what else clients may take.</param>
 public sealed class ClientConnections(HttpOptions options)
@@ -67,8 +67,8 @@ public sealed class ClientConnections(HttpOptions options)
         using CancellationTokenRegistration end = patience.Token.Register(() => connection.Abort());
         try
         {
-            // The first request, or its beginning, is taken in before the connection is closed:
-            // closed over unread bytes the answer might get lost.
+            // Reads the beginning of the first request before it closes the connection. Closing
+            // with unread bytes resets the connection, and the answer may be lost.
             ReadResult read = await _silent.ReadAsync(connection, patience.Token);
             byte[] answer = Health.IsLivenessProbe(read.Buffer) ? Health.Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Connections;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// Connections whose first bytes have not come yet. When there are too many, the oldest is closed:
-/// so clients that say nothing keep out nobody who does, however many of them keep coming.
+/// Connections that have sent nothing yet. When there are too many, the oldest is closed. So silent
+/// clients cannot block other clients.
 /// </summary>
 /// <param name="max">The most at a time, as of now.</param>
 public sealed class SilentConnections(Func<int> max)

@@ -26,8 +26,7 @@ internal static class Health
         + "Content-Type: application/json\r\nContent-Length: 16\r\n\r\n{\"success\":true}"u8;
 
     /// <summary>
-    /// Whether a request asks only if the process works. It does, also when clients have all
-    /// connections.
+    /// Whether a request is the liveness check. It succeeds even if all connections are in use.
     /// </summary>
     public static bool IsLivenessProbe(ReadOnlySequence<byte> request) =>
         new SequenceReader<byte>(request).IsNext("GET /healthz/live "u8);

@@ -36,8 +36,7 @@ internal sealed record NodeReport
     public required string Phase { get; init; }
 
     /// <summary>
-    /// What keeps it out of its cluster until a person does something, and what to do; null for
-    /// nothing.
+    /// Why the node cannot take part in its cluster, and what the operator must do; otherwise null.
     /// </summary>
     public required string? Problem { get; init; }
 

@@ -5,9 +5,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Requests;
 
 /// <summary>
-/// Whether a body is declared as what it must be: JSON in UTF-8, not compressed. A request that
-/// declares nothing is taken at its body: early answers to the assignment send none, and a body
-/// that is not JSON is refused anyway.
+/// Checks that a body is declared as JSON in UTF-8, without compression. A request without a
+/// content type is accepted, because some clients of the course send none.
 /// </summary>
 public static class MediaType
 {

@@ -4,9 +4,8 @@ using System.IO.Pipelines;
 namespace RaftMQ.Http.Requests;
 
 /// <summary>
-/// A whole body. A small one is still in the connection's buffers where it lies in one piece, and
-/// in a rented one where it does not. To be disposed when nothing refers to <see cref="Bytes"/> any
-/// more.
+/// A whole body. A small body stays in the buffer of the connection if it is in one piece.
+/// Otherwise it is copied to a rented buffer. Dispose it after the last use of <see cref="Bytes"/>.
 /// </summary>
 internal struct RequestBody : IDisposable
 {

@@ -26,8 +26,7 @@ internal static class UnreadBody
 
         try
         {
-            // While the header is there nobody has read: to begin now would ask the client to send
-            // the body.
+            // With the header Expect, the client has not sent the body. Reading would ask for it.
             PipeReader body = context.Request.BodyReader;
             if (context.Request.Headers.Expect.Count == 0 && IsReceived(body))
             {

@@ -58,11 +58,11 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
 
     /// <summary>Empties the folder. A damaged folder is set aside.</summary>
     /// <param name="damage">The damage; null to delete everything.</param>
-    /// <param name="objection">Why the folder must stay as it is, or null.</param>
+    /// <param name="refusal">Why the folder must stay as it is, or null.</param>
     /// <returns>False if a crash or the disk interrupted it. The next start continues.</returns>
-    public bool TryEmpty(StorageDamagedException? damage, out string? objection)
+    public bool TryEmpty(StorageDamagedException? damage, out string? refusal)
     {
-        objection = null;
+        refusal = null;
         try
         {
             if (damage is null)
@@ -71,10 +71,10 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
             }
             else
             {
-                objection = SetAside(damage);
+                refusal = SetAside(damage);
             }
 
-            IsNew |= objection is null;
+            IsNew |= refusal is null;
             node.Disk.RestartProcess();
             return true;
         }
@@ -87,14 +87,14 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
 
     private string? SetAside(StorageDamagedException damage)
     {
-        string? objection = _plan.Settings.RepairsItself
+        string? refusal = _plan.Settings.RepairsItself
             ? DamagedFolder.SetAside(node.Disk, new NodeId((uint)node.Id), _plan.Replica, _plan.Wal, damage.Message)
             : "it is told not to";
-        if (objection is null)
+        if (refusal is null)
         {
             cluster.Model.Recovery.OnSetAside(LastIdentity.Server);
         }
 
-        return objection;
+        return refusal;
     }
 }

@@ -106,16 +106,16 @@ internal sealed partial class SimulatedNode
         Process.EndRequests();
         _cluster.Clients.RequireAnswered(this, kept: waiting.Count(input => SimulatedProcess.AttemptOf(input) is not null));
         EndProcess();
-        if (!Folder.TryEmpty(damage, out string? objection))
+        if (!Folder.TryEmpty(damage, out string? refusal))
         {
             _cluster.Clients.OnNodeEnded(this);
             ScheduleRestart(MayLosePower());
             return;
         }
 
-        if (objection is not null || isStopping)
+        if (refusal is not null || isStopping)
         {
-            _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Ended, text: objection);
+            _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Ended, text: refusal);
             Refuse(waiting);
             _cluster.Clients.OnNodeEnded(this);
             ScheduleRestart(powerIsLost: false);

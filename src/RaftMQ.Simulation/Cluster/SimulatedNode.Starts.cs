@@ -108,11 +108,11 @@ internal sealed partial class SimulatedNode
             return;
         }
 
-        if (!Folder.TryEmpty(damage, out string? objection))
+        if (!Folder.TryEmpty(damage, out string? refusal))
         {
             ScheduleRestart(MayLosePower());
         }
-        else if (objection is not null)
+        else if (refusal is not null)
         {
             Break(damage.Message);
         }
