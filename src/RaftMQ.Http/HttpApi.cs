@@ -18,7 +18,9 @@ public static class HttpApi
     public static void Use(IApplicationBuilder app, HttpService service, ILogger logger)
     {
         app.Use(new RequestFrame(service.Connections, logger).HandleAsync);
-        app.Use(ManagementFrame.HandleAsync);
+        app.UseWhen(
+            context => context.Request.Path.StartsWithSegments(ManagementApi.Prefix),
+            management => management.Use(ManagementFrame.HandleAsync));
         app.Use(OtherSites.HandleAsync);
         app.UseRouting();
         app.Use(new VirtualHostLookup(service.Queues).HandleAsync);

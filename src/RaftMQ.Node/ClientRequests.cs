@@ -61,24 +61,21 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
     /// <summary>Passes on a request.</summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellation">The client has gone.</param>
-    public async ValueTask<TResult> RunAsync<TResult>(PendingRequest<TResult> request, CancellationToken cancellation)
+    public ValueTask<TResult> RunAsync<TResult>(PendingRequest<TResult> request, CancellationToken cancellation)
     {
-        if (await WaitForRecoveryAsync(cancellation).ConfigureAwait(false) is { } unready)
+        if (!_recovery.Task.IsCompleted)
         {
-            request.Refuse(unready, leader());
-            return request.Result;
+            return RunAfterRecoveryAsync(request, cancellation);
         }
 
         var source = new RequestSource<TResult>(request, inbox);
         if (!TryPost(new RequestInput(request)))
         {
             request.Refuse(RequestOutcome.Stopping, leader());
-            return request.Result;
+            return ValueTask.FromResult(request.Result);
         }
 
-        using CancellationTokenRegistration registration =
-            cancellation.UnsafeRegister(RequestSource<TResult>.Cancel, source);
-        return await source.Task.ConfigureAwait(false);
+        return source.WaitAsync(cancellation);
     }
 
     /// <summary>The node has ended. Refuses the requests that no replica has handled.</summary>
@@ -105,18 +102,18 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
     /// While the log is read, nothing handles requests or deadlines. So a request waits here, as
     /// long as it would wait for a leader.
     /// </summary>
-    /// <returns>Null when the log is read. Otherwise how the request ends.</returns>
-    private async ValueTask<RequestOutcome?> WaitForRecoveryAsync(CancellationToken cancellation)
+    private async ValueTask<TResult> RunAfterRecoveryAsync<TResult>(
+        PendingRequest<TResult> request, CancellationToken cancellation)
     {
-        if (!_recovery.Task.IsCompleted)
+        var timeout = TimeSpan.FromMilliseconds(options.LeaderWaitMilliseconds);
+        await Task.WhenAny(_recovery.Task, Task.Delay(timeout, cancellation)).ConfigureAwait(false);
+        if (_recovery.Task.IsCompleted)
         {
-            var timeout = TimeSpan.FromMilliseconds(options.LeaderWaitMilliseconds);
-            await Task.WhenAny(_recovery.Task, Task.Delay(timeout, cancellation)).ConfigureAwait(false);
+            return await RunAsync(request, cancellation).ConfigureAwait(false);
         }
 
-        return _recovery.Task.IsCompleted ? null
-            : cancellation.IsCancellationRequested ? RequestOutcome.Cancelled
-            : RequestOutcome.NotReady;
+        request.Refuse(cancellation.IsCancellationRequested ? RequestOutcome.Cancelled : RequestOutcome.NotReady, leader());
+        return request.Result;
     }
 
     /// <summary>Posts an input unless the node has ended: then nobody would answer.</summary>

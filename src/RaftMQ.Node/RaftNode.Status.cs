@@ -24,7 +24,7 @@ public sealed partial class RaftNode
         NodeStatus before = Status;
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
             || before.Leader != core.Leader?.Node || before.Identity != replica.Identity;
-        FollowerProgress[] followers = core.Role == Role.Leader ? [.. core.Peers.Select(peer => ProgressOf(peer, replica))] : [];
+        FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last
@@ -56,7 +56,7 @@ public sealed partial class RaftNode
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
                 CaughtUpAtMs = before.IsCaughtUp ? Environment.TickCount64 : before.CaughtUpAtMs,
-                StateHash = replica.Machine.StateHash,
+                StateHash = isNews || before.AppliedIndex != replica.AppliedIndex ? replica.Machine.StateHash : before.StateHash,
                 MessageCount = replica.Machine.MessageCount,
                 Membership = core.Membership,
                 LostFolders = replica.LostFolders,
@@ -74,6 +74,18 @@ public sealed partial class RaftNode
                 Limits = replica.AppliedIndex > LogIndex.Zero ? replica.Machine.Limits : null,
             },
             isNews);
+    }
+
+    private static FollowerProgress[] FollowersOf(QueueReplica replica)
+    {
+        var followers = new FollowerProgress[replica.Core.Peers.Count];
+        int count = 0;
+        foreach (PeerProgress peer in replica.Core.Peers)
+        {
+            followers[count++] = ProgressOf(peer, replica);
+        }
+
+        return followers;
     }
 
     private static FollowerProgress ProgressOf(PeerProgress peer, QueueReplica replica) => new(

@@ -101,24 +101,29 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     /// <param name="request">The request.</param>
     /// <param name="consumer">The consumer. It gets its messages from now on, or no more.</param>
     /// <param name="cancellation">The client has gone.</param>
-    public async ValueTask<OperationResult> SubmitAsync(
-        QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
+    public ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         int bytes = request.Encoded.Length;
         int most = _options.Wal.MaxPayloadBytes - BatchWriter.OverheadBytes;
         if (bytes > most)
         {
-            return new OperationResult(RequestOutcome.Replied, Status.Leader)
+            return ValueTask.FromResult(new OperationResult(RequestOutcome.Replied, Status.Leader)
             {
                 Reply = new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = most },
-            };
+            });
         }
 
         BodyReservation? reservation = request.Kind == OperationKind.Take ? new BodyReservation(_popped) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
-        OperationResult result = await _requests.RunLimitedAsync(operation, bytes, cancellation).ConfigureAwait(false);
-        reservation?.Settle(result);
-        return result;
+        ValueTask<OperationResult> result = _requests.RunLimitedAsync(operation, bytes, cancellation);
+        return reservation is null ? result : SettleAsync(reservation, result);
+
+        static async ValueTask<OperationResult> SettleAsync(BodyReservation reservation, ValueTask<OperationResult> take)
+        {
+            OperationResult taken = await take.ConfigureAwait(false);
+            reservation.Settle(taken);
+            return taken;
+        }
     }
 
     /// <summary>The client has received the messages of its take, or has gone.</summary>

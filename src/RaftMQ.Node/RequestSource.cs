@@ -19,7 +19,8 @@ internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<T
 {
     private readonly PendingRequest<TResult> _request;
     private readonly Inbox<ReplicaInput> _inbox;
-    private ManualResetValueTaskSourceCore<TResult> _source = new() { RunContinuationsAsynchronously = true };
+    private ManualResetValueTaskSourceCore<bool> _source = new() { RunContinuationsAsynchronously = true };
+    private CancellationTokenRegistration _registration;
 
     /// <param name="request">The request. This object becomes its owner.</param>
     /// <param name="inbox">Where to post that the client has gone.</param>
@@ -29,23 +30,28 @@ internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<T
         request.Owner = this;
     }
 
-    /// <summary>Ends with the result. May be awaited once.</summary>
-    public ValueTask<TResult> Task => new(this, _source.Version);
-
-    /// <summary>For a cancellation token, with this object as the state.</summary>
-    public static Action<object?> Cancel { get; } = static state =>
+    /// <summary>Ends with the result. Call it once, after the request was posted.</summary>
+    /// <param name="cancellation">The client has gone. The replica still gives a result.</param>
+    public ValueTask<TResult> WaitAsync(CancellationToken cancellation)
     {
-        var source = (RequestSource<TResult>)state!;
-        source._inbox.Post(new RequestGoneInput(source._request));
-    };
+        _registration = cancellation.UnsafeRegister(static source => ((RequestSource<TResult>)source!).Cancel(), this);
+        return new ValueTask<TResult>(this, _source.Version);
+    }
 
-    public override void Complete() => _source.SetResult(_request.Result);
+    public override void Complete() => _source.SetResult(true);
 
-    TResult IValueTaskSource<TResult>.GetResult(short token) => _source.GetResult(token);
+    TResult IValueTaskSource<TResult>.GetResult(short token)
+    {
+        _source.GetResult(token);
+        _registration.Dispose();
+        return _request.Result;
+    }
 
     ValueTaskSourceStatus IValueTaskSource<TResult>.GetStatus(short token) => _source.GetStatus(token);
 
     void IValueTaskSource<TResult>.OnCompleted(
         Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _source.OnCompleted(continuation, state, token, flags);
+
+    private void Cancel() => _inbox.Post(new RequestGoneInput(_request));
 }

@@ -6,8 +6,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// What all requests of the management API have in common: the login, and the form of errors. Other
-/// requests go through.
+/// What all requests of the management API have in common: the login, and the form of errors.
 /// </summary>
 internal static class ManagementFrame
 {
@@ -17,12 +16,6 @@ internal static class ManagementFrame
     /// <summary>Answers a request.</summary>
     public static async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
-        if (!context.Request.Path.StartsWithSegments(ManagementApi.Prefix))
-        {
-            await next(context);
-            return;
-        }
-
         if (WhyNot(context) is { } reason)
         {
             context.Response.Headers.WWWAuthenticate = "Basic realm=\"RaftMQ Management\"";

@@ -13,24 +13,24 @@ internal sealed class VirtualHostLookup(IQueueService queues)
     private readonly ResultWriter _results = new(queues);
 
     /// <summary>Continues if the virtual host exists, or none is named.</summary>
-    public async Task HandleAsync(HttpContext context, RequestDelegate next)
+    public Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         // The endpoint refuses a parameter that is there twice.
-        if (VirtualHost.IsAccepted(context)
-            && context.Request.Query.TryGetValue(VirtualHost.Parameter, out StringValues names) && names.Count == 1)
-        {
-            string name = names.ToString();
-            ReadResult<VirtualHostInfo?> found = await queues.ReadAsync(
-                state => state.FindVirtualHost(Utf8Text.Of(name)), context.RequestAborted);
-            if (!_results.TryAccept(context, found))
-            {
-                return;
-            }
+        return context.Request.QueryString.HasValue && VirtualHost.IsAccepted(context)
+            && context.Request.Query.TryGetValue(VirtualHost.Parameter, out StringValues names) && names.Count == 1
+            ? FindAsync(names.ToString(), context, next)
+            : next(context);
+    }
 
+    private async Task FindAsync(string name, HttpContext context, RequestDelegate next)
+    {
+        ReadResult<VirtualHostInfo?> found = await queues.ReadAsync(
+            state => state.FindVirtualHost(Utf8Text.Of(name)), context.RequestAborted);
+        if (_results.TryAccept(context, found))
+        {
             VirtualHostInfo host = found.Value ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(name));
             context.Features.Set(new VirtualHost(host.Number, name));
+            await next(context);
         }
-
-        await next(context);
     }
 }

@@ -54,6 +54,10 @@ internal sealed class ClientListener : IAsyncDisposable
             // not.
             transport.MaxReadBufferSize = MemoryShares.BufferBytes;
             transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
+
+            // Saves two changes of thread for each request. It is safe, because sockets still
+            // complete on the thread pool, and the replica's thread never writes to a client.
+            transport.UnsafePreferInlineScheduling = true;
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new BoundedTransport(
             ActivatorUtilities.CreateInstance<SocketTransportFactory>(services),
