@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Replica;
 using RaftMQ.Storage.Wal;
 
@@ -126,6 +127,7 @@ public sealed record NodeOptions
         ElectionTimeoutTicks = InTicks(ElectionTimeoutMilliseconds),
         MaxElectionTimeoutTicks = InTicks(MaxElectionTimeoutMilliseconds),
         HeartbeatTicks = InTicks(HeartbeatMilliseconds),
+        MaxBatchBytes = Math.Min(BatchWriter.DefaultMaxBytes, Wal.MaxPayloadBytes),
         SnapshotLogBytes = SnapshotLogBytes,
         MemoryBudgetBytes = MemoryBudgetBytes ?? long.MaxValue,
         Raft = new RaftOptions

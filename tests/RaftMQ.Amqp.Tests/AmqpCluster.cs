@@ -45,7 +45,7 @@ internal sealed class AmqpCluster : IAsyncDisposable
     public static async Task<AmqpCluster> StartAsync(
         int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null)
     {
-        // Fast publishers fill whole batches, and each batch must fit into the log.
+        // Some tests send messages that are larger than the usual entries of a test cluster.
         configure ??= options => options;
         var cluster = new AmqpCluster(new TestCluster(nodes, options =>
             configure(options with { Wal = options.Wal with { MaxPayloadBytes = 2 * BatchWriter.DefaultMaxBytes } })));
@@ -72,6 +72,21 @@ internal sealed class AmqpCluster : IAsyncDisposable
 
     /// <summary>Stops a node without a transfer of its leadership.</summary>
     public Task StopNodeAsync(uint node) => _nodes.StopAsync(node, handOver: false);
+
+    /// <summary>Lets the leader take a running follower for dead, until it ends its run.</summary>
+    public async Task EndRunOfAsync(uint follower)
+    {
+        RaftNode leader = _nodes[Leader!.Value];
+        IPeerEvents links = leader;
+        NodeStatus status = _nodes[follower].Status;
+        uint? LiveRun() => leader.ReadAsync(state => state.LastRunOf(follower), default).AsTask().Result.Value
+            is { HasEnded: false } run ? run.Number : null;
+        uint? before = LiveRun();
+        links.OnLinkDown(status.Identity.Server);
+        links.OnProcessEnded(status.Identity.Server);
+        await TestCluster.EventuallyAsync(() => LiveRun() != before);
+        links.OnLinkUp(status.Identity.Server, status.Understands);
+    }
 
     /// <summary>A node as other protocols see it.</summary>
     public IQueueService QueuesOf(uint node) => new NodeQueues(_nodes[node]);

@@ -91,6 +91,27 @@ public sealed class Closing
         await TestCluster.EventuallyAsync(() => channel.BasicGetAsync("orders", autoAck: true).Result is not null);
     }
 
+    [Fact]
+    public async Task A_node_that_was_taken_for_dead_closes_only_the_connections_that_lost_something()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(nodes: 3);
+        uint follower = cluster.Nodes.First(node => node != cluster.Leader);
+        await using IConnection publisher = await cluster.ConnectAsync(follower);
+        await using IConnection owner = await cluster.ConnectAsync(follower);
+        await using IConnection holder = await cluster.ConnectAsync(follower);
+        IChannel publishing = await publisher.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await publishing.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
+        await publishing.BasicPublishAsync("", "orders", "one"u8.ToArray());
+        await (await owner.CreateChannelAsync()).QueueDeclareAsync("mine", durable: false, exclusive: true, autoDelete: false);
+        (await (await holder.CreateChannelAsync()).BasicGetAsync("orders", autoAck: false)).ShouldNotBeNull();
+
+        await cluster.EndRunOfAsync(follower);
+
+        await TestCluster.EventuallyAsync(() => owner.CloseReason?.ReplyCode == 320 && holder.CloseReason?.ReplyCode == 320);
+        await publishing.BasicPublishAsync("", "orders", "two"u8.ToArray());
+        (await publishing.MessageCountAsync("orders")).ShouldBe(2u);
+    }
+
     private static void Publish(FrameWriter frames)
     {
         for (int i = 0; i < Messages; i++)

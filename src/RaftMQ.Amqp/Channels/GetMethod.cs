@@ -15,7 +15,8 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
         var take = new Take(queue, 1, 0) { Consumer = ClientSession.NextNumber(), Session = channel.Session.Number };
-        OperationResult result = await channel.Session.DoAsync(take, $"queue '{queue}'");
+        SessionWatch? watch = needsNoAck ? null : new SessionWatch(channel.Session);
+        OperationResult result = await channel.Session.DoAsync(take, $"queue '{queue}'", watch);
         if (result.Messages.Count == 0)
         {
             channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));

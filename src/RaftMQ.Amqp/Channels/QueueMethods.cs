@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
@@ -89,12 +90,13 @@ internal sealed class QueueMethods(AmqpChannel channel)
 
     private async ValueTask DeclareAsync(DeclareQueue declare)
     {
+        SessionWatch? watch = declare.Owner == 0 ? null : new SessionWatch(channel.Session);
         long until = Environment.TickCount64 + LockedMs;
         while (true)
         {
             try
             {
-                await channel.Session.DoAsync(declare, $"queue '{declare.Queue}'");
+                await channel.Session.DoAsync(declare, $"queue '{declare.Queue}'", watch);
                 return;
             }
             catch (AmqpException locked) when (locked.Code == ReplyCode.ResourceLocked && Environment.TickCount64 < until)

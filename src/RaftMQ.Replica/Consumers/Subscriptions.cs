@@ -21,7 +21,7 @@ internal sealed class Subscriptions(ReplicaContext context)
     /// <param name="target">The consumer.</param>
     public void Add(uint run, IDeliveryTarget target)
     {
-        _targets.Add(Holder.Of(run, target.Number), target);
+        _targets[Holder.Of(run, target.Number)] = target;
         target.OnSubscribed();
     }
 

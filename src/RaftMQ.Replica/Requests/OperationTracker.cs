@@ -69,7 +69,7 @@ internal sealed class OperationTracker(
         int place = 0;
         foreach (PendingOperation operation in own)
         {
-            if (operation is { Request.Kind: OperationKind.Subscribe, Consumer: { } consumer }
+            if (operation is { Request.Kind: not OperationKind.Cancel, Consumer: { } consumer }
                 && results.Requests[place].Refusal == Refusal.None)
             {
                 _subscriptions.Add(run, consumer);

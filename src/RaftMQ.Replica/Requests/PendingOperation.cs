@@ -40,7 +40,10 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// <summary>Reserves memory for the messages of a take; null for no limit.</summary>
     public IBodyReservation? BodyReservation { get; init; }
 
-    /// <summary>The consumer that the request subscribes or cancels, if it does.</summary>
+    /// <summary>
+    /// The consumer that the request subscribes or cancels. With another request, it only learns
+    /// when the run is lost.
+    /// </summary>
     public IDeliveryTarget? Consumer { get; init; }
 
     /// <inheritdoc/>
