@@ -63,7 +63,8 @@ public sealed class OperationKills
     /// <summary>Uses every operation in turn.</summary>
     private async Task WorkAsync(ServeCluster cluster, int client, CancellationToken stop)
     {
-        var requests = new RepeatingClient(cluster, $"client-{client}");
+        // Each client loses the answers of other requests.
+        var requests = new RepeatingClient(cluster, $"client-{client}", firstNumber: client);
         for (int turn = 0; !stop.IsCancellationRequested; turn++)
         {
             // A request without an answer may be carried out later. Then this queue is gone.
@@ -73,19 +74,66 @@ public sealed class OperationKills
             published.GetProperty("messages")[0].GetProperty("queues").GetInt32().ShouldBe(2);
             _published.TryAdd(number, true).ShouldBeTrue();
             await HandleOneAsync(requests);
-
-            await requests.PutAsync($"policies/own-{client}", new { pattern = $"own-{client}-*", settings = new { maxMessages = turn + 10 } });
-            await requests.PutAsync($"queues/{own}");
-            await requests.PostAsync($"queues/{own}/messages", new { body = "parked" });
-            await SettleAsync(requests, own, await ReceiveAsync(requests, own), "reject");
-            await requests.PostAsync($"queues/{own}/redrive");
-            (await ReceiveAsync(requests, own)).Body.ShouldBe("parked");
-            await requests.PostAsync($"queues/{own}/messages", new { body = "purged" });
-            await requests.PostAsync($"queues/{own}/purge");
-            JsonElement deleted = await requests.SendAsync(HttpMethod.Delete, $"queues/{own}", null);
-            deleted.GetProperty("messages").GetInt32().ShouldBe(1, "the received message was still there, the purged one not");
+            await ParkAndPurgeAsync(requests, own);
+            await ReturnAndSendBackAsync(requests, $"back-{own}");
+            await ChangeTopologyAsync(requests, own);
         }
     }
+
+    private static async Task ParkAndPurgeAsync(RepeatingClient requests, string own)
+    {
+        await requests.PutAsync($"queues/{own}");
+        await requests.PostAsync($"queues/{own}/messages", new { body = "parked" });
+        await SettleAsync(requests, own, await ReceiveAsync(requests, own), "reject");
+        CountIn(await requests.PostAsync($"queues/{own}/redrive")).ShouldBe(1);
+        (await ReceiveAsync(requests, own)).Body.ShouldBe("parked");
+        await requests.PostAsync($"queues/{own}/messages", new { body = "purged" });
+        CountIn(await requests.PostAsync($"queues/{own}/purge")).ShouldBe(1);
+        CountIn(await requests.DeleteAsync($"queues/{own}")).ShouldBe(1, "the received message was there, the purged one not");
+    }
+
+    /// <summary>A message is extended, released, failed, given up and sent back.</summary>
+    private static async Task ReturnAndSendBackAsync(RepeatingClient requests, string own)
+    {
+        await requests.PutAsync($"queues/{own}");
+        await requests.PutAsync($"queues/{own}-dead");
+        await requests.SendAsync(HttpMethod.Patch, $"queues/{own}", new { deadLetterQueue = $"{own}-dead", maxFailures = 1 });
+        await requests.PostAsync($"queues/{own}/messages", new { body = "again" });
+        Received first = await ReceiveAsync(requests, own);
+        JsonElement extended = await requests.PostAsync(
+            $"queues/{own}/settle",
+            new { outcome = "extend", receipts = new[] { first.Receipt }, visibilityTimeoutMs = LeaseMs });
+        extended.GetProperty("results")[0].GetString().ShouldBe("done");
+        await SettleAsync(requests, own, first, "release");
+        Received second = await ReceiveAsync(requests, own);
+        second.Body.ShouldBe("again", "a release counts no failure");
+        await SettleAsync(requests, own, second, "fail");
+        CountIn(await requests.PostAsync($"queues/{own}-dead/redrive?toSource=true")).ShouldBe(1);
+        CountIn(await requests.DeleteAsync($"queues/{own}-dead")).ShouldBe(0);
+        CountIn(await requests.DeleteAsync($"queues/{own}")).ShouldBe(1);
+    }
+
+    /// <summary>Creates a virtual host with all that it can have, and deletes each part.</summary>
+    private static async Task ChangeTopologyAsync(RepeatingClient requests, string own)
+    {
+        string host = $"?vhost={own}";
+        await requests.PutAsync($"vhosts/{own}");
+        await requests.PutAsync($"queues/q{host}");
+        await requests.PutAsync($"policies/p{host}", new { pattern = "*", settings = new { maxMessages = 10 } });
+        await requests.PutAsync($"policies/p{host}", new { pattern = "*", settings = new { maxMessages = 1 } });
+        (await requests.SendAsync(HttpMethod.Get, $"queues/q{host}", null)).GetProperty("policy").GetString().ShouldBe("p");
+        await requests.PutAsync($"exchanges/x{host}", new { type = "direct" });
+        JsonElement binding = await requests.PostAsync($"exchanges/x/bindings{host}", new { queue = "q", routingKey = "k" });
+        await requests.PostAsync($"exchanges/x/messages{host}", new { body = "routed", routingKey = "k" });
+        await requests.DeleteAsync($"bindings/{binding.GetProperty("id")}{host}");
+        (await requests.DeleteAsync($"exchanges/x{host}")).GetProperty("bindings").GetInt32().ShouldBe(0);
+        await requests.DeleteAsync($"policies/p{host}");
+        await requests.PostAsync($"queues/q/messages{host}", new { body = "fits without the policy" });
+        CountIn(await requests.DeleteAsync($"queues/q{host}")).ShouldBe(2);
+        await requests.DeleteAsync($"vhosts/{own}");
+    }
+
+    private static int CountIn(JsonElement answer) => answer.GetProperty("messages").GetInt32();
 
     /// <summary>
     /// Receives an order. Its number decides whether it is accepted, becomes a dead letter, or is
@@ -160,13 +208,15 @@ public sealed class OperationKills
     /// was carried out. Some answers count as lost, because a kill seldom hits the moment between a
     /// commit and its answer.
     /// </summary>
-    private sealed class RepeatingClient(ServeCluster cluster, string name)
+    private sealed class RepeatingClient(ServeCluster cluster, string name, int firstNumber = 0)
     {
-        private int _requests;
+        private int _requests = firstNumber;
 
         public Task<JsonElement> PutAsync(string path, object? body = null) => SendAsync(HttpMethod.Put, path, body);
 
         public Task<JsonElement> PostAsync(string path, object? body = null) => SendAsync(HttpMethod.Post, path, body);
+
+        public Task<JsonElement> DeleteAsync(string path) => SendAsync(HttpMethod.Delete, path, null);
 
         public async Task<JsonElement> SendAsync(HttpMethod method, string path, object? body)
         {

@@ -106,7 +106,7 @@ public sealed class EntryFormat
         Should.Throw<ArgumentException>(() => Request.Encode(new Take(Name, 1, 0)), "a take without a deadline needs a consumer");
         Should.Throw<ArgumentException>(() =>
             Request.Encode(new Settle(1, SettleOutcome.Extend, ReceiptList.Of(new Receipt(1, 1)))));
-        Should.Throw<ArgumentException>(() => Request.Encode(new PurgeQueue(Name), "key"u8));
+        Should.Throw<ArgumentException>(() => Request.Encode(new Credit(1, 1), "key"u8));
         Should.Throw<ArgumentException>(() => BatchWriter.Alone(new Credit(1, 1)));
     }
 

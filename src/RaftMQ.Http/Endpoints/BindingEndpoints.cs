@@ -104,28 +104,40 @@ internal sealed class BindingEndpoints(HttpService service)
         uint host = VirtualHost.NumberOf(context);
         string text = (string)context.Request.RouteValues["binding"]!;
         bool isNumber = uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number);
-        ReadResult<BindingInfo?> found = await service.Queues.ReadAsync(
-            queues => !isNumber ? null
-                : queues.Bindings().FirstOrDefault(binding => binding.Number == number && binding.VirtualHost == host),
+        byte[] key = RequestKey.Read(context.Request);
+        ReadResult<(BindingInfo? Binding, bool IsRepeated)> found = await service.Queues.ReadAsync(
+            queues => (
+                queues.Bindings().FirstOrDefault(binding => isNumber && binding.Number == number && binding.VirtualHost == host),
+                queues.HasRequestKey(key)),
             context.RequestAborted);
         if (!_results.TryAccept(context, found))
         {
             return;
         }
 
-        if (found.Value is not { } info)
+        if (found.Value.Binding is { } info)
+        {
+            await RemoveAsync(context, info, key);
+        }
+        else if (found.Value.IsRepeated)
+        {
+            JsonAnswer.Write(context.Response, StatusCodes.Status200OK, found.Index, _ => { });
+        }
+        else
         {
             ProblemAnswer.Write(context, new Problem(Reason.NoSuchBinding), found.Index);
-            return;
         }
+    }
 
+    private async Task RemoveAsync(HttpContext context, BindingInfo info, byte[] key)
+    {
         var remove = new Bind(info.VirtualHost, info.Exchange, info.Target, info.RoutingKey)
         {
             ToExchange = info.ToExchange,
             Arguments = info.Arguments,
             Removes = true,
         };
-        OperationResult result = await service.Queues.SubmitAsync(QueueRequest.Of(remove), context.RequestAborted);
+        OperationResult result = await service.Queues.SubmitAsync(QueueRequest.Of(remove, key), context.RequestAborted);
         if (_results.TryAccept(context, result, info.Target.ToString()))
         {
             JsonAnswer.Write(context.Response, StatusCodes.Status200OK, result.Index, _ => { });

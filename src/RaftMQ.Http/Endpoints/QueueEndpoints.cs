@@ -24,12 +24,8 @@ internal sealed class QueueEndpoints(HttpService service)
         queue.MapPatch("", PatchAsync);
         queue.MapRead("", GetAsync);
         queue.MapDelete("", DeleteAsync);
-        queue.MapPost("/purge", context => TreatAllAsync(
-            context,
-            (name, last) => QueueRequest.Of(new PurgeQueue(name) { Number = last.Number, Below = last.ContinueBelow })));
-        queue.MapPost("/redrive", context => TreatAllAsync(
-            context,
-            (name, last) => QueueRequest.Of(new RedriveQueue(name) { Number = last.Number, Below = last.ContinueBelow })));
+        queue.MapPost("/purge", PurgeAsync);
+        queue.MapPost("/redrive", RedriveAsync);
     }
 
     /// <summary>Creates the queue, or confirms its settings.</summary>
@@ -117,22 +113,40 @@ internal sealed class QueueEndpoints(HttpService service)
         }
     }
 
+    private Task PurgeAsync(HttpContext context)
+    {
+        QueryFields.Read(context.Request);
+        return TreatAllAsync(context, (name, last) => new PurgeQueue(name) { Number = last.Number, Below = last.ContinueBelow });
+    }
+
+    private Task RedriveAsync(HttpContext context)
+    {
+        bool toSource = QueryFields.Read(context.Request, "toSource").Flag("toSource");
+        return TreatAllAsync(context, (name, last) => new RedriveQueue(name)
+        {
+            ToSource = toSource,
+            Number = last.Number,
+            Below = last.ContinueBelow,
+            From = last.ContinueFrom,
+        });
+    }
+
     /// <summary>
     /// Carries out an operation on all messages that it concerns. One request treats a limited
     /// number, so that others need not wait for long.
     /// </summary>
     /// <param name="context">The request.</param>
     /// <param name="next">Makes the next request from the last result.</param>
-    private async Task TreatAllAsync(HttpContext context, Func<QueueName, RequestResult, QueueRequest> next)
+    private async Task TreatAllAsync(HttpContext context, Func<QueueName, RequestResult, IOperation> next)
     {
         string queue = ExactPaths.NameOf(context, "queue");
-        QueryFields.Read(context.Request);
+        byte[] key = RequestKey.Read(context.Request);
         var name = VirtualHost.QueueOf(context, queue);
         OperationResult result = default;
         long messages = 0;
         do
         {
-            result = await service.Queues.SubmitAsync(next(name, result.Reply), context.RequestAborted);
+            result = await service.Queues.SubmitAsync(QueueRequest.Of(next(name, result.Reply), key), context.RequestAborted);
             if (messages > 0 && _results.ProblemOf(result, queue) is { } problem)
             {
                 ProblemAnswer.Write(context, new Problem(Reason.PartlyDone, $"{messages} messages are done; {problem.Text}"));
@@ -145,6 +159,9 @@ internal sealed class QueueEndpoints(HttpService service)
             }
 
             messages += result.Reply.Count;
+
+            // The first step decides which messages are treated, so only it needs the key.
+            key = [];
         }
         while (result.Reply.ContinueBelow != 0);
 

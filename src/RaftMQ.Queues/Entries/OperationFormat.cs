@@ -28,6 +28,8 @@ internal static class OperationFormat
                 or OperationKind.DeclareQueue
                 or OperationKind.ChangeQueue
                 or OperationKind.DeleteQueue
+                or OperationKind.PurgeQueue
+                or OperationKind.RedriveQueue
                 or OperationKind.DeclareExchange
                 or OperationKind.DeleteExchange
                 or OperationKind.Bind

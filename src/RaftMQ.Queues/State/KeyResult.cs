@@ -14,7 +14,13 @@ internal readonly record struct KeyResult(ulong Value, uint SmallValue)
     public static KeyResult OfPublish(in RequestResult result) =>
         new(result.Message.Entry | ((ulong)Math.Min(result.Count, ushort.MaxValue) << EntryBits), result.Message.Offset);
 
-    public static KeyResult OfOther(in RequestResult result) => new(((ulong)result.Number << NumberBits) | (uint)result.Count, 0);
+    /// <summary>
+    /// A purge or redrive that must be continued keeps its bound instead of its count, because both
+    /// do not fit. So a repetition can finish it without touching newer messages.
+    /// </summary>
+    public static KeyResult OfOther(in RequestResult result) => result.ContinueBelow != 0
+        ? new(result.ContinueBelow, result.Number)
+        : new(((ulong)result.Number << NumberBits) | (uint)result.Count, 0);
 
     public RequestResult ToPublish() => new()
     {
@@ -22,5 +28,7 @@ internal readonly record struct KeyResult(ulong Value, uint SmallValue)
         Count = (int)(Value >> EntryBits),
     };
 
-    public RequestResult ToOther() => new() { Number = (uint)(Value >> NumberBits), Count = (int)(uint)Value };
+    public RequestResult ToOther() => SmallValue != 0
+        ? new() { Number = SmallValue, ContinueBelow = Value }
+        : new() { Number = (uint)(Value >> NumberBits), Count = (int)(uint)Value };
 }

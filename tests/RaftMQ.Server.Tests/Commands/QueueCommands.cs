@@ -91,6 +91,27 @@ public sealed class QueueCommands
     }
 
     [Fact]
+    public async Task Dead_letters_are_sent_back_to_their_source()
+    {
+        using FakeApi api = new FakeApi().On("POST /v1/queues/dead/redrive?toSource=true", """{"messages":2}""");
+
+        (await api.RunAsync("queue", "redrive", "dead", "--to-source")).ShouldBe((0, "2 messages sent back\n", ""));
+    }
+
+    [Fact]
+    public async Task A_purge_is_repeated_with_the_same_key()
+    {
+        using FakeApi api = new FakeApi()
+            .On("POST /v1/queues/jobs/purge", """{"title":"No leader","status":503,"code":"no-leader"}""", 503)
+            .On("POST /v1/queues/jobs/purge", """{"messages":1}""");
+
+        await api.RunAsync("queue", "purge", "jobs", "--yes");
+
+        api.Keys.Count.ShouldBe(2);
+        api.Keys.Distinct().ShouldHaveSingleItem().ShouldNotBeNull();
+    }
+
+    [Fact]
     public async Task A_node_without_the_request_is_named()
     {
         using var api = new FakeApi();

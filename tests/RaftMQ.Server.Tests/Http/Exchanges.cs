@@ -50,6 +50,19 @@ public sealed class Exchanges
     }
 
     [Fact]
+    public async Task The_removal_of_a_binding_can_be_repeated_with_its_key()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put("/v1/queues/jobs");
+        Reply bound = await service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"jobs"}""");
+        string path = $"/v1/bindings/{bound.Json.GetProperty("id")}";
+        await service.Send(HttpMethod.Delete, path, key: "k");
+
+        (await service.Send(HttpMethod.Delete, path, key: "k")).Status.ShouldBe(200);
+        (await service.Send(HttpMethod.Delete, path, key: "other")).Status.ShouldBe(404);
+    }
+
+    [Fact]
     public async Task Exchanges_are_listed_by_name()
     {
         await using Service service = await Service.StartAsync();

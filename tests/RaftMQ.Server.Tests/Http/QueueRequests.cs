@@ -130,6 +130,23 @@ public sealed class QueueRequests
     }
 
     [Fact]
+    public async Task A_list_keeps_its_order_while_the_node_starts()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put(Jobs);
+        var started = new TaskCompletionSource();
+        service.Node.Status = service.Node.Status with { Phase = RaftMQ.Node.NodePhase.Recovering };
+        service.Node.Ready = started.Task;
+        int before = service.Node.Submitted;
+
+        // Without confirmation, the answer comes when the list has to wait for the first time.
+        await service.Post(Jobs + "/messages?confirm=none", """{"messages":[{"body":"a"},{"body":"b"}]}""");
+
+        service.Node.Submitted.ShouldBe(before + 1, "requests that wait together for the start may change their order");
+        started.SetResult();
+    }
+
+    [Fact]
     public async Task A_list_with_a_refused_message_has_a_result_for_each_and_can_be_repeated_with_its_key()
     {
         const string List = """{"messages":[{"body":"one"},{"body":"two"}]}""";

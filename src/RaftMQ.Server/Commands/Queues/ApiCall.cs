@@ -30,6 +30,10 @@ internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson,
     public Task<JsonElement> SendAsync(HttpMethod method, string path, JsonObject? body = null) =>
         Api.SendAsync(method, path, body, Cancellation);
 
+    /// <summary>Sends a POST request with a key, so that repeating it does no harm.</summary>
+    public async Task<JsonElement> PostOnceAsync(string path) =>
+        (await Api.AskAsync(new ApiRequest(HttpMethod.Post, path) { Key = ApiRequest.NewKey() }, Cancellation)).Required();
+
     /// <summary>Reads something that may not exist; then this returns null.</summary>
     public async Task<JsonElement?> FindAsync(string path)
     {

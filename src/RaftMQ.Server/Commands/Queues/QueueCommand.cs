@@ -97,12 +97,17 @@ internal static class QueueCommand
     private static Command Redrive()
     {
         Argument<string> queue = ApiCommand.Queue();
+        var toSource = new Option<bool>("--to-source")
+        {
+            Description = "Instead, send the dead letters in this queue back to the queues that gave them up.",
+        };
         var command = new CommandWithExample(
-            "redrive", "Make the parked messages ready again, with 0 failures.", "raftmq queue redrive jobs") { queue };
+            "redrive", "Make the parked messages ready again, with 0 failures.", "raftmq queue redrive jobs") { queue, toSource };
         return command.Runs(async call =>
         {
-            JsonElement answer = await call.SendAsync(HttpMethod.Post, $"{PathOf(call.Get(queue))}/redrive");
-            call.Print(answer, $"{MessageCount.Of(answer)} ready again");
+            (string query, string done) = call.Get(toSource) ? ("?toSource=true", "sent back") : ("", "ready again");
+            JsonElement answer = await call.PostOnceAsync($"{PathOf(call.Get(queue))}/redrive{query}");
+            call.Print(answer, $"{MessageCount.Of(answer)} {done}");
         });
     }
 }

@@ -46,7 +46,7 @@ internal static class RemovalCommands
                 Confirmation.OfProcess().Require($"{MessageCount.Of(messages)} of the queue {call.Get(queue)} will be removed");
             }
 
-            JsonElement answer = await call.SendAsync(HttpMethod.Post, $"{path}/purge");
+            JsonElement answer = await call.PostOnceAsync($"{path}/purge");
             call.Print(answer, $"{MessageCount.Of(answer)} removed");
         });
     }
