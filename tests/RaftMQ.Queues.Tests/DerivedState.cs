@@ -1,39 +1,32 @@
-using System.Globalization;
-using System.Text;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Tests;
 
-/// <summary>Describes all state that is not in a snapshot.</summary>
+/// <summary>Lists all state that is not in a snapshot, as values that can be compared.</summary>
 internal static class DerivedState
 {
-    public static string Describe(EngineState state)
+    public static IEnumerable<object> Of(EngineState state)
     {
-        var text = new StringBuilder();
         foreach (Queue queue in state.Queues.InOrder)
         {
-            QueueMessages messages = queue.Messages;
-            text.AppendLine(
-                CultureInfo.InvariantCulture,
-                $"queue {queue.Number}: {queue.Indexed}, {messages.Ready} ready, {messages.Held} held, "
-                    + $"{messages.Delayed} delayed, {messages.Isolated} isolated, {messages.Parked} parked, "
-                    + $"{messages.Bytes} bytes, {messages.WaitingBytes} waiting, consumers "
-                    + $"{string.Join(",", queue.Consumers.All())}, "
-                    + $"next {queue.Consumers.Next(queue, idle: false)}, idle {queue.Consumers.Next(queue, idle: true)}, ended "
-                    + $"{queue.Consumers.FirstEnded}");
+            (QueueMessages messages, QueueConsumers consumers) = (queue.Messages, queue.Consumers);
+            yield return new { queue.Number, queue.Indexed, messages.Bytes, messages.WaitingBytes };
+            yield return new { messages.Ready, messages.Held, messages.Delayed, messages.Isolated, messages.Parked };
+            yield return new
+            {
+                Consumers = string.Join(',', consumers.All()),
+                Next = consumers.Next(queue, idle: false),
+                Idle = consumers.Next(queue, idle: true),
+                consumers.FirstEnded,
+            };
         }
 
         foreach (Consumer consumer in state.Consumers.InOrder())
         {
-            text.AppendLine(
-                CultureInfo.InvariantCulture,
-                $"consumer {consumer.Id}: {consumer.Held} held, alone {consumer.HoldsAlone}, {consumer.States}");
+            yield return new { consumer.Id, consumer.Held, consumer.HoldsAlone, consumer.States };
         }
 
-        text.AppendLine(
-            CultureInfo.InvariantCulture,
-            $"{state.Memory.RequestKeys.Items} keys, {state.Memory.MessageIds.Items} ids, "
-                + $"{state.Memory.Messages} messages, {state.Memory.MessageBytes} bytes, due {state.Queues.NextDueMs}");
-        return text.ToString();
+        yield return new { Keys = state.Memory.RequestKeys.Items, Ids = state.Memory.MessageIds.Items };
+        yield return new { state.Memory.Messages, state.Memory.MessageBytes, state.Queues.NextDueMs };
     }
 }

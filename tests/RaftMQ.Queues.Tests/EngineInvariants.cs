@@ -15,14 +15,16 @@ internal sealed class EngineInvariants
     /// <summary>Hand-outs and failures of each message after the entry before.</summary>
     private Dictionary<(uint Queue, ulong Position), (int HandOuts, int Failures)> _messages = [];
     private readonly HashSet<uint> _severalActive = [];
-    private byte[][] _before = [];
+
+    /// <summary>The snapshot after the entry before.</summary>
+    private byte[][]? _before;
     private EngineRecord? _recordBefore;
     private RunInfo[] _runsBefore = [];
     private long _publishedBefore;
 
     public void BeforeEntry(QueueEngine engine)
     {
-        _before = Encode(engine);
+        _before ??= Encode(engine);
         _recordBefore = EngineRecord.Of(engine.State);
         _runsBefore = [.. engine.State.Runs.InOrder];
         _publishedBefore = Published(engine);
@@ -43,14 +45,17 @@ internal sealed class EngineInvariants
         CheckHandOuts(engine, results);
         CheckDeliveries(engine, results);
         CheckBudget(engine, payload, results);
-        CheckUnchanged(engine, results);
         CheckRuns(engine, results);
 
         byte[][] chunks = Encode(engine);
+        CheckUnchanged(engine, results, chunks);
+        _before = chunks;
         QueueEngine restored = QueueEngine.Restore(chunks.Select(chunk => new ReadOnlyMemory<byte>(chunk)), hash);
-        DerivedState
-            .Describe(restored.State)
-            .ShouldBe(DerivedState.Describe(engine.State), "Q3: derived state is what a restored copy has");
+        if (!DerivedState.Of(restored.State).SequenceEqual(DerivedState.Of(engine.State)))
+        {
+            DerivedState.Of(restored.State).ShouldBe(DerivedState.Of(engine.State), "Q3: a restored copy derives the same state");
+        }
+
         return engine.LastIndex % 3 == 0 ? restored : twin;
     }
 
@@ -199,7 +204,7 @@ internal sealed class EngineInvariants
     private static long Published(QueueEngine engine) =>
         engine.DeletedQueues.Published + engine.Queues().Sum(queue => queue.Counters.Published);
 
-    private void CheckUnchanged(QueueEngine engine, EngineResults results)
+    private void CheckUnchanged(QueueEngine engine, EngineResults results, byte[][] chunks)
     {
         if (results.IsSkipped || results.Requests.All(result => result.Refusal != Refusal.None))
         {
@@ -209,7 +214,9 @@ internal sealed class EngineInvariants
             // The records of the engine and of the runs come first. A run counts a batch also if
             // all its requests are refused.
             int skip = 1 + (results.IsSkipped ? 0 : _runsBefore.Length);
-            Encode(engine).Skip(skip).ShouldBe(_before.Skip(skip), "Q11: what is refused or skipped changes nothing");
+            chunks.Length.ShouldBe(_before!.Length, "Q11: what is refused or skipped adds and removes nothing");
+            chunks.Zip(_before).Skip(skip).All(pair => pair.First.SequenceEqual(pair.Second))
+                .ShouldBeTrue("Q11: what is refused or skipped changes nothing");
         }
     }
 

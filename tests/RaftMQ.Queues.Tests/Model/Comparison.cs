@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Tests.Model;
 /// <summary>
 /// Applies the same entries to the engine and to the model, and compares results, deliveries and
 /// state after each. A second engine gets each request in an entry of its own. A third one is
-/// restored from a snapshot of the first now and then.
+/// restored from a snapshot of the first now and then. All invariants are checked after each entry.
 /// </summary>
 internal sealed class Comparison
 {
@@ -15,6 +15,7 @@ internal sealed class Comparison
 
     private readonly QueueEngine _engine = new();
     private readonly QueueEngine _unpacked = new();
+    private readonly EngineInvariants _invariants = new();
     private readonly EngineResults _results = new();
     private readonly BatchWriter _writer = new();
     private readonly EngineResults _otherResults = new();
@@ -24,9 +25,6 @@ internal sealed class Comparison
     private ulong _index;
     private ulong _unpackedIndex;
     private uint[] _ready = [];
-
-    /// <summary>Also checks these after each entry, which takes longer.</summary>
-    public EngineInvariants? Invariants { get; init; }
 
     public ModelEngine Model { get; } = new();
 
@@ -54,9 +52,9 @@ internal sealed class Comparison
         }
 
         var entry = new CommittedEntry(++_index, NowMs, HistoryStep.Pack(_writer, step.Requests, step.Run, (ulong)number));
-        Invariants?.BeforeEntry(_engine);
+        _invariants.BeforeEntry(_engine);
         _engine.Apply(entry, _results);
-        Invariants?.AfterEntry(_engine, entry.Payload, _results, _engine);
+        _invariants.AfterEntry(_engine, entry.Payload, _results, _engine);
         ModelResults expected = Model.Apply(entry, _results.Requests);
         HasKeyCollision = _results.Requests.Zip(expected.Requests)
             .Any(pair => pair.First.Refusal != Refusal.KeyReused && pair.Second.Refusal == Refusal.KeyReused);
@@ -161,7 +159,6 @@ internal sealed class Comparison
 
         Same("deleted queues", engine.DeletedQueues, Model.QueueChanges.Deleted);
         Same("limits", engine.Limits, Model.Limits);
-        Same("state hash", engine.StateHash, engine.ComputeStateHash());
     }
 
     private void CompareTopology(QueueEngine engine)
@@ -174,8 +171,8 @@ internal sealed class Comparison
         SameItems("policies", engine.Policies().Select(Describe), Model.Policies.InOrder.Select(Describe));
     }
 
-    private static string Describe(BindingInfo binding) =>
-        $"{binding with { Arguments = default }} {Convert.ToHexString(binding.Arguments.Encoded.Span)}";
+    private static (BindingInfo, string) Describe(BindingInfo binding) =>
+        (binding with { Arguments = default }, Convert.ToHexString(binding.Arguments.Encoded.Span));
 
     private static string Describe(Policy policy) => $"{policy}";
 
@@ -205,6 +202,7 @@ internal sealed class Comparison
         if (_index % StepsPerStateCheck == 0)
         {
             CompareState(_unpacked, message => message.WithoutEntry());
+            Same("hash of the unpacked state", _unpacked.StateHash, _unpacked.ComputeStateHash());
         }
     }
 

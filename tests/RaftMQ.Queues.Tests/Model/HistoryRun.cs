@@ -21,7 +21,7 @@ internal sealed class HistoryRun(int seed)
     /// <summary>Makes and applies the history, and then lets time do all that is due.</summary>
     public void Run(Reached reached)
     {
-        var comparison = NewComparison();
+        var comparison = new Comparison();
         var history = new RandomHistory(seed, comparison.Model);
         Difference = DifferenceIn(() =>
         {
@@ -81,8 +81,6 @@ internal sealed class HistoryRun(int seed)
         }
     }
 
-    private Comparison NewComparison() => new() { Invariants = seed % 7 == 0 ? new EngineInvariants() : null };
-
     /// <summary>Keeps a shorter history if it shows a difference, too.</summary>
     private bool Try(List<HistoryStep> steps)
     {
@@ -91,7 +89,7 @@ internal sealed class HistoryRun(int seed)
             return false;
         }
 
-        var comparison = NewComparison();
+        var comparison = new Comparison();
         string? difference = DifferenceIn(() =>
         {
             for (int i = 0; i < steps.Count && !comparison.HasKeyCollision; i++)
