@@ -1,0 +1,83 @@
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Replica.Tests;
+
+/// <summary>
+/// A follower applies what a majority has stored, even if its own disk has no space for it.
+/// </summary>
+public sealed class FullFollowers
+{
+    private const int Messages = 100;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void It_catches_up_when_its_disk_has_space_again(bool restarts)
+    {
+        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts);
+
+        follower.Disk.CapacityBytes = long.MaxValue;
+
+        UntilCaughtUp(world, follower);
+        world.Do(follower.Id, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
+    }
+
+    [Fact]
+    public void Without_more_space_it_catches_up_with_an_empty_folder_after_the_messages_are_consumed()
+    {
+        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts: false);
+        long capacity = follower.Disk.CapacityBytes;
+        for (int i = 0; i < Messages; i++)
+        {
+            world.Do(world.Leader!.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
+        }
+
+        // Its own log has the messages and not their removal, so it cannot free anything.
+        world.PassSnapshotPatience();
+        follower.Kill();
+        follower.Wipe();
+        follower.Disk.CapacityBytes = capacity;
+        follower.Start();
+
+        UntilCaughtUp(world, follower);
+    }
+
+    private static (World World, WorldNode Follower) WithFollowerAheadOfItsDisk(bool restarts)
+    {
+        int segmentBytes = WorldNode.WalOptions.SegmentBytes;
+        var world = new World(seed: 1, nodes: 3, options => options with { SnapshotLogBytes = 4 * segmentBytes });
+        WorldNode leader = world.StartAndElect();
+        WorldNode follower = world.Follower;
+        world.Do(leader.Id, Ask.Create("orders"));
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes;
+        follower.DiskIsHeld = true;
+        for (int i = 0; i < Messages; i++)
+        {
+            world.Submit(leader.Id, Ask.Publish("orders", new byte[10_000]));
+            if (i % 10 == 9)
+            {
+                world.Settle();
+            }
+        }
+
+        follower.DiskIsHeld = false;
+        world.Pass(10);
+        follower.Replica.AppliedIndex.ShouldBeGreaterThan(follower.Replica.Core.DurableIndex);
+        if (restarts)
+        {
+            follower.Kill();
+            follower.Start();
+        }
+
+        return (world, follower);
+    }
+
+    private static void UntilCaughtUp(World world, WorldNode follower) => world.Until(
+        () =>
+        {
+            follower.RestDisk();
+            return follower.Replica.Core.DurableIndex == world.Leader!.Replica.AppliedIndex
+                && follower.Replica.Machine.StateHash == world.Leader.Replica.Machine.StateHash;
+        },
+        atMostTicks: 20_000);
+}
