@@ -15,6 +15,9 @@ internal sealed record ClientRequest(QueueRequest? Request)
     /// </summary>
     public long? LeaseEndsMs { get; init; }
 
+    /// <summary>The consumer that it subscribes or cancels.</summary>
+    public SimulatedConsumer? Consumer { get; init; }
+
     public bool HasKey => Request is { Key.IsEmpty: false };
 
     public static ClientRequest Of<T>(in T operation, ReadOnlyMemory<byte> key = default)

@@ -78,6 +78,7 @@ internal sealed partial class Clients
             _cluster.Situations.Count(Situation.DedupHitAfterFailover);
         }
 
+        _cluster.Situations.CountIf(first <= node.Process!.RestoredUpTo, Situation.DedupHitAfterRestore);
         if (first <= node.CommittedAtStart)
         {
             _cluster.Situations.Count(Situation.DedupHitAfterRestart);

@@ -1,48 +1,57 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>
-/// Chooses exchanges, bindings, and publishes to exchanges. They lead only to the queues that are
-/// given here.
-/// </summary>
-internal sealed class ExchangeMix(IReadOnlyList<string> queues)
+/// <summary>Chooses exchanges of all types, bindings, and publishes to exchanges.</summary>
+internal static class ExchangeMix
 {
-    private static readonly string[] _exchanges = ["amq.fanout", "amq.topic", "x", "y"];
+    private static readonly string[] _exchanges = ["amq.fanout", "amq.topic", "amq.direct", "amq.headers", "x", "y"];
     private static readonly string[] _keys = ["a", "a.b", "b"];
-    private static readonly string[] _patterns = ["#", "a.*", "*", "b"];
+    private static readonly string[] _patterns = ["#", "a.*", "*", "a.b", "b"];
+
+    private static readonly FieldTable[] _headers =
+    [
+        FieldTable.Of([new("a", 1L)]),
+        FieldTable.Of([new("a", 1L), new("b", "c")]),
+        FieldTable.Of([new("x-match", "any"), new("a", 2L), new("b", "c")]),
+    ];
+
+    public static Utf8Text DrawExchange(RandomSource random) => Utf8Text.Of(random.OneOf<string>(_exchanges));
 
     public static MessageContent DrawContent(RandomSource random, ReadOnlyMemory<byte> body) =>
-        new(DrawExchange(random).Bytes, Utf8Text.Of(random.OneOf<string>(_keys)).Bytes, body);
+        new(DrawExchange(random).Bytes, Utf8Text.Of(random.OneOf<string>(_keys)).Bytes, body)
+        {
+            Properties = random.Percent(50) ? new MessageProperties { Headers = DrawHeaders(random) }.Encode() : default,
+        };
 
-    /// <summary>Where a queue sends its dead letters.</summary>
-    public DeadLetterTarget DrawDeadLetters(RandomSource random) => random.Percent(70)
-        ? DeadLetterTarget.Queue(DrawQueue(random))
-        : new DeadLetterTarget(DrawExchange(random), random.Percent(50) ? Utf8Text.Of("a.b") : null);
-
-    public ClientRequest DrawChange(RandomSource random)
+    public static Bind DrawBinding(RandomSource random, QueueName queue)
     {
         Utf8Text exchange = DrawExchange(random);
-        bool toExchange = random.Percent(20);
-        return random.Below(10) switch
+        return new Bind(queue.VirtualHost, exchange, new Utf8Text(queue.Utf8), Utf8Text.Of(random.OneOf<string>(_patterns)))
         {
-            0 or 1 => ClientRequest.Of(new DeclareExchange(0, exchange, new ExchangeSettings(ExchangeType.Topic))),
-            2 => ClientRequest.Of(new DeleteExchange(0, exchange)),
-            _ => ClientRequest.Of(new Bind(
-                0,
-                exchange,
-                toExchange ? DrawExchange(random) : Utf8Text.Of(DrawQueue(random)),
-                Utf8Text.Of(random.OneOf<string>(_patterns)))
-            {
-                ToExchange = toExchange,
-                Removes = random.Percent(20),
-            }),
+            Arguments = exchange == Utf8Text.Of("amq.headers") || random.Percent(10) ? DrawHeaders(random) : default,
+            Removes = random.Percent(20),
         };
     }
 
-    private static Utf8Text DrawExchange(RandomSource random) => Utf8Text.Of(random.OneOf<string>(_exchanges));
+    /// <summary>Returns a change in the virtual host of a queue.</summary>
+    public static ClientRequest DrawChange(RandomSource random, QueueName queue) => random.Below(10) switch
+    {
+        0 or 1 => ClientRequest.Of(new DeclareExchange(queue.VirtualHost, DrawExchange(random), DrawSettings(random))),
+        2 => ClientRequest.Of(new DeleteExchange(queue.VirtualHost, DrawExchange(random))),
+        3 => ClientRequest.Of(DrawBinding(random, queue) with { Target = DrawExchange(random), ToExchange = true }),
+        _ => ClientRequest.Of(DrawBinding(random, queue)),
+    };
 
-    private string DrawQueue(RandomSource random) => queues[random.Below(queues.Count)];
+    private static FieldTable DrawHeaders(RandomSource random) => random.OneOf<FieldTable>(_headers);
+
+    private static ExchangeSettings DrawSettings(RandomSource random) =>
+        new(random.OneOf<ExchangeType>(Enum.GetValues<ExchangeType>()))
+        {
+            AutoDelete = random.Percent(20),
+            Alternate = random.Percent(20) ? DrawExchange(random) : default,
+        };
 }

@@ -1,8 +1,6 @@
-using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica;
-using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Checkers;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Runs;
@@ -27,11 +25,11 @@ internal sealed class SimulatedClient
     private readonly bool _isImpatient;
     private readonly bool _usesKeys;
     private readonly int _attempts;
+    private readonly ClientSettles _settles;
     private ClientRequest? _request;
     private ClientRequest? _answered;
     private Attempt? _underWay;
     private PendingGone? _pending;
-    private ClientRequest? _settle;
     private SimulatedSession? _session;
     private Probe? _probe;
     private ulong _turn;
@@ -50,6 +48,7 @@ internal sealed class SimulatedClient
         _isImpatient = impatient && plan.IsOn(FaultKind.Clients);
         _misbehaves = (misbehaves || plan.Settings.HasShortKeyWindow) && plan.IsOn(FaultKind.Clients);
         _usesKeys |= _misbehaves && plan.Settings.HasShortKeyWindow;
+        _settles = new ClientSettles(cluster, _random, _usesKeys);
         Number = -id;
     }
 
@@ -92,11 +91,13 @@ internal sealed class SimulatedClient
     {
         bool isInDoubt = ending is Ending.Unknown or Ending.Open;
         bool isDone = ending == Ending.Replied && _underWay!.Operation.Result.Reply.Refusal == Refusal.None;
-        if (ending == Ending.Replied)
+        if (isDone && _underWay!.Operation.Result.Messages is { Count: > 0 } messages)
         {
-            PlanSettle(_underWay!.Operation.Result);
+            var take = (Take)RequestIdentity.Read(_request!.Request!.Value.Encoded).ReadOperation();
+            _settles.Plan(take, messages, _cluster.Nodes[_underWay.Node].Replica?.Machine.LastTimeMs);
         }
 
+        _session?.OnEnded(_request!, ending);
         (_underWay, _pending) = (null, null);
         if (_probe is { } probe)
         {
@@ -124,34 +125,6 @@ internal sealed class SimulatedClient
         }
 
         ScheduleAction(ending == Ending.Replied ? Think() : 5 * Think());
-    }
-
-    /// <summary>
-    /// A client that got messages settles some of them next. Of a topic there is only one, which it
-    /// always accepts.
-    /// </summary>
-    private void PlanSettle(in OperationResult result)
-    {
-        _settle = null;
-        if (result.Messages is not { Count: > 0 } messages)
-        {
-            return;
-        }
-
-        var take = (Take)RequestIdentity.Read(_request!.Request!.Value.Encoded).ReadOperation();
-        bool isTopic = take.Queue == QueueName.Of(RequestMix.Topic);
-        Receipt[] receipts = [.. messages.Where(_ => isTopic || _random.Percent(90)).Select(message => message.Receipt)];
-        if (receipts.Length > 0 && (isTopic || _cluster.Clients.Drain || _random.Percent(90)))
-        {
-            bool mustAccept = isTopic || _cluster.Clients.Drain;
-            uint queue = messages[0].Delivery.Queue;
-            _settle = (!mustAccept && _random.Percent(25)
-                ? _cluster.Clients.Requests.Replace(_random, _usesKeys, queue, receipts)
-                : RequestMix.Settle(_random, mustAccept, queue, receipts)) with
-            {
-                LeaseEndsMs = _cluster.Nodes[_underWay!.Node].Replica?.Machine.LastTimeMs + take.LeaseMs,
-            };
-        }
     }
 
     /// <summary>A process has ended, and with it the connection.</summary>
@@ -229,9 +202,8 @@ internal sealed class SimulatedClient
 
     private ClientRequest? NextRequest()
     {
-        if (_settle is { } settle)
+        if (_settles.Next() is { } settle)
         {
-            _settle = null;
             return settle;
         }
 
@@ -274,17 +246,11 @@ internal sealed class SimulatedClient
             }
 
             _node = session.Node;
-            return session.Next(_random);
+            return session.Next();
         }
 
-        _session = null;
-        if (!_random.Percent(3) || _cluster.Clients.Requests.DrawQueueForConsumer(_random) is not { } queue)
-        {
-            return null;
-        }
-
-        _session = new SimulatedSession(_cluster.Nodes[_node], (uint)_cluster.Clients.NextNumber(), queue);
-        return _session.Subscribe(_random);
+        _session = _random.Percent(3) ? new SimulatedSession(_cluster, _cluster.Nodes[_node].Process!, _random) : null;
+        return _session?.Next();
     }
 
     private void Ask(SimulatedNode node, ClientRequest request)

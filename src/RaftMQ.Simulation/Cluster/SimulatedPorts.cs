@@ -7,6 +7,8 @@ using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
+using RaftMQ.Simulation.Faults;
+using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulation.Runs;
 using RaftMQ.Simulation.Traces;
 using RaftMQ.Storage.Identity;
@@ -20,6 +22,7 @@ namespace RaftMQ.Simulation.Cluster;
 internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster cluster) : IReplicaPorts
 {
     private readonly SimulatedNode _node = process.Node;
+    private bool _savesWork;
 
     /// <summary>See <see cref="SimulatedProcess.ReceivesSnapshot"/>.</summary>
     public bool ReceivesSnapshot { get; private set; }
@@ -43,6 +46,11 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         _node.Step();
         cluster.Model.Messages.OnSending(_node, message);
         bool sent = cluster.Network.Send(_node, message);
+        if (message is BatchMessage batch)
+        {
+            cluster.Faults.LateOpenRuns.OnSent(_node, batch);
+        }
+
         _node.Step();
         return sent;
     }
@@ -54,6 +62,9 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         {
             case ContentLoad:
                 cluster.Situations.Count(Situation.BodyReadBack);
+                break;
+            case SnapshotSave:
+                _savesWork = QueueSituations.HasWorkLeft(process.Replica.Machine);
                 break;
             case AsideRemoval:
                 cluster.Model.Recovery.OnAsideRemoval(_node);
@@ -101,6 +112,9 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
                 process.OnEnded(attempt);
                 cluster.Clients.OnEnded(read, attempt, _node);
                 break;
+            case PendingMessages { Owner: SimulatedOutbox outbox } load:
+                outbox.OnLoaded(load.Result);
+                break;
             case PendingChange { Result: var result } change:
                 Trace(TraceKind.Report, (long)result.Outcome, text: $"{change.Change}: {result.Outcome} {result.Reason}");
                 break;
@@ -137,11 +151,15 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
                 cluster.Model.Disks.OnReported(_node, persisted.Batch);
                 Trace(TraceKind.Persisted, (long)persisted.Batch);
                 break;
-            case SnapshotInstalledInput { State.Metadata.Last: var last }:
+            case SnapshotInstalledInput { State.Metadata.Last: var last } installed:
+                process.OnRestored(installed.State);
                 ReceivesSnapshot = false;
                 cluster.Situations.Count(Situation.SnapshotInstalled);
                 cluster.Model.Disks.OnInstallReported(_node, last);
                 Trace(TraceKind.Installed, (long)last.Index.Value, (long)last.Term.Value);
+                break;
+            case SnapshotSavedInput { Bytes: > 0 } when _savesWork:
+                ConsumerFaults.OnWorkSaved(cluster, _node);
                 break;
             case AsideRemovedInput:
                 cluster.Situations.Count(Situation.DamagedNodeHealed);

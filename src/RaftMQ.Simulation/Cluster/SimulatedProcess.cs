@@ -3,6 +3,7 @@ using RaftMQ.Replica;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Disk;
+using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulation.Runs;
 using RaftMQ.Simulation.Traces;
 
@@ -24,6 +25,7 @@ internal sealed class SimulatedProcess : IDisposable
     private readonly SimulatedPorts _ports;
     private readonly ReplicaDriver _driver;
     private readonly Queue<ReplicaInput> _inbox = new();
+    private readonly ulong _nonce;
     private bool _turnIsDue;
     private int _requestsUnderWay;
 
@@ -44,6 +46,11 @@ internal sealed class SimulatedProcess : IDisposable
         Replica = new QueueReplica(options, folder.Identity, folder.Recovered, folder.Restored, node.Clocks(), _ports);
         long firstTickMs = node.Clock.MonotonicMs(cluster.Now) + random.Between(0, _plan.Replica.TickMilliseconds);
         _driver = new ReplicaDriver(Replica, firstTickMs) { OnInput = _ports.OnInput };
+        _nonce = options.Seed;
+        if (folder.Restored is { } restored)
+        {
+            OnRestored(restored);
+        }
     }
 
     public SimulatedNode Node { get; }
@@ -57,6 +64,9 @@ internal sealed class SimulatedProcess : IDisposable
 
     /// <summary>What the cluster had committed when this process started.</summary>
     public ulong CommittedAtStart { get; }
+
+    /// <summary>The last entry of the snapshot that its state comes from; 0 for none.</summary>
+    public ulong RestoredUpTo { get; private set; }
 
     /// <summary>Whether the process stands still. Its clocks continue.</summary>
     public bool IsPaused { get; private set; }
@@ -99,7 +109,7 @@ internal sealed class SimulatedProcess : IDisposable
             return null;
         }
 
-        PendingRequest request = asked.Request is { } operation ? new PendingOperation(operation)
+        PendingRequest request = asked.Request is { } operation ? new PendingOperation(operation) { Consumer = asked.Consumer }
             : new PendingRead<string[]>(queues => [.. queues.Queues().Select(queue => queue.Name.ToString())]);
         request.Owner = attempt;
         Post(new RequestInput(request));
@@ -116,6 +126,14 @@ internal sealed class SimulatedProcess : IDisposable
         }
 
         attempt.HasEnded = true;
+    }
+
+    /// <summary>The state comes from a snapshot: its own, or one of the leader.</summary>
+    public void OnRestored(RestoredState state)
+    {
+        RestoredUpTo = state.Metadata.Last.Index.Value;
+        _cluster.Situations.CountIf(QueueSituations.HasWorkLeft(state.Machine), Situation.WorkLeftInSnapshot);
+        _cluster.Situations.CountIf(state.Machine.LiveRuns.Any(run => run.Nonce == _nonce), Situation.InstallInLiveRun);
     }
 
     public void Tick()

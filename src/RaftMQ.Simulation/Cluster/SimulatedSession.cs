@@ -1,62 +1,152 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Consumers;
+using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A session of a client with one consumer, like an AMQP connection. It ends with the process of
-/// its node. The messages of its consumer are those that the state of this node gives it.
+/// A session like an AMQP connection. Its consumers share one queue, which may be a temporary one
+/// of its own. It ends with the process of its node at the latest.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="number">The number of the session, and of its consumer.</param>
-/// <param name="queue">The queue.</param>
-internal sealed class SimulatedSession(SimulatedNode node, uint number, QueueName queue)
+internal sealed class SimulatedSession
 {
     private const int MostCredit = 5;
+    private const int MostAttempts = 5;
 
-    private readonly ulong _process = node.ProcessNumber;
-    private bool _hasEnded;
+    private readonly SimulatedCluster _cluster;
+    private readonly SimulatedProcess _process;
+    private readonly RandomSource _random;
+    private readonly SimulatedOutbox _outbox;
+    private readonly uint _number;
+    private readonly QueueName _queue;
+    private readonly List<SimulatedConsumer> _consumers = [];
+    private readonly List<Delivery> _unsettled = [];
+    private readonly Queue<ClientRequest> _planned = new();
+    private int _attempts;
+
+    public SimulatedSession(SimulatedCluster cluster, SimulatedProcess process, RandomSource random)
+    {
+        (_cluster, _process, _random) = (cluster, process, random);
+        _outbox = new SimulatedOutbox(cluster, process);
+        _number = NextNumber();
+        RequestMix requests = cluster.Clients.Requests;
+        bool hasOwnQueue = random.Percent(15);
+        _queue = hasOwnQueue ? QueueName.Of($"s{_number}") : requests.DrawWorkQueue(random);
+        if (hasOwnQueue)
+        {
+            _planned.Enqueue(ClientRequest.Of(requests.Topology.DrawTemporaryQueue(random, _queue, _number)));
+            _planned.Enqueue(ClientRequest.Of(ExchangeMix.DrawBinding(random, _queue) with { Session = _number }));
+        }
+
+        PlanSubscribe();
+    }
 
     /// <summary>The node to which all requests of the session go.</summary>
-    public int Node => node.Id;
+    public int Node => _process.Node.Id;
 
-    public bool IsOpen => !_hasEnded && node.IsRunning && node.ProcessNumber == _process;
+    public bool IsOpen => _process.Node.Process == _process && (!Newest.HasEnded || _planned.Count > 0);
 
-    public ClientRequest Subscribe(RandomSource random) => ClientRequest.Of(
-        new Subscribe(queue, number, number, random.Below(MostCredit))
-        {
-            Priority = (byte)random.Below(2),
-            Exclusive = random.Percent(10),
-        });
+    private SimulatedConsumer Newest => _consumers[^1];
 
     /// <summary>Returns the next request of the session.</summary>
-    public ClientRequest Next(RandomSource random)
+    public ClientRequest Next()
     {
-        Receipt[] held = Held();
-        int kind = random.Below(100);
-        if (kind < 70 && held.Length > 0)
+        if (_planned.Count == 0)
         {
-            return RequestMix.Settle(random, mustAccept: false, node.Replica!.Machine.FindQueue(queue)!.Number, held);
+            _consumers.ForEach(consumer => consumer.RequireDeliveries(_cluster, _process.Replica.AppliedIndex.Value));
+            _unsettled.AddRange(_outbox.Send(_random.Below(MostCredit)));
+            Plan();
         }
 
-        if (kind < 85)
+        return _planned.Peek();
+    }
+
+    /// <summary>
+    /// A request of its client has ended. Settles and the end of the session are repeated if they
+    /// got no reply.
+    /// </summary>
+    public void OnEnded(ClientRequest request, Ending ending)
+    {
+        bool mustRepeat = ending != Ending.Replied && request.Request?.Kind is OperationKind.Settle or OperationKind.EndSession;
+        bool isOwn = _planned.TryPeek(out ClientRequest? first) && ReferenceEquals(first, request);
+        if (isOwn && (!mustRepeat || ++_attempts == MostAttempts))
         {
-            return ClientRequest.Of(new Credit(number, random.Below(MostCredit)));
+            _planned.Dequeue();
+            _attempts = 0;
+        }
+    }
+
+    private void Plan()
+    {
+        int kind = _random.Below(100);
+        if (!Newest.HasSubscribed || _consumers.Exists(consumer => consumer.End == SubscriptionEnd.Lost))
+        {
+            // The client sends these before it learns that its connection is closed.
+            PlanSettles(_unsettled, SettleOutcome.Accept);
+            PlanEnd(isLost: true);
+        }
+        else if (kind < 65 && _unsettled.Count > 0)
+        {
+            int count = _random.Percent(70) ? _unsettled.Count : 1;
+            PlanSettles(_unsettled[..count], ClientSettles.DrawOutcome(_random));
+            _unsettled.RemoveRange(0, count);
+        }
+        else if (kind < 78 && Newest.End is null)
+        {
+            _planned.Enqueue(ClientRequest.Of(new Credit(Newest.Number, _random.Below(MostCredit))));
+        }
+        else if (kind is >= 78 and < 82)
+        {
+            _planned.Enqueue(ClientRequest.Of(new Take(_queue, 1, 0) { Consumer = NextNumber(), Session = _number }));
+        }
+        else if (kind < 92)
+        {
+            PlanCancel(returnHeld: _random.Percent(50));
+            PlanSubscribe();
+        }
+        else
+        {
+            PlanEnd(isLost: _random.Percent(60));
+        }
+    }
+
+    private void PlanSubscribe()
+    {
+        _consumers.Add(new SimulatedConsumer(NextNumber(), _outbox));
+        var subscribe = new Subscribe(_queue, Newest.Number, _number, _random.Below(MostCredit))
+        {
+            Priority = (byte)_random.Below(2),
+            Exclusive = _random.Percent(10),
+        };
+        _planned.Enqueue(ClientRequest.Of(subscribe) with { Consumer = Newest });
+    }
+
+    private void PlanCancel(bool returnHeld) =>
+        _planned.Enqueue(ClientRequest.Of(new Cancel(Newest.Number, returnHeld)) with { Consumer = Newest });
+
+    private void PlanSettles(IEnumerable<Delivery> deliveries, SettleOutcome outcome)
+    {
+        foreach (IGrouping<uint, Delivery> queue in deliveries.GroupBy(delivery => delivery.Queue))
+        {
+            Receipt[] receipts = [.. queue.Select(delivery => new Receipt(delivery.Position, delivery.Message.HandOuts))];
+            _planned.Enqueue(ClientSettles.Settle(_random, outcome, queue.Key, receipts));
+        }
+    }
+
+    private void PlanEnd(bool isLost)
+    {
+        _consumers.ForEach(consumer => consumer.HasEnded = true);
+        if (_outbox.Unsent.Any())
+        {
+            // Without the cancel, the consumer would get the returned messages again.
+            PlanCancel(returnHeld: false);
+            PlanSettles(_outbox.Unsent, SettleOutcome.Unseen);
         }
 
-        _hasEnded = kind >= 92;
-        return _hasEnded ? ClientRequest.Of(new EndSession(number, Lost: random.Percent(50)))
-            : ClientRequest.Of(new Cancel(number, ReturnHeld: random.Percent(50)));
+        _planned.Enqueue(ClientRequest.Of(new EndSession(_number, isLost)));
     }
 
-    private Receipt[] Held()
-    {
-        QueueEngine queues = node.Replica!.Machine;
-        ulong consumer = queues.LastRunOf((uint)node.Id) is { } run ? Holder.Of(run.Number, number) : 0;
-        return
-        [
-            .. queues.Messages(queue).Where(message => message.Holder == consumer && consumer != 0)
-                .Select(message => new Receipt(message.Position, message.Message.HandOuts)),
-        ];
-    }
+    private uint NextNumber() => (uint)_cluster.Clients.NextNumber();
 }

@@ -3,9 +3,13 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Faults;
 
-/// <summary>Wall clocks jump by up to an hour, forward or back.</summary>
+/// <summary>
+/// The wall clock of one node jumps by up to an hour, forward or back. Or all clocks jump forward
+/// by a minute.
+/// </summary>
 internal static class ClockSteps
 {
+    private const long MinuteMs = 60_000;
     private const long HourMs = 3_600_000;
 
     public static void Plan(SimulatedCluster cluster, Plan plan, long events)
@@ -24,7 +28,22 @@ internal static class ClockSteps
             {
                 node.Clock.WallOffsetMs += step;
                 cluster.Faults.Record("wall clock jumps", node.Id, step);
+                cluster.Situations.CountIf(plan.InitialNodes >= 3, Situation.OneClockJumped);
             });
+        }
+
+        for (long left = random.Between(0, 2); left > 0; left--)
+        {
+            cluster.Faults.When(random.Between(0, events), () => MoveAll(cluster));
+        }
+    }
+
+    public static void MoveAll(SimulatedCluster cluster)
+    {
+        cluster.Faults.Record("all wall clocks jump", MinuteMs);
+        foreach (SimulatedNode node in cluster.Nodes)
+        {
+            node.Clock.WallOffsetMs += MinuteMs;
         }
     }
 }

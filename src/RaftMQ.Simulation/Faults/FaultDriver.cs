@@ -18,6 +18,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     private bool _powerGoesWithTheDisk;
     private bool _ended;
 
+    public LateOpenRuns LateOpenRuns { get; } = new(cluster, plan);
+
     /// <summary>
     /// The changes that operators asked for and that may still start, and always the last one.
     /// </summary>
@@ -35,6 +37,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         cluster.Network.HasFaults = true;
         Crashes.Plan(cluster, plan, events);
         PowerLosses.Plan(cluster, plan, events);
+        Outages.Plan(cluster, plan, events);
         Pauses.Plan(cluster, plan, events);
         Partitions.Plan(cluster, plan);
         LinkStalls.Plan(cluster, plan, events);
@@ -44,6 +47,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         DiskDamage.Plan(cluster, plan, events);
         LostDisks.Plan(cluster, plan, events);
         ClockSteps.Plan(cluster, plan, events);
+        ConsumerFaults.Plan(cluster, plan, events);
         MembershipChanges.Plan(cluster, plan, events);
         Upgrades.Plan(cluster, plan, events);
     }
@@ -141,8 +145,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         if (!_ended && plan.IsOn(FaultKind.Partition) && _changes.Percent(25))
         {
             Record("leader cut off during a change", leader.Id);
-            Turn(leader, 1);
-            At(cluster.Now + _changes.Between(500_000, 4_000_000), () => Turn(leader, -1));
+            CutOff(leader, _changes.Between(500_000, 4_000_000));
         }
     }
 
@@ -171,6 +174,13 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
             Record("write fails during a truncation", node.Id);
             node.Disk.ShortenNextWrite();
         }
+    }
+
+    /// <summary>A node can neither send nor receive for a while.</summary>
+    public void CutOff(SimulatedNode node, long lengthUs)
+    {
+        Turn(node, 1);
+        At(cluster.Now + lengthUs, () => Turn(node, -1));
     }
 
     private void Turn(SimulatedNode node, int cuts)

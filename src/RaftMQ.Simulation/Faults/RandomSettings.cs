@@ -51,7 +51,7 @@ internal sealed class RandomSettings
             MaxWorkPerTurn = Vary(16_384, 1, 2, 7),
             ApplyLoadBytes = Vary(1024 * 1024, 1, 300),
             MaxBatchBytes = Math.Min(Wal.MaxPayloadBytes, Vary(256 * 1024, 1, 200, 1_000)),
-            LostNodeMilliseconds = Vary(10_000, 500, 2_000),
+            LostNodeMilliseconds = Vary(_random.Fork(5).Percent(30) ? 1_000 : 10_000, 500, 2_000),
             Forward = Vary(1, 0) == 1 || _random.Fork(1).Percent(50),
         };
         MaxInputsPerTurn = Vary(1_024, 1, 3);
@@ -171,7 +171,7 @@ internal sealed class RandomSettings
     private EngineLimits DrawLimits()
     {
         var standard = new EngineLimits();
-        return new EngineLimits
+        var limits = new EngineLimits
         {
             MaxQueues = Vary(standard.MaxQueues, 1, 2),
             MaxMessageBytes = Vary(standard.MaxMessageBytes, 20, 80),
@@ -185,6 +185,10 @@ internal sealed class RandomSettings
             WorkPerTurn = Vary(standard.WorkPerTurn, 1, 3),
             MaxMessagesPerPurge = Vary(standard.MaxMessagesPerPurge, 1, 5),
         };
+
+        // Work is left over for long only if all budgets are small together.
+        bool hasLeastWork = _isOn && _random.Fork(4).Percent(40);
+        return hasLeastWork ? limits with { WorkPerRequest = 0, WorkPerMessage = 0, WorkPerAdvance = 4 } : limits;
     }
 
     /// <summary>

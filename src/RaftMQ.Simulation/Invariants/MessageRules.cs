@@ -1,11 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Simulation.Cluster;
-using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;
 
@@ -16,9 +12,7 @@ namespace RaftMQ.Simulation.Invariants;
 internal sealed class MessageRules(SimulatedCluster cluster, Observations observations, LeaderRules leaders)
 {
     private readonly VoteRequests _voteRequests = new(cluster.Situations);
-
-    /// <summary>The term in which a batch with a transaction was sent to a leader last.</summary>
-    private readonly Dictionary<(uint Run, ulong Number), Term> _transactions = [];
+    private readonly BatchSituations _batches = new(cluster.Situations);
 
     public void OnHandling(SimulatedNode node, PeerMessage message)
     {
@@ -31,7 +25,7 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
                 observations.StateOf(node).Received.Add(request);
                 break;
             case BatchMessage batch:
-                CountRepeated(node.Replica!, batch);
+                _batches.OnReceived(node.Replica!, batch);
                 break;
             case RaftPeerMessage { Message: (AppendEntriesResponse or InstallSnapshotResponse) and var response }:
                 leaders.OnAnswered(node, response);
@@ -50,39 +44,12 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
         }
         else if (message is BatchMessage batch)
         {
-            CountTransaction(node.Replica!.Core.CurrentTerm, batch);
+            _batches.OnSending(node.Replica!.Core.CurrentTerm, batch);
         }
         else if (message is RaftPeerMessage raft)
         {
             ClusterHistory history = observations.HistoryOf(node);
             OnSending(node, observed, history, raft.Message);
-        }
-    }
-
-    private void CountRepeated(QueueReplica replica, BatchMessage message)
-    {
-        (uint run, ulong number) = Batch.ReadHeader(message.Entry.Span);
-        if (replica.Core.Role == Role.Leader && run != 0 && replica.Machine.FindRun(run)?.LastBatch >= number)
-        {
-            cluster.Situations.Count(Situation.RepeatedBatchDropped);
-        }
-    }
-
-    private void CountTransaction(Term term, BatchMessage message)
-    {
-        Batch.TryRead(message.Entry, out Batch batch);
-        foreach (Request request in batch)
-        {
-            if (request.Kind == OperationKind.Transaction)
-            {
-                if (_transactions.TryGetValue((batch.Run, batch.Number), out Term before) && before < term)
-                {
-                    cluster.Situations.Count(Situation.TransactionSentToNextLeader);
-                }
-
-                _transactions[(batch.Run, batch.Number)] = term;
-                return;
-            }
         }
     }
 

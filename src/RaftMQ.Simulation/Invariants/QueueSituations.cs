@@ -1,69 +1,92 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.State;
 using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>Counts rare situations of the queues that the committed log shows.</summary>
-internal sealed class QueueSituations(SituationCounts situations, CommittedLog committed)
+internal sealed class QueueSituations(SituationCounts situations, CommittedLog committed, QueueEngine machine, LeaseRules leases)
 {
-    private readonly Dictionary<(uint Queue, ulong Position), ulong> _handedOutIn = [];
-    private readonly Dictionary<uint, ulong> _nonces = [];
+    private readonly SettleSituations _settles = new(situations, machine, leases);
+    private readonly ExpirySituations _expiries = new(situations, machine);
+    private readonly Dictionary<uint, ulong> _activeConsumers = [];
+    private readonly HashSet<ulong> _processesWithRuns = [];
     private long _parked;
     private long _moved;
 
-    /// <summary>The committed log was applied up to this entry.</summary>
-    public void OnApplied(in CommittedEntry entry, QueueEngine machine, EngineResults results)
-    {
-        if (results.IsSkipped)
-        {
-            return;
-        }
+    /// <summary>Whether a request has left work that its budget did not allow.</summary>
+    public static bool HasWorkLeft(QueueEngine queues) => queues.State.Queues.NextWithWork(0) is not null;
 
-        CountIf(results.Settled.Contains(SettleResult.Stale), Situation.StaleReceiptRefused);
-        ulong term = committed.TermAt(entry.Index);
+    public void BeforeEntry(in CommittedEntry entry)
+    {
+        bool isNewTerm = committed.TermAt(entry.Index) > committed.TermAt(machine.LastIndex);
+        situations.CountIf(isNewTerm && HasWorkLeft(machine), Situation.WorkLeftAtFailover);
+        _expiries.BeforeEntry(entry.TimeMs);
+    }
+
+    /// <summary>An entry was applied, and not skipped.</summary>
+    public void AfterEntry(IReadOnlyList<IOperation> operations, EngineResults results)
+    {
+        ulong term = committed.TermAt(machine.LastIndex);
         foreach (Delivery delivery in results.Deliveries)
         {
-            (uint Queue, ulong Position) message = (delivery.Queue, delivery.Position);
-            CountIf(!Holder.IsTake(delivery.Holder), Situation.ConsumerServed);
-            CountIf(_handedOutIn.TryGetValue(message, out ulong before) && before < term, Situation.RedeliveredAfterFailover);
-            _handedOutIn[message] = term;
+            Count(delivery, term);
         }
 
-        long parked = machine.Queues().Sum(queue => queue.Parked);
-        CountIf(parked > _parked, Situation.MessageParked);
-        _parked = parked;
-        long moved = machine.DeletedQueues.Moved + machine.Queues().Sum(queue => queue.Counters.Moved);
-        CountIf(moved > _moved && committed.TermOfCommit(entry.Index) > term, Situation.DeadLetterDuringFailover);
-        _moved = moved;
-        Batch.TryRead(entry.Payload, out Batch batch);
-        foreach (Request request in batch)
+        long parked = machine.State.Queues.InOrder.Sum(queue => queue.Messages.Parked);
+        long moved = machine.DeletedQueues.Moved + machine.State.Queues.InOrder.Sum(queue => queue.Counters.Moved);
+        situations.CountIf(parked > _parked, Situation.MessageParked);
+        situations.CountIf(
+            moved > _moved && committed.TermOfCommit(machine.LastIndex) > term, Situation.DeadLetterDuringFailover);
+        (_parked, _moved) = (parked, moved);
+        _expiries.AfterEntry(operations);
+        for (int i = 0; i < operations.Count; i++)
         {
-            Count(request, results.Requests[request.Place]);
+            Count(operations[i], results.Requests[i]);
+            _settles.OnApplied(operations[i], results.Requests[i], results);
         }
     }
 
-    private void Count(in Request request, in RequestResult result)
+    private void Count(in Delivery delivery, ulong term)
     {
-        bool isRedriven = request.Kind == OperationKind.RedriveQueue && result.Count > 0;
-        CountIf(isRedriven, Situation.MessageRedriven);
-        CountIf(isRedriven && ((RedriveQueue)request.ReadOperation()).ToSource, Situation.DeadLetterReturned);
-        if (request.Kind == OperationKind.OpenRun && result.Refusal == Refusal.None)
+        Queue? queue = machine.State.Queues.Find(delivery.Queue);
+        bool isSubscribed = machine.State.Consumers.Find(delivery.Holder) is { IsSubscribed: true };
+        situations.CountIf(isSubscribed, Situation.ConsumerServed);
+        situations.CountIf(
+            leases.Before(delivery) is { } before && committed.TermAt(before.Index) < term, Situation.RedeliveredAfterFailover);
+        situations.CountIf(queue is { Policy: not null }, Situation.DeliveredUnderPolicy);
+        situations.CountIf(queue is { Name.VirtualHost: > 0 }, Situation.DeliveredInVirtualHost);
+        if (isSubscribed && queue is { Settings.SingleActiveConsumer: true })
         {
-            // A process opens a second run only if its first one was ended.
-            var open = (OpenRun)request.ReadOperation();
-            CountIf(_nonces.TryGetValue(open.Former, out ulong nonce) && nonce == open.Nonce, Situation.LiveRunEnded);
-            _nonces[result.Number] = open.Nonce;
+            ulong active = _activeConsumers.GetValueOrDefault(queue.Number, delivery.Holder);
+            situations.CountIf(active != delivery.Holder, Situation.ActiveConsumerChanged);
+            _activeConsumers[queue.Number] = delivery.Holder;
         }
     }
 
-    private void CountIf(bool isReached, Situation situation)
+    private void Count(IOperation operation, in RequestResult result)
     {
-        if (isReached)
+        switch (operation)
         {
-            situations.Count(situation);
+            case RedriveQueue redrive when result.Count > 0:
+                situations.Count(redrive.ToSource ? Situation.DeadLetterReturned : Situation.MessageRedriven);
+                break;
+            case Publish { Content.Exchange: { IsEmpty: false } exchange } publish when result.Count > 0:
+                ExchangeType? type = machine.FindExchange(publish.VirtualHost, new Utf8Text(exchange))?.Settings.Type;
+                situations.CountIf(type == ExchangeType.Direct, Situation.RoutedByKey);
+                situations.CountIf(type == ExchangeType.Headers, Situation.RoutedByHeaders);
+                break;
+            case OpenRun open when result.Refusal == Refusal.None:
+                // A process opens a second run only if its first one was ended.
+                situations.CountIf(!_processesWithRuns.Add(open.Nonce), Situation.LiveRunEnded);
+                break;
+            case OpenRun open when _processesWithRuns.Contains(open.Nonce):
+                situations.CountIf(machine.LastRunOf(open.Node)?.Nonce != open.Nonce, Situation.LateOpenRun);
+                break;
+            default:
+                break;
         }
     }
 }

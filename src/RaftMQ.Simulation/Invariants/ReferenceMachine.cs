@@ -1,5 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation.Runs;
 
@@ -16,7 +18,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     private readonly EngineResults _results = new();
     private readonly List<ulong> _hashes = [];
     private readonly List<CommittedEntry> _entries = [];
-    private readonly QueueSituations _situations = new(situations, committed);
+    private readonly List<IOperation> _operations = [];
 
     /// <summary>
     /// The entries that were applied, in order. The settings of the first entry come first.
@@ -25,6 +27,11 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
 
     /// <summary>The state after the last entry that was needed.</summary>
     public QueueEngine Machine { get; } = new();
+
+    /// <summary>All hand-outs up to that entry.</summary>
+    public LeaseRules Leases => field ??= new LeaseRules(findings, Machine);
+
+    private QueueSituations Situations => field ??= new QueueSituations(situations, committed, Machine, Leases);
 
     private ulong Applied => (ulong)_hashes.Count;
 
@@ -111,14 +118,32 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
             {
                 ReadOnlyMemory<byte> payload = entry.Kind == EntryKind.Bootstrap ? BootstrapEntry.Decode(entry.Payload).Settings
                     : entry.Payload;
-                var applied = new CommittedEntry(entry.Index.Value, entry.Time.Milliseconds, payload);
-                _entries.Add(applied);
-                Machine.Apply(applied, _results);
-                _situations.OnApplied(applied, Machine, _results);
-                RequireAllMessages(applied.Index);
+                Apply(new CommittedEntry(entry.Index.Value, entry.Time.Milliseconds, payload));
             }
 
             _hashes.Add(Machine.StateHash);
         }
+    }
+
+    private void Apply(in CommittedEntry entry)
+    {
+        _entries.Add(entry);
+        Situations.BeforeEntry(entry);
+        Machine.Apply(entry, _results);
+        RequireAllMessages(entry.Index);
+        if (_results.IsSkipped)
+        {
+            return;
+        }
+
+        _operations.Clear();
+        Batch.TryRead(entry.Payload, out Batch batch);
+        foreach (Request request in batch)
+        {
+            _operations.Add(request.ReadOperation());
+        }
+
+        Situations.AfterEntry(_operations, _results);
+        Leases.OnApplied(_operations, _results);
     }
 }

@@ -267,7 +267,9 @@ internal sealed class LivenessPhase
     {
         ReferenceMachine? reference = _cluster.Model.Cluster?.Reference;
         reference?.CatchUp();
-        return reference is null || reference.Machine.MessageCount == 0;
+
+        // Only its own session can empty an exclusive queue.
+        return reference?.Machine.State.Queues.InOrder.All(queue => queue.Messages.Count == 0 || queue.Owner != 0) != false;
     }
 
     /// <summary>

@@ -170,4 +170,134 @@ public enum Situation
     /// A node found a version of the cluster that its program does not support, and ended.
     /// </summary>
     VersionRefused,
+
+    /// <summary>
+    /// A lease had ended, nobody else got the message, and its last holder accepted it.
+    /// </summary>
+    LateAcceptDone,
+
+    /// <summary>
+    /// One entry ended a lease and gave the message to a consumer. The accept of the first holder
+    /// was refused.
+    /// </summary>
+    LateAcceptAfterHandOut,
+
+    /// <summary>
+    /// A message was released. Another node sent an extend or accept with the same receipt, which
+    /// was refused.
+    /// </summary>
+    ReleasedReceiptRefused,
+
+    /// <summary>
+    /// A batch was sent to an earlier leader in vain, and the next batch reached the new leader
+    /// first.
+    /// </summary>
+    GapAfterFailover,
+
+    /// <summary>
+    /// The run of a live process was ended. Later acknowledgements of its consumers changed
+    /// nothing.
+    /// </summary>
+    SettleOfEndedRun,
+
+    /// <summary>
+    /// A settle named a message of a deleted queue, while a new queue had the same name.
+    /// </summary>
+    ReceiptOfPredecessor,
+
+    /// <summary>
+    /// A connection was lost. Some of its messages had been sent, and others returned as unseen.
+    /// </summary>
+    SessionLostWithUnsent,
+
+    /// <summary>
+    /// One settle had messages of a cancelled consumer and of another one of the same session.
+    /// </summary>
+    SettleOverTwoConsumers,
+
+    /// <summary>
+    /// A transaction with publishes was refused, because its lease had ended and somebody else got
+    /// the message.
+    /// </summary>
+    LateTransactionRefused,
+
+    /// <summary>
+    /// A client read an answer that its node took for lost. The next lease of the message ended.
+    /// Then the accept of the first client was refused.
+    /// </summary>
+    UnseenReceiptRefused,
+
+    /// <summary>
+    /// An expired message was parked, because its dead-letter queue was full. That queue sends its
+    /// own dead letters back.
+    /// </summary>
+    ExpiredIntoFullQueue,
+
+    /// <summary>
+    /// A delay ended while all nodes were down. Afterwards log time caught up, and the message was
+    /// no longer delayed.
+    /// </summary>
+    DueDuringOutage,
+
+    /// <summary>A leader got a batch without the one before it, and dropped it.</summary>
+    GapDropped,
+
+    /// <summary>
+    /// A request had used up its budget, and the rest of its work was left to the next leader.
+    /// </summary>
+    WorkLeftAtFailover,
+
+    /// <summary>A node restored a snapshot in which a queue had work left.</summary>
+    WorkLeftInSnapshot,
+
+    /// <summary>
+    /// The OpenRun of a dead process came after that of the next process, and changed nothing.
+    /// </summary>
+    LateOpenRun,
+
+    /// <summary>A process installed a snapshot in which its own run had not ended.</summary>
+    InstallInLiveRun,
+
+    /// <summary>A queue with a single active consumer went on with another consumer.</summary>
+    ActiveConsumerChanged,
+
+    /// <summary>
+    /// A message that had failed often found no idle consumer in time, and became ready like
+    /// others.
+    /// </summary>
+    IsolationEnded,
+
+    /// <summary>
+    /// A repeated key returned the first result, which its node knew from a snapshot.
+    /// </summary>
+    DedupHitAfterRestore,
+
+    /// <summary>
+    /// A consumer lost a message while the delivery waited for its body. The delivery was dropped.
+    /// </summary>
+    BodyGoneDuringRead,
+
+    /// <summary>The wall clock of one node of at least three jumped.</summary>
+    OneClockJumped,
+
+    /// <summary>An exclusive queue was deleted, because its session or run had ended.</summary>
+    ExclusiveQueueDeleted,
+
+    /// <summary>A queue was deleted, because its last consumer had gone.</summary>
+    QueueAutoDeleted,
+
+    /// <summary>A queue was deleted, because nobody had used it.</summary>
+    UnusedQueueExpired,
+
+    /// <summary>A queue with a policy handed out a message.</summary>
+    DeliveredUnderPolicy,
+
+    /// <summary>A queue outside the default virtual host handed out a message.</summary>
+    DeliveredInVirtualHost,
+
+    /// <summary>A direct exchange led a message to a queue.</summary>
+    RoutedByKey,
+
+    /// <summary>A headers exchange led a message to a queue.</summary>
+    RoutedByHeaders,
 }

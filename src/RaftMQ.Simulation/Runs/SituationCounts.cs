@@ -8,4 +8,6 @@ internal sealed class SituationCounts
     public IReadOnlyList<long> Counts => _counts;
 
     public void Count(Situation situation, long times = 1) => _counts[(int)situation] += times;
+
+    public void CountIf(bool isReached, Situation situation) => Count(situation, isReached ? 1 : 0);
 }

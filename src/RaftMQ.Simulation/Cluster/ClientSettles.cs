@@ -1,0 +1,75 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Simulation.Cluster;
+
+/// <summary>
+/// What a client does with the messages that it has taken. Mostly it settles them next. It may also
+/// be late, use a receipt twice, or never settle.
+/// </summary>
+internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource random, bool usesKeys)
+{
+    private readonly List<(long AtUs, ClientRequest Request)> _planned = [];
+
+    public static SettleOutcome DrawOutcome(RandomSource random) => random.Percent(60) ? SettleOutcome.Accept
+        : random.OneOf(
+            [SettleOutcome.Fail, SettleOutcome.Release, SettleOutcome.Extend, SettleOutcome.Reject, SettleOutcome.Discard]);
+
+    public static ClientRequest Settle(RandomSource random, SettleOutcome outcome, uint queue, Receipt[] receipts) =>
+        ClientRequest.Of(new Settle(queue, outcome, ReceiptList.Of(receipts))
+        {
+            DelayMs = outcome == SettleOutcome.Extend ? random.Between(1, 2_000) : null,
+        });
+
+    /// <summary>Returns a settle whose time has come, or null.</summary>
+    public ClientRequest? Next()
+    {
+        int due = _planned.FindIndex(planned => planned.AtUs <= cluster.Now);
+        if (due < 0)
+        {
+            return null;
+        }
+
+        ClientRequest request = _planned[due].Request;
+        _planned.RemoveAt(due);
+        return request;
+    }
+
+    /// <summary>A take got messages. That of a topic is always accepted.</summary>
+    /// <param name="take">The take.</param>
+    /// <param name="messages">At least one message.</param>
+    /// <param name="nowMs">The log time of its node.</param>
+    public void Plan(in Take take, IReadOnlyList<TakenMessage> messages, long? nowMs)
+    {
+        bool mustAccept = take.Queue == QueueName.Of(RequestMix.Topic) || cluster.Clients.Drain;
+        Receipt[] receipts = [.. messages.Where(_ => mustAccept || random.Percent(90)).Select(message => message.Receipt)];
+        if (receipts.Length == 0 || (!mustAccept && random.Percent(10)))
+        {
+            return;
+        }
+
+        foreach ((long waitMs, ClientRequest request) in Draw(mustAccept, take.LeaseMs, messages[0].Delivery.Queue, receipts))
+        {
+            _planned.Add((cluster.Now + (waitMs * 1_000), request with { LeaseEndsMs = nowMs + take.LeaseMs }));
+        }
+    }
+
+    private (long WaitMs, ClientRequest Request)[] Draw(bool mustAccept, long leaseMs, uint queue, Receipt[] receipts)
+    {
+        long waitMs = random.Percent(20) ? leaseMs + random.Exponential(100) : 0;
+        return mustAccept ? [(0, Of(SettleOutcome.Accept))] : random.Below(100) switch
+        {
+            < 25 => [(waitMs, cluster.Clients.Requests.Replace(random, usesKeys, queue, receipts))],
+
+            // A timer that extends the lease still runs after the release.
+            < 30 => [(0, Of(SettleOutcome.Release)), (0, Of(SettleOutcome.Extend)), (0, Of(SettleOutcome.Accept))],
+
+            // The node takes its answer for lost, although the client has read it.
+            < 38 => [(0, Of(SettleOutcome.Unseen)), (random.Between(50, 2_000), Of(SettleOutcome.Accept))],
+            _ => [(waitMs, Of(DrawOutcome(random)))],
+        };
+
+        ClientRequest Of(SettleOutcome outcome) => Settle(random, outcome, queue, receipts);
+    }
+}

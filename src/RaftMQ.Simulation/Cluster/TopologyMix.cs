@@ -1,0 +1,91 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Simulation.Cluster;
+
+/// <summary>
+/// Chooses requests that declare, change and delete queues, policies and virtual hosts. None of
+/// them touches the topic.
+/// </summary>
+/// <param name="queues">The work queues of the default virtual host.</param>
+/// <param name="hasCircle">Whether the work queues are short, and send their dead letters to each
+/// other.</param>
+internal sealed class TopologyMix(string[] queues, bool hasCircle)
+{
+    /// <summary>The virtual host that clients create and delete.</summary>
+    public static readonly Utf8Text Host = Utf8Text.Of("h");
+
+    private static readonly string[] _patterns = ["tm*", "*ü", "*2", "v*", "s*"];
+
+    /// <summary>Returns a rare request that concerns a queue or its virtual host.</summary>
+    public static ClientRequest DrawChange(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) =>
+        random.Below(14) switch
+        {
+            0 => ClientRequest.Of(new PurgeQueue(queue), key),
+            1 => ClientRequest.Of(new DeleteQueue(queue) { IfEmpty = random.Percent(30) }, key),
+            2 => ClientRequest.Of(new ChangeQueue(queue, DrawChanges(random)), key),
+            3 or 4 or 5 => ClientRequest.Of(new RedriveQueue(queue) { ToSource = random.Percent(60) }, key),
+            6 when random.Percent(30) => ClientRequest.Of(new DeletePolicy(queue.VirtualHost, DrawPolicyName(random)), key),
+            6 => ClientRequest.Of(new SetPolicy(DrawPolicy(random, queue.VirtualHost)), key),
+            7 when random.Percent(30) => ClientRequest.Of(new DeleteVirtualHost(Host), key),
+            7 => ClientRequest.Of(new CreateVirtualHost(Host), key),
+            _ => ExchangeMix.DrawChange(random, queue),
+        };
+
+    public DeclareQueue DrawQueue(RandomSource random, QueueName queue)
+    {
+        QueueSettings settings = DrawSettings(random);
+        if (hasCircle && Array.IndexOf(queues, queue.ToString()) is >= 0 and var place)
+        {
+            settings = settings with
+            {
+                DeadLetters = DeadLetterTarget.Queue(queues[place == 0 ? queues.Length - 1 : 0]),
+                MaxMessages = random.Between(1, 3),
+                TimeToLiveMs = random.Between(1, 200),
+            };
+        }
+
+        return new DeclareQueue(queue, settings) { MustBeNew = random.Percent(50) };
+    }
+
+    /// <summary>
+    /// A queue that goes with its session, with its last consumer, or soon after.
+    /// </summary>
+    public DeclareQueue DrawTemporaryQueue(RandomSource random, QueueName queue, uint session) => new(
+        queue,
+        DrawSettings(random) with { AutoDelete = random.Percent(40), ExpiresUnusedMs = random.Between(200, 1_000) },
+        Owner: random.Percent(60) ? session : 0);
+
+    private static Utf8Text DrawPolicyName(RandomSource random) => Utf8Text.Of(random.Percent(50) ? "p" : "q");
+
+    private static Policy DrawPolicy(RandomSource random, uint host) =>
+        new(host, DrawPolicyName(random), Utf8Text.Of(random.OneOf<string>(_patterns)), random.Below(2), DrawChanges(random));
+
+    private static SettingChanges DrawChanges(RandomSource random) => random.Below(4) switch
+    {
+        0 => new SettingChanges().Set(QueueSetting.MaxMessages, random.Between(1, 20)),
+        1 => new SettingChanges().Set(QueueSetting.TimeToLiveMs, random.Between(100, 5_000)),
+        _ => new SettingChanges().Set(QueueSetting.MaxFailures, random.Below(5)),
+    };
+
+    private QueueSettings DrawSettings(RandomSource random) => new()
+    {
+        MaxFailures = random.Below(6),
+        RetryDelayMs = random.Percent(50) ? 0 : random.Between(1, 500),
+        MaxRetryDelayMs = 1_000,
+        TimeToLiveMs = random.Percent(10) ? random.Between(100, 5_000) : null,
+        MaxPriority = random.Below(4),
+        DeduplicationWindowMs = random.Percent(30) ? random.Between(100, 10_000) : 0,
+        MaxMessages = random.Percent(25) ? random.OneOf<long>([1, 2, 5, 20]) : null,
+        MaxBytes = random.Percent(10) ? random.OneOf<long>([20, 100, 2_000]) : null,
+        Overflow = (QueueOverflow)random.Below(3),
+        DeadLetters = random.Percent(50) ? DrawDeadLetters(random) : null,
+        SingleActiveConsumer = random.Percent(10),
+        AutoDelete = random.Percent(10),
+        ExpiresUnusedMs = random.Percent(10) ? random.Between(100, 5_000) : 0,
+    };
+
+    private DeadLetterTarget DrawDeadLetters(RandomSource random) => random.Percent(70)
+        ? DeadLetterTarget.Queue(random.OneOf<string>(queues))
+        : new DeadLetterTarget(ExchangeMix.DrawExchange(random), random.Percent(50) ? Utf8Text.Of("a.b") : null);
+}

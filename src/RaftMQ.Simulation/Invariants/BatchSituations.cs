@@ -1,0 +1,50 @@
+using RaftMQ.Consensus;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica;
+using RaftMQ.Replica.Peers;
+using RaftMQ.Simulation.Runs;
+
+namespace RaftMQ.Simulation.Invariants;
+
+/// <summary>Counts batches that reach a leader twice, too early, or only in a later term.</summary>
+internal sealed class BatchSituations(SituationCounts situations)
+{
+    private readonly Dictionary<(uint Run, ulong Number), Term> _firstSentIn = [];
+    private readonly HashSet<(Term Term, uint Run, ulong Number)> _received = [];
+
+    public void OnSending(Term term, BatchMessage message)
+    {
+        (uint Run, ulong Number) header = Batch.ReadHeader(message.Entry.Span);
+        if (!_firstSentIn.TryAdd(header, term) && _firstSentIn[header] < term && Batch.TryRead(message.Entry, out Batch batch))
+        {
+            foreach (Request request in batch)
+            {
+                situations.CountIf(request.Kind == OperationKind.Transaction, Situation.TransactionSentToNextLeader);
+            }
+        }
+    }
+
+    public void OnReceived(QueueReplica replica, BatchMessage message)
+    {
+        (uint number, ulong batch) = Batch.ReadHeader(message.Entry.Span);
+        Term term = replica.Core.CurrentTerm;
+        if (replica.Core.Role != Role.Leader)
+        {
+            return;
+        }
+
+        _received.Add((term, number, batch));
+        if (replica.Machine.FindRun(number) is not { } run)
+        {
+            return;
+        }
+
+        // A leader that has applied an entry of its term has applied all batches of earlier terms.
+        bool isGap = !run.HasEnded && batch > run.LastBatch + 1 && !_received.Contains((term, number, batch - 1))
+            && replica.Core.Log.TermAt(replica.AppliedIndex) == term;
+        situations.CountIf(batch <= run.LastBatch, Situation.RepeatedBatchDropped);
+        situations.CountIf(isGap, Situation.GapDropped);
+        situations.CountIf(isGap && _firstSentIn.GetValueOrDefault((number, batch - 1), term) < term, Situation.GapAfterFailover);
+    }
+}

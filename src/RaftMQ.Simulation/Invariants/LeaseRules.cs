@@ -1,0 +1,134 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Simulation.Invariants;
+
+/// <summary>
+/// A message has one holder at a time, and only the receipt of its last hand-out settles it (I15).
+/// Hand-outs are numbered 1, 2, 3 (I16). These checks need no model of the engine.
+/// </summary>
+internal sealed class LeaseRules(Findings findings, QueueEngine machine)
+{
+    private readonly Dictionary<(uint Queue, Receipt Receipt), Lease> _all = [];
+    private readonly Dictionary<uint, List<Lease>> _byConsumer = [];
+    private readonly List<Lease> _open = [];
+
+    /// <summary>The leases that had not ended after the last entry.</summary>
+    public IReadOnlyList<Lease> Open => _open;
+
+    public Lease? Find(uint queue, Receipt receipt) => _all.GetValueOrDefault((queue, receipt));
+
+    /// <summary>The hand-out before this one; null if it is the first.</summary>
+    public Lease? Before(in Delivery delivery) =>
+        Find(delivery.Queue, new Receipt(delivery.Position, delivery.Message.HandOuts - 1));
+
+    /// <summary>What a consumer got, in order. Simulated clients use each number once.</summary>
+    public IReadOnlyList<Lease> OfConsumer(uint number) => _byConsumer.GetValueOrDefault(number) ?? [];
+
+    /// <summary>
+    /// An entry was applied. Its receipts are those of earlier entries, so settles are checked
+    /// first.
+    /// </summary>
+    public void OnApplied(IReadOnlyList<IOperation> operations, EngineResults results)
+    {
+        (IOperation Operation, RequestResult Result)[] done =
+            [.. operations.Zip(results.Requests).Where(pair => pair.Second is { Refusal: Refusal.None, IsDuplicate: false })];
+        foreach ((IOperation operation, RequestResult result) in done)
+        {
+            IReadOnlyList<Settle> settles = operation is Settle one ? [one] : operation is Transaction all ? all.Settles : [];
+            foreach (Settle settle in settles)
+            {
+                int place = result.First;
+                foreach (Receipt receipt in settle.Receipts)
+                {
+                    if (operation is Transaction || results.Settled[place++] == SettleResult.Done)
+                    {
+                        OnSettled(settle, receipt, results.Run);
+                    }
+                }
+            }
+        }
+
+        Lease[] leases = [.. results.Deliveries.Select(OnHandedOut)];
+        foreach ((IOperation operation, RequestResult result) in done)
+        {
+            for (int i = 0; i < result.Count && operation is Take { LeaseMs: > 0 } take; i++)
+            {
+                leases[result.First + i].UntilMs = machine.LastTimeMs + take.LeaseMs;
+            }
+        }
+
+        RemoveEnded(isTimeStep: operations[0] is AdvanceTime);
+    }
+
+    private void OnSettled(in Settle settle, Receipt receipt, uint run)
+    {
+        findings.Checks++;
+        if (Find(settle.Queue, receipt) is not { End: null, Next: null } lease)
+        {
+            findings.Report("I15", $"entry {machine.LastIndex} settles the stale {receipt} of queue {settle.Queue}");
+        }
+        else if (settle.Outcome != SettleOutcome.Extend)
+        {
+            lease.End = (settle.Outcome, run);
+        }
+        else if (lease.UntilMs != long.MaxValue)
+        {
+            lease.UntilMs = machine.LastTimeMs + settle.DelayMs!.Value;
+        }
+    }
+
+    private Lease OnHandedOut(Delivery delivery)
+    {
+        findings.Checks++;
+        var receipt = new Receipt(delivery.Position, delivery.Message.HandOuts);
+        (Lease? same, Lease? before) = (Find(delivery.Queue, receipt), Before(delivery));
+
+        // A repeated take gets its messages again, with the same numbers.
+        bool isRepeated = Holder.IsTake(delivery.Holder) && same?.Delivery.Holder == delivery.Holder;
+        if (same is null ? before is null && receipt.HandOut != 1 : !isRepeated)
+        {
+            findings.Report("I16", $"entry {machine.LastIndex} repeats or skips a number: {receipt} of queue {delivery.Queue}");
+        }
+        else if (before is not null && IsLive(before))
+        {
+            findings.Report("I15", $"entry {machine.LastIndex} hands out a held message: {receipt} of queue {delivery.Queue}");
+        }
+
+        Lease lease = same ?? Add(delivery, receipt);
+        before?.Next = lease;
+        return lease;
+    }
+
+    private bool IsLive(Lease lease) => lease.End is null && lease.UntilMs > machine.LastTimeMs
+        && (Holder.IsTake(lease.Delivery.Holder)
+            || machine.State.Consumers.Find(lease.Delivery.Holder) is { Ending: ConsumerEnding.None });
+
+    private Lease Add(in Delivery delivery, Receipt receipt)
+    {
+        var lease = new Lease(delivery, machine.LastIndex)
+        {
+            Queue = machine.State.Queues.Find(delivery.Queue)?.Name,
+            Session = machine.State.Consumers.Find(delivery.Holder)?.Session ?? 0,
+            Process = machine.FindRun(Holder.RunOf(delivery.Holder))?.Nonce,
+        };
+        _all.Add((delivery.Queue, receipt), lease);
+        _open.Add(lease);
+        if (!Holder.IsTake(delivery.Holder))
+        {
+            _byConsumer.TryAdd((uint)delivery.Holder, []);
+            _byConsumer[(uint)delivery.Holder].Add(lease);
+        }
+
+        return lease;
+    }
+
+    private void RemoveEnded(bool isTimeStep) => _open.RemoveAll(lease =>
+    {
+        bool hasEnded = !machine.IsHeldBy(lease.Delivery);
+        lease.ExpiredAt = hasEnded && isTimeStep && lease.UntilMs <= machine.LastTimeMs ? machine.LastIndex : 0;
+        return hasEnded;
+    });
+}
