@@ -125,10 +125,14 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
                 .Where(message => !Holder.IsNobody(message.Holder) && message.UntilMs == long.MaxValue)
                 .Select(message => new Receipt(message.Position, message.Message.HandOuts)),
         ];
+
+        // A redriven message could expire and be parked again before a client gets it.
+        bool parksAgain = queue is { Parked: > 0, Settings: { TimeToLiveMs: not null, DeadLetters: not null } };
         return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Number, ofConsumers)
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
+            : parksAgain ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
             : queue.Parked > 0 ? ClientRequest.Of(new RedriveQueue(queue.Name))
             : null;
     }

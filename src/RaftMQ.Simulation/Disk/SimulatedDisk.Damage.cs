@@ -174,7 +174,7 @@ public sealed partial class SimulatedDisk
         {
             // The end of the log is where the mark matters, and random pages are rarely there.
             bool aimsAtTheEnd = !SparesLastWrite && _faults.Percent(75);
-            string? newest = _faults.Percent(20) ? Array.FindLast(names, IsSnapshot) : null;
+            string? newest = _faults.Percent(40) ? Array.FindLast(names, IsSnapshot) : null;
             string name = newest is not null ? newest
                 : aimsAtTheEnd ? Array.FindLast(names, IsLog) ?? names[0]
                 : names[_faults.Below(names.Length)];

@@ -12,6 +12,12 @@ public sealed class ChangedHistories
 {
     private const int PlacesForEachChange = 25;
 
+    /// <summary>Not every short run has a transaction that publishes something.</summary>
+    private static readonly Lazy<History> _history = new(() => Enumerable.Range(8, 100)
+        .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Profile = Profile.NoFaults })
+        .Select(options => Run.HistoryOf(Run.RunCluster(options)))
+        .First(history => Transactions([.. history.Operations]).Any()));
+
     private static readonly Dictionary<string, Action<List<Operation>, List<CommittedEntry>, RandomSource>> _changes = new()
     {
         ["two takes exchange their messages"] = (operations, _, random) =>
@@ -70,8 +76,7 @@ public sealed class ChangedHistories
     [MemberData(nameof(Changes))]
     public void The_order_of_the_log_shows_a_change(string name)
     {
-        History history = Run.HistoryOf(Run.RunCluster(
-            new RunOptions { Seed = 8, Events = 4_000, Profile = Profile.NoFaults }));
+        History history = _history.Value;
         HistoryChecks.Check(history, []).Finding.ShouldBeNull();
         for (ulong seed = 0; seed < PlacesForEachChange; seed++)
         {

@@ -16,8 +16,14 @@ public sealed class Situations
     [Fact]
     public void A_power_failure_can_separate_a_term_from_its_log_entries()
     {
-        // One run in 150 reaches it. The first seed only saves time: the next one that does is 269.
-        Reaches(FaultKind.PowerLoss, Situation.CrashBetweenTermAndLog, firstSeed: 260, seeds: 600).ShouldBeTrue();
+        // If messages are lost, a node often learns of a term together with its first entries.
+        FaultKind[] kinds = [FaultKind.PowerLoss, FaultKind.Partition, FaultKind.Loss];
+        HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(kinds)];
+        Enumerable.Range(1, 2_000)
+            .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Without = without })
+            .Where(options => new Plan(options) is { InitialNodes: >= 3 } plan && kinds.All(plan.IsOn))
+            .Any(options => Run.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] > 0)
+            .ShouldBeTrue();
     }
 
     private static bool Reaches(FaultKind alone, Situation situation, int firstSeed, int seeds)
