@@ -15,6 +15,7 @@ public sealed class Backups : IDisposable
     {
         using var cluster = new ServeCluster(3, wal: new { snapshotAfterBytes = 1024 * 1024 });
         Node leader = await cluster.StartAllAsync();
+        string mixed = await MixedState.CreateAsync(leader);
         await leader.CreateAsync("orders");
         await leader.CreateAsync("load");
         for (int i = 0; i < 100; i++)
@@ -48,6 +49,7 @@ public sealed class Backups : IDisposable
         restored.Start(1);
         Node node = await restored.LeaderAsync();
         (await node.ReportAsync())!.Cluster.ShouldNotBe((await leader.ReportAsync())!.Cluster);
+        (await MixedState.DescribeAsync(node)).ShouldBe(mixed);
         for (int i = 30; i < 100; i++)
         {
             (await node.PopAsync("orders")).Message.ShouldBe(MessageOf(i));

@@ -12,6 +12,7 @@ public sealed class MajorityLost
     {
         using var cluster = new ServeCluster(3, wal: new { snapshotAfterBytes = 1024 * 1024 });
         Node leader = await cluster.StartAllAsync();
+        string mixed = await MixedState.CreateAsync(leader);
         await leader.CreateAsync("orders");
         for (int i = 0; i < 200; i++)
         {
@@ -48,6 +49,7 @@ public sealed class MajorityLost
         recovered.Start(1);
         Node node = await recovered.LeaderAsync();
         (await node.ReportAsync())!.Cluster.ShouldNotBe(old);
+        (await MixedState.DescribeAsync(node)).ShouldBe(mixed);
 
         // The recovered cluster can grow, and the new node returns half of the messages.
         recovered.Start(2);

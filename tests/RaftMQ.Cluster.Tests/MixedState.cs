@@ -1,0 +1,69 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>
+/// A virtual host with a policy, an exchange, a request key, and messages in every state.
+/// </summary>
+internal static class MixedState
+{
+    private const int HourMs = 3_600_000;
+
+    private static readonly string[] Views =
+    [
+        "queues?", "policies?", "exchanges?", "exchanges/x/bindings?", "queues/dead/messages?",
+        "queues/jobs/messages?state=held&", "queues/jobs/messages?state=delayed&", "queues/dead/messages?state=parked&",
+    ];
+
+    /// <summary>Creates it, and returns what <see cref="DescribeAsync"/> says.</summary>
+    public static async Task<string> CreateAsync(Node node)
+    {
+        (await node.SendAsync(HttpMethod.Put, "/v1/vhosts/mixed", null, null)).IsDone.ShouldBeTrue();
+        await SendAsync(node, HttpMethod.Put, "policies/p?", new { pattern = "j*", settings = new { deadLetterQueue = "dead" } });
+        await SendAsync(node, HttpMethod.Put, "queues/jobs?");
+        await SendAsync(node, HttpMethod.Put, "queues/dead?");
+        await SendAsync(node, HttpMethod.Put, "exchanges/x?", new { type = "fanout" });
+        await SendAsync(node, HttpMethod.Post, "exchanges/x/bindings?", new { queue = "jobs" });
+        await PublishAsync(node);
+        foreach (string queue in (string[])["jobs", "jobs", "dead"])
+        {
+            string?[] receipts = [await ReceiveAsync(node, queue)];
+            await SendAsync(node, HttpMethod.Post, $"queues/{queue}/settle?", new { outcome = "reject", receipts });
+        }
+
+        await ReceiveAsync(node, "jobs");
+        return await DescribeAsync(node);
+    }
+
+    /// <summary>
+    /// Repeats the publish, which changes nothing if its key is known, and reads everything.
+    /// </summary>
+    public static async Task<string> DescribeAsync(Node node)
+    {
+        await PublishAsync(node);
+        return string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))));
+    }
+
+    private static Task<string> PublishAsync(Node node)
+    {
+        object[] messages =
+            [new { body = "parked" }, new { body = "dead" }, new { body = "held" }, new { body = "delayed", delayMs = HourMs }];
+        return SendAsync(node, HttpMethod.Post, "exchanges/x/messages?", new { messages }, key: "mixed");
+    }
+
+    private static async Task<string?> ReceiveAsync(Node node, string queue)
+    {
+        string answer = await SendAsync(node, HttpMethod.Post, $"queues/{queue}/receive?", new { visibilityTimeoutMs = HourMs });
+        return JsonElement.Parse(answer).GetProperty("messages")[0].GetProperty("receipt").GetString();
+    }
+
+    private static async Task<string> SendAsync(
+        Node node, HttpMethod method, string path, object? body = null, string? key = null)
+    {
+        using JsonContent? content = body is null ? null : JsonContent.Create(body);
+        Answer answer = await node.SendAsync(method, $"/v1/{path}vhost=mixed", content, key);
+        answer.IsDone.ShouldBeTrue($"{method} {path}: {answer.Body}");
+        return answer.Body;
+    }
+}
