@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Events;
@@ -175,6 +176,23 @@ public sealed class Polls
         _world.Until(() => next.HasEnded, atMostTicks: 500);
 
         next.Result.Text().ShouldBe("for the next");
+    }
+
+    [Fact]
+    public void A_queue_does_not_expire_while_a_pop_waits_for_it()
+    {
+        var world = new World(seed: 1, nodes: 3);
+        WorldNode leader = world.StartAndElect();
+        var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
+        world.Do(leader.Id, QueueRequest.Of(declare));
+        PendingOperation pop = world.Follower.Submit(Ask.Pop("replies") with { WaitMs = 5_000 });
+
+        world.Pass(400);
+        world.Do(leader.Id, Ask.Publish("replies", "late"u8));
+
+        world.Until(() => pop.HasEnded);
+        pop.Result.Text().ShouldBe("late");
+        world.Until(() => leader.Replica.Machine.QueueCount == 0);
     }
 
     [Fact]

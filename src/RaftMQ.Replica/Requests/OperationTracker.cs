@@ -171,6 +171,11 @@ internal sealed class OperationTracker(
     {
         switch (operation.Stage)
         {
+            case OperationStage.Polling when operation.PollUntilMs > context.NowMs:
+                _polls.Remove(operation);
+                BeginWait(operation);
+                batches.Add(operation);
+                break;
             case OperationStage.Polling:
                 // It is linearizable at the index at which its queue was empty.
                 EndWith(operation, []);
@@ -303,7 +308,11 @@ internal sealed class OperationTracker(
         if (take.PollUntilMs > context.NowMs && !context.IsStopping)
         {
             _polls.Add(take.Applied.Reply.Number, take);
-            deadlines.Set(take, take.PollUntilMs);
+
+            // A queue that expires learns only from the log that it is in use. So the take is
+            // repeated in time, even if log time runs twice as fast as the clock.
+            long unusedMs = context.Machine.SettingsOf(take.Applied.Reply.Number)?.ExpiresUnusedMs ?? 0;
+            deadlines.Set(take, unusedMs == 0 ? take.PollUntilMs : Math.Min(take.PollUntilMs, context.NowMs + (unusedMs / 3)));
         }
         else
         {
