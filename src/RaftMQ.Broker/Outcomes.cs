@@ -23,7 +23,7 @@ public static class Outcomes
         LimitReached limit = result.Limit;
         return result.Outcome switch
         {
-            RequestOutcome.Replied => ProblemOf(result.Reply, queue),
+            RequestOutcome.Replied => ProblemOf(result.Reply, result.Reply.FullQueue ?? queue),
             RequestOutcome.NoLeader => NoLeader(status),
             RequestOutcome.NotLeader => new Problem(Reason.NotLeader),
             RequestOutcome.NotReady when status.Phase == NodePhase.Recovering => new Problem(Reason.NotReady),
@@ -47,12 +47,15 @@ public static class Outcomes
             Refusal.SettingsDiffer => Reason.ExchangeDiffers,
             Refusal.InUse => Reason.ExchangeInUse,
             Refusal.NoSuchExchange => Reason.NoSuchExchange,
-            Refusal.QueueFull => Reason.QueueFull,
             _ => null,
         };
         return reason is null ? ProblemOf(result, exchange, status)
-            : new Problem(reason, reason == Reason.QueueFull ? $"a queue that \"{exchange}\" leads to" : $"\"{exchange}\"");
+            : reason == Reason.NoSuchExchange ? NoSuchExchange(exchange)
+            : new Problem(reason, $"\"{exchange}\"");
     }
+
+    /// <summary>The problem of an exchange that does not exist.</summary>
+    public static Problem NoSuchExchange(string name) => new(Reason.NoSuchExchange, $"\"{name}\"") { Exchange = name };
 
     /// <summary>The problem of a queue that does not exist.</summary>
     public static Problem NoSuchQueue(string queue) => new(Reason.NoSuchQueue, $"\"{queue}\"") { Queue = queue };

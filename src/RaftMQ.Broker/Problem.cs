@@ -19,7 +19,10 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>The queue that it is about, if it is one.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>The virtual host of the queue, if it is not the default one.</summary>
+    /// <summary>The exchange that it is about, if it is one.</summary>
+    public string? Exchange { get; init; }
+
+    /// <summary>The virtual host of the queue or exchange, if it is not the default one.</summary>
     public string? VirtualHost { get; init; }
 
     /// <summary>The limit that was reached, if it has a value.</summary>
@@ -53,7 +56,8 @@ public sealed record Problem(Reason Reason, string? What = null)
         get
         {
             string host = VirtualHost is null ? "" : $"?vhost={Uri.EscapeDataString(VirtualHost)}";
-            string?[] parts = [What, Queue is null ? Advice : Advice?.Replace("{queue}", Uri.EscapeDataString(Queue) + host)];
+            (string place, string? name) = Queue is null ? ("{exchange}", Exchange) : ("{queue}", Queue);
+            string?[] parts = [What, name is null ? Advice : Advice?.Replace(place, Uri.EscapeDataString(name) + host)];
             return string.Join(' ', parts.OfType<string>().Select(part => $"{Capitalised(part)}."));
         }
     }

@@ -17,7 +17,7 @@ public sealed class FullQueues
         _engine.Do(TestEngine.Message("a", "2") with { DelayMs = 1_000 });
 
         _engine.Publish("a", "3").ShouldBe(
-            new RequestResult { Refusal = Refusal.QueueFull, Setting = QueueSetting.MaxMessages, Limit = 2 });
+            RefusedByA(Refusal.QueueFull, QueueSetting.MaxMessages, 2));
 
         _engine.Take("a");
         _engine.Publish("a", "3").Refusal.ShouldBe(Refusal.None, "what somebody holds does not count");
@@ -31,7 +31,7 @@ public sealed class FullQueues
         _engine.Publish("a", "body");
 
         _engine.Publish("a", "body..").ShouldBe(
-            new RequestResult { Refusal = Refusal.QueueFull, Setting = QueueSetting.MaxBytes, Limit = (2 * length) + 1 });
+            RefusedByA(Refusal.QueueFull, QueueSetting.MaxBytes, (2 * length) + 1));
 
         _engine.Publish("a", "body.").Refusal.ShouldBe(Refusal.None);
     }
@@ -44,7 +44,7 @@ public sealed class FullQueues
         _engine.Declare("a", new QueueSettings { MaxBytes = 10, Overflow = overflow });
 
         _engine.Publish("a", "a long message").ShouldBe(
-            new RequestResult { Refusal = Refusal.MessageTooLarge, Setting = QueueSetting.MaxBytes, Limit = 10 });
+            RefusedByA(Refusal.MessageTooLarge, QueueSetting.MaxBytes, 10));
     }
 
     [Fact]
@@ -133,4 +133,7 @@ public sealed class FullQueues
         _engine.Engine.MessageCount.ShouldBe(1);
         _engine.Publish("b", "4").Refusal.ShouldBe(Refusal.None);
     }
+
+    private static RequestResult RefusedByA(Refusal refusal, QueueSetting setting, long limit) =>
+        new() { Refusal = refusal, Setting = setting, Limit = limit, FullQueue = "a" };
 }

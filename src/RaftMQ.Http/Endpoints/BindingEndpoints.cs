@@ -7,6 +7,7 @@ using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Endpoints;
@@ -28,7 +29,7 @@ internal sealed class BindingEndpoints(HttpService service)
                 context,
                 queues => queues.FindExchange(host, name) is not null,
                 binding => binding.Exchange == name,
-                new Problem(Reason.NoSuchExchange, $"\"{exchange}\""));
+                Outcomes.NoSuchExchange(exchange));
         });
         routes.MapRead("/v1/queues/{queue}/bindings", context =>
         {
@@ -86,7 +87,10 @@ internal sealed class BindingEndpoints(HttpService service)
         Bind bind = BindingFields.Read(fields, VirtualHost.NumberOf(context), exchange);
         QueueRequest request = QueueRequest.Of(bind, RequestKey.Read(context.Request));
         OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
-        if (_results.TryAccept(context, result, bind.Target.ToString()))
+        Problem? problem = result.Reply.Refusal != Refusal.NoSuchExchange ? _results.ProblemOf(result, bind.Target.ToString())
+            : bind.ToExchange ? new Problem(Reason.NoSuchExchange, $"\"{exchange}\" or \"{bind.Target}\"")
+            : Outcomes.NoSuchExchange(exchange);
+        if (_results.TryAccept(context, result, problem))
         {
             bool isNew = result.Reply.Count > 0;
             int status = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;

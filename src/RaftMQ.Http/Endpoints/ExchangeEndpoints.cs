@@ -1,4 +1,4 @@
-using RaftMQ.Contracts;
+using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
@@ -96,7 +96,7 @@ internal sealed class ExchangeEndpoints(HttpService service)
         }
         else
         {
-            ProblemAnswer.Write(context, new(Reason.NoSuchExchange, $"\"{exchange}\""), result.Index);
+            ProblemAnswer.Write(context, Outcomes.NoSuchExchange(exchange), result.Index);
         }
     }
 

@@ -16,6 +16,9 @@ public readonly record struct RequestResult
     /// <summary>With a refusal because of a setting of the queue: which setting.</summary>
     public QueueSetting Setting { get; init; }
 
+    /// <summary>If a message does not fit into a queue: the name of this queue.</summary>
+    public string? FullQueue { get; init; }
+
     /// <summary>
     /// With a refusal: the limit that was reached, or the value of the setting; −1 if that is null.
     /// </summary>

@@ -22,7 +22,7 @@ internal sealed class Space(EngineState state)
         {
             if (Check(queue, bytes) is { Refusal: not Refusal.None } full)
             {
-                return full;
+                return full with { FullQueue = queue.Name.ToString() };
             }
         }
 

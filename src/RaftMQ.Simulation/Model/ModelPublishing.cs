@@ -135,8 +135,13 @@ internal sealed class ModelPublishing(ModelEngine engine)
             : rejects && messages > settings.MaxMessages ? (Refusal.QueueFull, QueueSetting.MaxMessages)
             : rejects && bytes > settings.MaxBytes ? (Refusal.QueueFull, QueueSetting.MaxBytes)
             : default;
-        return refusal == Refusal.None ? default
-            : new RequestResult { Refusal = refusal, Setting = setting, Limit = settings[setting]!.Value };
+        return refusal == Refusal.None ? default : new RequestResult
+        {
+            Refusal = refusal,
+            Setting = setting,
+            Limit = settings[setting]!.Value,
+            FullQueue = queue.Name.ToString(),
+        };
     }
 
     public MessageId IdOf(Publish publish) => new(engine.Index, (uint)publish.Content.Offset);

@@ -63,6 +63,28 @@ public sealed class Exchanges
     }
 
     [Fact]
+    public async Task A_refusal_names_the_queue_that_is_full_and_its_limit()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put("/v1/queues/small", """{"maxMessages":0}""");
+        await service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"small"}""");
+
+        Reply refused = await service.Post("/v1/exchanges/amq.fanout/messages", """{"body":"m"}""");
+
+        refused.Body.ShouldEndWith("""PATCH /v1/queues/small.","queue":"small","limit":0,"setting":"maxMessages"}""");
+    }
+
+    [Theory]
+    [InlineData("/v1/exchanges/typo/messages", """{"body":"m"}""")]
+    [InlineData("/v1/exchanges/typo/bindings", """{"queue":"jobs"}""")]
+    public async Task A_refusal_names_the_exchange_that_is_missing(string path, string json)
+    {
+        await using Service service = await Service.StartAsync();
+
+        (await service.Post(path, json)).Body.ShouldContain("PUT /v1/exchanges/typo");
+    }
+
+    [Fact]
     public async Task Exchanges_are_listed_by_name()
     {
         await using Service service = await Service.StartAsync();
