@@ -90,12 +90,14 @@ internal static class LogCheck
     /// </summary>
     private static Finding? CheckRequests(History history, Replay replay, RealTime realTime)
     {
+        HashSet<Operation?> answeredFromLog = [.. replay.Requests.Select(applied => applied.Attempt)];
         var attempts = new Dictionary<RequestIdentity, (int Possible, long BeginsAt)>();
         foreach (Operation operation in history.Operations.Where(operation => operation.Request is not null))
         {
             RequestIdentity identity = RequestIdentity.Of(RequestIdentity.Read(operation.Request!.Value.Encoded));
             (int possible, long beginsAt) = attempts.GetValueOrDefault(identity, (0, operation.InvokedAt));
-            attempts[identity] = (possible + (MayBeInLog(operation) ? 1 : 0), beginsAt);
+            bool wasRead = operation.Ending == Ending.Replied && !answeredFromLog.Contains(operation);
+            attempts[identity] = (possible + (MayBeInLog(operation) && !wasRead ? 1 : 0), beginsAt);
         }
 
         foreach (AppliedRequest applied in replay.Requests.Where(applied => !applied.IsOfNode && IsOfClient(applied)))
