@@ -14,6 +14,26 @@ public sealed class Snapshots
     private static readonly QueueName Name = QueueName.Of("a");
 
     [Fact]
+    public void A_restored_engine_continues_the_work_that_was_left_with_the_same_queue()
+    {
+        var engine = new TestEngine();
+        engine.Do(new ChangeLimits(LimitChanges.To(new EngineLimits { WorkPerRequest = 0, WorkPerAdvance = 2 })));
+        foreach (string queue in (string[])["a", "b"])
+        {
+            uint number = engine.Declare(queue);
+            Enumerable.Range(0, 5).ToList().ForEach(_ => engine.Publish(queue, queue));
+            engine.Subscribe(queue, consumer: number, credit: 5);
+        }
+
+        // Every third entry is followed by a restore, and the copy must give the same deliveries.
+        for (int step = 0; step < 10; step++)
+        {
+            engine.Apply(BatchWriter.Alone(default(AdvanceTime)));
+            engine.Delivered().ShouldBe([step % 2 == 0 ? "a" : "b"]);
+        }
+    }
+
+    [Fact]
     public async Task A_snapshot_is_written_on_another_thread_while_the_engine_goes_on()
     {
         var (engine, results) = FilledEngine();

@@ -56,10 +56,11 @@ public sealed class Exchanges
         await service.Put("/v1/queues/jobs");
         Reply bound = await service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"jobs"}""");
         string path = $"/v1/bindings/{bound.Json.GetProperty("id")}";
-        await service.Send(HttpMethod.Delete, path, key: "k");
+        Task<Reply> Remove(string key) => service.Send(HttpMethod.Delete, path, null, key, TestContext.Current.CancellationToken);
+        await Remove("k");
 
-        (await service.Send(HttpMethod.Delete, path, key: "k")).Status.ShouldBe(200);
-        (await service.Send(HttpMethod.Delete, path, key: "other")).Status.ShouldBe(404);
+        (await Remove("k")).Status.ShouldBe(200);
+        (await Remove("other")).Status.ShouldBe(404);
     }
 
     [Fact]
