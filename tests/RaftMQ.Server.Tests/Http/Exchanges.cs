@@ -51,6 +51,42 @@ public sealed class Exchanges
     }
 
     [Fact]
+    public async Task The_removal_of_a_binding_can_be_repeated_with_its_key()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put("/v1/queues/jobs");
+        Reply bound = await service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"jobs"}""");
+        string path = $"/v1/bindings/{bound.Json.GetProperty("id")}";
+        Task<Reply> Remove(string key) => service.Send(HttpMethod.Delete, path, null, key, TestContext.Current.CancellationToken);
+        await Remove("k");
+
+        (await Remove("k")).Status.ShouldBe(200);
+        (await Remove("other")).Status.ShouldBe(404);
+    }
+
+    [Fact]
+    public async Task A_refusal_names_the_queue_that_is_full_and_its_limit()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put("/v1/queues/small", """{"maxMessages":0}""");
+        await service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"small"}""");
+
+        Reply refused = await service.Post("/v1/exchanges/amq.fanout/messages", """{"body":"m"}""");
+
+        refused.Body.ShouldEndWith("""PATCH /v1/queues/small.","queue":"small","limit":0,"setting":"maxMessages"}""");
+    }
+
+    [Theory]
+    [InlineData("/v1/exchanges/typo/messages", """{"body":"m"}""")]
+    [InlineData("/v1/exchanges/typo/bindings", """{"queue":"jobs"}""")]
+    public async Task A_refusal_names_the_exchange_that_is_missing(string path, string json)
+    {
+        await using Service service = await Service.StartAsync();
+
+        (await service.Post(path, json)).Body.ShouldContain("PUT /v1/exchanges/typo");
+    }
+
+    [Fact]
     public async Task Exchanges_are_listed_by_name()
     {
         await using Service service = await Service.StartAsync();
