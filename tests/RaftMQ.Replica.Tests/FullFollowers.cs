@@ -22,6 +22,22 @@ public sealed class FullFollowers
         world.Do(follower.Id, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Consuming_frees_its_disk(bool restarts)
+    {
+        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts);
+
+        for (int i = 0; i < Messages; i++)
+        {
+            world.Do(world.Leader!.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
+        }
+
+        UntilCaughtUp(world, follower);
+        world.Until(() => follower.Replica.Core.AcceptsPublishes);
+    }
+
     [Fact]
     public void Without_more_space_it_catches_up_with_an_empty_folder_after_the_messages_are_consumed()
     {
@@ -32,7 +48,6 @@ public sealed class FullFollowers
             world.Do(world.Leader!.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
         }
 
-        // Its own log has the messages and not their removal, so it cannot free anything.
         world.PassSnapshotPatience();
         follower.Kill();
         follower.Wipe();
@@ -49,7 +64,9 @@ public sealed class FullFollowers
         WorldNode leader = world.StartAndElect();
         WorldNode follower = world.Follower;
         world.Do(leader.Id, Ask.Create("orders"));
-        follower.Disk.CapacityBytes = follower.Disk.UsedBytes;
+
+        // Space for an empty folder and a small snapshot.
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + (segmentBytes / 2);
         follower.DiskIsHeld = true;
         for (int i = 0; i < Messages; i++)
         {

@@ -192,6 +192,44 @@ public sealed class SnapshotInstallations
         to.RequireIsNew(from);
     }
 
+    [Fact]
+    public void An_installation_may_use_the_last_space_and_a_start_works_after_a_crash_at_any_operation()
+    {
+        using CompactedLog from = Leader(out _);
+        List<byte[]> pieces = [.. Pieces(from, 20_000)];
+        bool isInstalled = false;
+        for (int crashAt = 0; !isInstalled; crashAt++)
+        {
+            var disk = new SimulatedDisk((ulong)crashAt);
+            Follower to = Old(disk);
+            SnapshotSink sink = to.Take(pieces);
+            disk.SyncFolder();
+            disk.CapacityBytes = disk.UsedBytes + 100;
+            disk.CrashAfter(crashAt);
+            try
+            {
+                to.Log.ReplaceBySnapshot(sink.Metadata!, null);
+                isInstalled = true;
+            }
+            catch (SimulatedCrashException)
+            {
+                disk.Crash();
+            }
+
+            disk.CrashAfter(int.MaxValue);
+            using Follower again = Follower.Open(disk);
+            disk.List().Count(name => name.EndsWith(".wal", StringComparison.Ordinal)).ShouldBe(1);
+            if (again.IsOld)
+            {
+                again.RequireIsOld();
+            }
+            else
+            {
+                again.RequireIsNew(from);
+            }
+        }
+    }
+
     private static bool IsTaken(Follower to, byte[] stream)
     {
         try

@@ -19,6 +19,9 @@ internal static class InstallFiles
     /// <summary>The complete state.</summary>
     public const string State = "install.state";
 
+    /// <summary>The first segment of the new log.</summary>
+    public const string Segment = "install.segment";
+
     public const string UnfinishedState = "install.state.tmp";
 
     public const string UnfinishedBodies = "install.bodies.tmp";
@@ -110,6 +113,11 @@ internal static class InstallFiles
         // If the process ended after the rename, the mark may not be durable yet.
         files.SyncFolder();
         (ulong firstSegment, LogIndex snapshot) = ReadMark(files);
+        if (files.List().Contains(Segment))
+        {
+            files.Rename(Segment, SegmentName.Of(firstSegment));
+        }
+
         string[] oldSegments = [.. files.List().Where(name => SegmentName.SequenceOf(name) < firstSegment)];
         if (oldSegments.Length > 0)
         {

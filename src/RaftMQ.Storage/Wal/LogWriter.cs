@@ -14,10 +14,11 @@ namespace RaftMQ.Storage.Wal;
 public sealed class LogWriter : IDisposable
 {
     /// <summary>
-    /// The number of spare segments that <see cref="ReplaceBySnapshot"/> needs. One of them remains
-    /// for the next start.
+    /// The number of spare segments that <see cref="ReplaceBySnapshot"/> needs. It may use the one
+    /// that is kept for the next start: after a crash, a start first deletes either the new segment
+    /// or the old log. So a snapshot can free a full disk.
     /// </summary>
-    public const int SparesForSnapshot = 2;
+    public const int SparesForSnapshot = 1;
 
     private readonly IFileSystem _files;
     private readonly WalOptions _options;
@@ -199,7 +200,7 @@ public sealed class LogWriter : IDisposable
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void ReplaceBySnapshot(SnapshotMetadata metadata, HardState? hardState)
     {
-        Invariant.Require(_spares.Count >= SparesForSnapshot, "a spare segment remains for the next start");
+        Invariant.Require(_spares.Count >= SparesForSnapshot, "a spare segment is ready for the new log");
         Sync();
         try
         {
@@ -213,7 +214,7 @@ public sealed class LogWriter : IDisposable
         try
         {
             Set(hardState ?? _hardState);
-            BeginSegment();
+            BeginSegment(InstallFiles.Segment);
             InstallFiles.SetMark(_files);
             InstallFiles.Finish(_files);
         }
@@ -279,7 +280,7 @@ public sealed class LogWriter : IDisposable
         PaddingBytes += segment.UnitStart - segment.End.Offset;
     }
 
-    private void BeginSegment()
+    private void BeginSegment(string? temporaryName = null)
     {
         // A unit never extends over two segments: the old segment is durable before the new one
         // begins.
@@ -289,7 +290,7 @@ public sealed class LogWriter : IDisposable
         }
 
         SegmentWriter full = Segment;
-        Begin(full.Number + 1, full.End);
+        Begin(full.Number + 1, full.End, temporaryName);
         full.Dispose();
     }
 
@@ -297,7 +298,7 @@ public sealed class LogWriter : IDisposable
     /// Begins the next segment in a prepared file. Header and hard state are durable before the
     /// file gets its final name.
     /// </summary>
-    private void Begin(int number, SegmentEnd previous)
+    private void Begin(int number, SegmentEnd previous, string? temporaryName = null)
     {
         Invariant.Require(_spares.Count > 0, "a spare segment is ready before it is needed");
         SpareSegment spare = _spares.Dequeue();
@@ -308,7 +309,7 @@ public sealed class LogWriter : IDisposable
         var segment = new SegmentWriter(spare.File, header, number, Page.Bytes, header.Seed, _options.WriteAheadBytes);
         segment.Add(RecordHeader.Of(_hardState), default);
         EndUnit(segment);
-        _files.Rename(spare.Name, SegmentName.Of(header.Sequence));
+        _files.Rename(spare.Name, temporaryName ?? SegmentName.Of(header.Sequence));
         _files.SyncFolder();
         _segment = segment;
         _hasSyncMark = false;
