@@ -1,5 +1,6 @@
 using RabbitMQ.Client;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests;
 
@@ -110,6 +111,40 @@ public sealed class Closing
         await TestCluster.EventuallyAsync(() => owner.CloseReason?.ReplyCode == 320 && holder.CloseReason?.ReplyCode == 320);
         await publishing.BasicPublishAsync("", "orders", "two"u8.ToArray());
         (await publishing.MessageCountAsync("orders")).ShouldBe(2u);
+    }
+
+    [Fact]
+    public async Task A_lost_connection_counts_no_failure_for_messages_that_were_not_sent()
+    {
+        // Far more than the buffers of a socket take.
+        const int Count = 100;
+        byte[] body = new byte[300_000];
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using IConnection other = await cluster.ConnectAsync();
+        await using IChannel channel = await other.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
+        for (int i = 0; i < Count; i++)
+        {
+            await channel.BasicPublishAsync("", "orders", body);
+        }
+
+        using (var lost = new RawConnection(cluster))
+        {
+            FrameWriter frames = RawClient.WithChannel();
+            frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "orders", "tag", (byte)0, default(FieldTable));
+            await lost.SendAsync(frames.Written);
+            await lost.ReadAsync(AmqpMethod.BasicDeliver);
+        }
+
+        await TestCluster.EventuallyAsync(() => channel.MessageCountAsync("orders").Result == Count);
+        var hasFailed = new List<bool>();
+        while (await channel.BasicGetAsync("orders", autoAck: true) is { } message)
+        {
+            hasFailed.Add(message.Redelivered);
+        }
+
+        hasFailed[0].ShouldBeTrue();
+        hasFailed[(Count / 2)..].ShouldAllBe(failed => !failed);
     }
 
     private static void Publish(FrameWriter frames)

@@ -1,7 +1,9 @@
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Channels;
 
@@ -13,6 +15,8 @@ namespace RaftMQ.Amqp.Channels;
 /// <param name="repliesAtOnce">Whether the client waits for an answer to its subscription.</param>
 internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNoAck, bool repliesAtOnce) : IDeliveryTarget
 {
+    private bool _isStopped;
+
     public AmqpChannel Channel => channel;
 
     public string Tag => tag;
@@ -52,6 +56,19 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
     {
         IsCancelled = true;
         channel.Prefetch?.OnCancelled(this);
+    }
+
+    /// <summary>
+    /// Cancels the consumer of a channel that has ended. Otherwise it would get each message again
+    /// that the outbox returns. Only the outbox calls this.
+    /// </summary>
+    public void StopDeliveries()
+    {
+        if (!_isStopped)
+        {
+            _isStopped = true;
+            _ = channel.Session.DoOrRepeatAsync(QueueRequest.Of(new Cancel(Number, ReturnHeld: false)), this);
+        }
     }
 
     /// <summary>The next delivery tag of the channel, which is that of this message.</summary>

@@ -41,7 +41,8 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     {
         if (consumer.HasEnded)
         {
-            ReturnUnseen();
+            consumer.StopDeliveries();
+            consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
         }
         else if (consumer is { Channel.Prefetch: { } prefetch, NeedsNoAck: false })
         {
@@ -93,7 +94,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     /// <summary>The socket has taken all messages that were written with it.</summary>
     public void OnAllWritten()
     {
-        if (consumer.NeedsNoAck)
+        if (consumer.NeedsNoAck || !_isWritten)
         {
             consumer.Channel.Settlements.Send();
         }

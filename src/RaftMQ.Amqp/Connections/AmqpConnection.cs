@@ -271,10 +271,19 @@ internal sealed class AmqpConnection : IDisposable
 
         bool wasTold = _session.HasEnded || _lastMethod == AmqpMethod.ConnectionClose;
         _session.HasEnded = true;
+        bool isLost = _lastMethod == AmqpMethod.None;
+        if (isLost)
+        {
+            // The outbox first returns what it has not sent, so that no failure is counted for it.
+            SetDeadline(_options.LeaveMs);
+            _outbox.Complete();
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         if (_listed is not null)
         {
             // One request returns the unsettled messages, and deletes the exclusive queues.
-            var end = new EndSession(_session.Number, Lost: _lastMethod == AmqpMethod.None);
+            var end = new EndSession(_session.Number, isLost);
             await _session.DoOrRepeatAsync(QueueRequest.Of(end));
         }
 

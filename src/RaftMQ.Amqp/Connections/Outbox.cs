@@ -34,6 +34,9 @@ internal sealed class Outbox
     /// <summary>Whether nothing more is sent.</summary>
     public bool HasEnded { get; private set; }
 
+    /// <summary>Whether the socket takes no more bytes.</summary>
+    public bool IsBroken { get; private set; }
+
     /// <summary>The bytes of the frames that wait.</summary>
     public long AnswerBytes => Volatile.Read(ref _answerBytes);
 
@@ -124,7 +127,7 @@ internal sealed class Outbox
                 next.Message?.Write(frames);
             }
 
-            await output.WriteAsync(frames.Written);
+            IsBroken |= (await output.WriteAsync(frames.Written)).IsCompleted;
             frames.Clear();
             foreach (Outgoing next in taken)
             {
@@ -148,7 +151,7 @@ internal sealed class Outbox
             taken.Add(next);
             answers += next.Frames.Length;
             messages += next.Message?.Bytes ?? 0;
-            if (next.Message is { HasContent: false } message)
+            if (next.Message is { HasContent: false, Consumer.HasEnded: false } message)
             {
                 missing.Add(message);
             }
