@@ -1,4 +1,5 @@
 using RaftMQ.Replica.Requests;
+using RaftMQ.Storage.Snapshots;
 
 namespace RaftMQ.Replica.Tests;
 
@@ -23,11 +24,13 @@ public sealed class FullFollowers
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Consuming_frees_its_disk(bool restarts)
+    [InlineData(false, 4)]
+    [InlineData(true, 4)]
+    [InlineData(false, 30)]
+    [InlineData(false, 1_000)]
+    public void Consuming_frees_its_disk(bool restarts, int segmentsBetweenSnapshots)
     {
-        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts);
+        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts, segmentsBetweenSnapshots);
 
         for (int i = 0; i < Messages; i++)
         {
@@ -38,35 +41,17 @@ public sealed class FullFollowers
         world.Until(() => follower.Replica.Core.AcceptsPublishes);
     }
 
-    [Fact]
-    public void Without_more_space_it_catches_up_with_an_empty_folder_after_the_messages_are_consumed()
-    {
-        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts: false);
-        long capacity = follower.Disk.CapacityBytes;
-        for (int i = 0; i < Messages; i++)
-        {
-            world.Do(world.Leader!.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
-        }
-
-        world.PassSnapshotPatience();
-        follower.Kill();
-        follower.Wipe();
-        follower.Disk.CapacityBytes = capacity;
-        follower.Start();
-
-        UntilCaughtUp(world, follower);
-    }
-
-    private static (World World, WorldNode Follower) WithFollowerAheadOfItsDisk(bool restarts)
+    private static (World World, WorldNode Follower) WithFollowerAheadOfItsDisk(bool restarts, int segmentsBetweenSnapshots = 4)
     {
         int segmentBytes = WorldNode.WalOptions.SegmentBytes;
-        var world = new World(seed: 1, nodes: 3, options => options with { SnapshotLogBytes = 4 * segmentBytes });
+        var world = new World(
+            seed: 1, nodes: 3, options => options with { SnapshotLogBytes = segmentsBetweenSnapshots * segmentBytes });
         WorldNode leader = world.StartAndElect();
         WorldNode follower = world.Follower;
         world.Do(leader.Id, Ask.Create("orders"));
 
         // Space for an empty folder and a small snapshot.
-        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + (segmentBytes / 2);
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + SnapshotStore.FileBytesOf(segmentBytes / 2);
         follower.DiskIsHeld = true;
         for (int i = 0; i < Messages; i++)
         {

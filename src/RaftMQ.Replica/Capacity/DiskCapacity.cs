@@ -29,6 +29,9 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
     /// <summary>The memory in use, which also limits publishes.</summary>
     public MemoryBudget Memory => memory;
 
+    /// <summary>The disks of the followers, while this node leads.</summary>
+    public FullFollowerCheck Followers { get; } = new(context);
+
     /// <summary>The space for publishes in bytes, as last reported.</summary>
     public long FreeBytes => _space.FreeBytes;
 
@@ -60,6 +63,7 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
         ReportSnapshotSize();
         context.Core.AcceptsPublishes = !IsFull && !memory.IsExceeded;
         TransferIfFull();
+        Followers.OnTick();
     }
 
     /// <summary>

@@ -47,6 +47,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     private const int ShortestFreeingPauseMs = 1_000;
 
+    /// <summary>
+    /// The queues are nearly empty below this share of the log between two snapshots. That is 4 MiB
+    /// by default, about what remains of the disk reserve.
+    /// </summary>
+    private const int NearlyEmptyShare = 16;
+
     private LogTime _appliedTime;
     private long _loggedBytes;
     private long _lastSnapshotBytes;
@@ -76,7 +82,13 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// Whether a snapshot must free disk space before publishes have to be refused. It can wait
     /// while there is twice as much free space as it would add.
     /// </summary>
-    public bool MustFreeSpace => capacity.IsFull || ReclaimableBytes > capacity.FreeBytes / 2;
+    public bool MustFreeSpace => capacity.IsFull || ReclaimableBytes > capacity.FreeBytes / 2 || MayFreeFollower;
+
+    /// <summary>
+    /// Whether a follower with a full disk may have space for a snapshot of the current state.
+    /// </summary>
+    private bool MayFreeFollower =>
+        capacity.Followers.IsAnyStalled && LiveBytes <= context.Options.SnapshotLogBytes / NearlyEmptyShare;
 
     private SnapshotMark Now => new(context.Applied, LiveBytes, _loggedBytes, PaddingBytes);
 
@@ -158,6 +170,11 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         {
             // After many messages were consumed at once, perhaps nothing follows that would bring
             // the next snapshot. Half of this lies between two snapshots in any case.
+            DropOlderSnapshot();
+        }
+        else if (MayFreeFollower)
+        {
+            // The follower gets a snapshot only when the log that it lacks is gone.
             DropOlderSnapshot();
         }
     }
