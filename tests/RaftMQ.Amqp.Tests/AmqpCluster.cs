@@ -118,6 +118,7 @@ internal sealed class AmqpCluster : IAsyncDisposable
         _handlers.Add(id, handler);
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
+        builder.WebHost.UseSockets(transport => transport.UnsafePreferInlineScheduling = true);
         builder.WebHost.ConfigureKestrel(kestrel =>
             kestrel.Listen(System.Net.IPAddress.Loopback, 0, listen => listen.Run(handler.OnConnectedAsync)));
         WebApplication port = builder.Build();

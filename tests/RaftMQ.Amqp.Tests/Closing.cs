@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
@@ -93,7 +95,7 @@ public sealed class Closing
     }
 
     [Fact]
-    public async Task A_node_that_was_taken_for_dead_closes_only_the_connections_that_lost_something()
+    public async Task A_node_that_was_taken_for_dead_disconnects_owners_of_queues_and_messages_but_no_publishers()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(nodes: 3);
         uint follower = cluster.Nodes.First(node => node != cluster.Leader);
@@ -145,6 +147,44 @@ public sealed class Closing
 
         hasFailed[0].ShouldBeTrue();
         hasFailed[(Count / 2)..].ShouldAllBe(failed => !failed);
+    }
+
+    [Fact]
+    public async Task After_a_lost_connection_the_next_active_consumer_gets_all_in_order_and_only_sent_messages_have_failed()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using IConnection other = await cluster.ConnectAsync();
+        await using IChannel channel = await other.CreateChannelAsync(new CreateChannelOptions(true, true));
+        var single = new Dictionary<string, object?> { ["x-single-active-consumer"] = true };
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)1, (byte)1);
+        foreach (string queue in (string[])["a", "b"])
+        {
+            await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, single);
+            await channel.BasicPublishAsync("", queue, new byte[] { 1 });
+            await channel.BasicPublishAsync("", queue, new byte[] { 2 });
+            frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, queue, queue, (byte)0, default(FieldTable));
+        }
+
+        var received = new ConcurrentQueue<string>();
+        var next = new AsyncEventingBasicConsumer(channel);
+        next.ReceivedAsync += (_, message) =>
+        {
+            received.Enqueue($"{message.RoutingKey}{message.Body.Span[0]}{(message.Redelivered ? " again" : "")}");
+            return Task.CompletedTask;
+        };
+        using (var lost = new RawConnection(cluster))
+        {
+            // Its global prefetch is 1. So a1 is sent, and b1 waits on the node.
+            await lost.SendAsync(frames.Written);
+            await lost.ReadAsync(AmqpMethod.BasicDeliver);
+            await lost.ReadAsync(AmqpMethod.BasicConsumeOk);
+            await channel.BasicConsumeAsync("a", autoAck: true, next);
+            await channel.BasicConsumeAsync("b", autoAck: true, next);
+        }
+
+        await TestCluster.EventuallyAsync(() => received.Count == 4);
+        received.OrderBy(message => message[0]).ShouldBe(["a1 again", "a2", "b1", "b2"]);
     }
 
     private static void Publish(FrameWriter frames)

@@ -172,6 +172,14 @@ internal sealed class AmqpChannel
         Settlements.Send();
     }
 
+    /// <summary>Ends when all messages that were not sent are in the outbox.</summary>
+    public async Task StopDeliveriesAsync()
+    {
+        await _consumers.StopDeliveriesAsync();
+        Prefetch?.Limit = 0;
+        Prefetch?.Resume();
+    }
+
     /// <summary>Returns all messages that the client has not settled.</summary>
     public void ReturnAll()
     {

@@ -15,7 +15,7 @@ namespace RaftMQ.Amqp.Channels;
 /// <param name="repliesAtOnce">Whether the client waits for an answer to its subscription.</param>
 internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNoAck, bool repliesAtOnce) : IDeliveryTarget
 {
-    private bool _isStopped;
+    private Task? _stopping;
 
     public AmqpChannel Channel => channel;
 
@@ -59,17 +59,11 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
     }
 
     /// <summary>
-    /// Cancels the consumer of a channel that has ended. Otherwise it would get each message again
-    /// that the outbox returns. Only the outbox calls this.
+    /// Takes the credit from the consumer of a channel that has ended. Otherwise it would get each
+    /// message again that the outbox returns. It is not cancelled yet, because the next single
+    /// active consumer must not begin before all messages are back in their order.
     /// </summary>
-    public void StopDeliveries()
-    {
-        if (!_isStopped)
-        {
-            _isStopped = true;
-            _ = channel.Session.DoOrRepeatAsync(QueueRequest.Of(new Cancel(Number, ReturnHeld: false)), this);
-        }
-    }
+    public Task StopDeliveriesAsync() => _stopping ??= channel.Session.DoOrRepeatAsync(QueueRequest.Of(new Credit(Number, 0)));
 
     /// <summary>The next delivery tag of the channel, which is that of this message.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>

@@ -41,7 +41,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     {
         if (consumer.HasEnded)
         {
-            consumer.StopDeliveries();
+            _ = consumer.StopDeliveriesAsync();
             consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
         }
         else if (consumer is { Channel.Prefetch: { } prefetch, NeedsNoAck: false })

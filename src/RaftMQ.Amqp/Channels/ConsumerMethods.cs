@@ -41,6 +41,9 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
 
+    /// <inheritdoc cref="AmqpConsumer.StopDeliveriesAsync"/>
+    public Task StopDeliveriesAsync() => Task.WhenAll(_consumers.Values.Select(consumer => consumer.StopDeliveriesAsync()));
+
     /// <summary>Cancels all consumers. The messages that they hold return.</summary>
     public async Task EndAsync()
     {

@@ -54,7 +54,7 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         channel.Session.Outbox.Send(frames.Written, () => frames.SetLongLong(tagAt, NextTag(queue, receipt, needsNoAck)));
         if (needsNoAck)
         {
-            channel.Settlements.Add(queue, SettleOutcome.Accept, receipt);
+            channel.Settlements.Add(queue, channel.HasEnded ? SettleOutcome.Release : SettleOutcome.Accept, receipt);
         }
     }
 

@@ -37,6 +37,9 @@ internal sealed class AmqpConnection : IDisposable
     /// <summary>The method with which the client has ended the connection, if any.</summary>
     private AmqpMethod _lastMethod;
 
+    /// <summary>Whether the node closed the connection, and the client did nothing wrong.</summary>
+    private bool _isClosedWithoutFault;
+
     public AmqpConnection(
         IConsumerService queues, AmqpOptions options, ConnectionContext client, PublishWindow publishes,
         UnfinishedBytes unfinished, ILogger logger)
@@ -252,6 +255,7 @@ internal sealed class AmqpConnection : IDisposable
             return;
         }
 
+        _isClosedWithoutFault = reason.Code is ReplyCode.ConnectionForced or ReplyCode.ResourceError;
         _session.HasEnded = true;
         SetDeadline(_options.LeaveMs);
         _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionClose, writer =>
@@ -264,17 +268,14 @@ internal sealed class AmqpConnection : IDisposable
 
     private async Task EndAsync(Task sending)
     {
-        foreach (AmqpChannel channel in _channels.Values)
-        {
-            await channel.EndWithConnectionAsync();
-        }
-
+        await Task.WhenAll(_channels.Values.Select(channel => channel.EndWithConnectionAsync()));
         bool wasTold = _session.HasEnded || _lastMethod == AmqpMethod.ConnectionClose;
         _session.HasEnded = true;
-        bool isLost = _lastMethod == AmqpMethod.None;
+        bool isLost = _lastMethod == AmqpMethod.None && !_isClosedWithoutFault;
         if (isLost)
         {
             // The outbox first returns what it has not sent, so that no failure is counted for it.
+            await Task.WhenAll(_channels.Values.Select(channel => channel.StopDeliveriesAsync()));
             SetDeadline(_options.LeaveMs);
             _outbox.Complete();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
