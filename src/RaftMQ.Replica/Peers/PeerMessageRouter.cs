@@ -3,7 +3,6 @@ using RaftMQ.Consensus.Messages;
 using RaftMQ.Replica.Batches;
 using RaftMQ.Replica.Formation;
 using RaftMQ.Replica.Members;
-using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica.Peers;
 
