@@ -4,14 +4,16 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Replica.Apply;
 
-/// <summary>What a log entry does to the state machine.</summary>
+/// <summary>Applies log entries to the state machine.</summary>
 internal static class AppliedEntry
 {
-    /// <summary>Applies an entry. One without requests for the queues changes nothing.</summary>
+    /// <summary>
+    /// Applies an entry. No-op and membership entries do not change the state machine.
+    /// </summary>
     /// <param name="machine">The state machine.</param>
     /// <param name="entry">The entry.</param>
     /// <param name="results">Receives the results.</param>
-    /// <returns>Whether the entry had requests, and so there are results.</returns>
+    /// <returns>True if the entry contained requests. Only then are there results.</returns>
     public static bool To(QueueEngine machine, in LogEntry entry, EngineResults results)
     {
         switch (entry.Kind)

@@ -4,8 +4,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Server.Inspection;
 
 /// <summary>
-/// Shows the progress and the speed of a long read in one line of a terminal. A short read shows
-/// nothing.
+/// Shows the progress and the speed of a long read in one line of a terminal. Shows nothing during
+/// the first second.
 /// </summary>
 /// <param name="terminal">The terminal.</param>
 /// <param name="time">The clock.</param>

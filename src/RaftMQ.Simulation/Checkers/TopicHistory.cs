@@ -7,18 +7,24 @@ internal sealed class TopicHistory
 
     public required string Name { get; init; }
 
-    /// <summary>What clients saw, and what follows from the log.</summary>
+    /// <summary>
+    /// The operations on the topic. If a client got no result, the log and the received and
+    /// remaining messages decide whether its operation is included.
+    /// </summary>
     public required IReadOnlyList<TopicOperation> Operations { get; init; }
 
-    /// <summary>The messages that are there at the end, in order.</summary>
+    /// <summary>The messages that are still in the topic at the end of the run, in order.</summary>
     public required IReadOnlyList<string> Remaining { get; init; }
 
     /// <summary>
-    /// Publishes of acknowledged messages that no client got and that are not there at the end.
+    /// The acknowledged publishes whose messages no client received and that are not in <see
+    /// cref="Remaining"/>.
     /// </summary>
     public required IReadOnlyList<TopicOperation> Gone { get; init; }
 
-    /// <summary>The maximum number of pops that took a message without a client knowing.</summary>
+    /// <summary>
+    /// The number of pops that removed a message, but whose reply no client received.
+    /// </summary>
     public required int UnseenPops { get; init; }
 
     /// <summary>The earliest time at which one of these pops can have happened.</summary>
@@ -30,7 +36,8 @@ internal sealed class TopicHistory
     public required long LastMoment { get; init; }
 
     /// <summary>
-    /// An error message if more messages are gone than unseen pops can have taken; otherwise null.
+    /// An error message if more messages are missing than <see cref="UnseenPops"/> can explain;
+    /// otherwise null.
     /// </summary>
     public string? Loss
     {

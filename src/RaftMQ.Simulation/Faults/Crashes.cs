@@ -4,8 +4,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Processes end: at any time, between two steps of a turn, between two operations of the disk, or
-/// in order because an operator restarts them.
+/// Ends node processes. A process crashes at once, after some more steps, or after some more disk
+/// operations. One time in ten it stops gracefully instead, as when an operator restarts it.
 /// </summary>
 internal static class Crashes
 {

@@ -5,9 +5,9 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Durable data is damaged: changed bits, unreadable pages, misdirected writes and reads, old data.
-/// Together with lost disks, this affects at most as many nodes as a quorum can lose. In one run in
-/// ten it may affect more, and then only safety is checked.
+/// Damages durable data: flipped bits, unreadable pages, misdirected writes and reads, and stale
+/// reads. Damage and lost disks together affect only a minority of the nodes. In one run in ten
+/// they may affect more nodes, and then only safety is checked.
 /// </summary>
 internal static class DiskDamage
 {
@@ -38,8 +38,9 @@ internal static class DiskDamage
     }
 
     /// <summary>
-    /// Half of the damage waits for an idle disk. The end of the log is marked then, so it may be
-    /// damaged, too.
+    /// In half of the cases, waits up to ten seconds for the log to be idle. An idle log has marked
+    /// its last write as synced. Only then may this write be damaged: without the mark, recovery
+    /// cannot distinguish damage from a torn write.
     /// </summary>
     private static void DamageWhenIdle(SimulatedCluster cluster, SimulatedNode node, int waits, Action damage)
     {

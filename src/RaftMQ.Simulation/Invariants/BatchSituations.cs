@@ -7,7 +7,10 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>Counts batches that reach a leader twice, too early, or only in a later term.</summary>
+/// <summary>
+/// Counts batches that reach a leader twice or before the previous batch, and transactions that are
+/// sent again in a later term.
+/// </summary>
 internal sealed class BatchSituations(SituationCounts situations)
 {
     private readonly Dictionary<(uint Run, ulong Number), Term> _firstSentIn = [];

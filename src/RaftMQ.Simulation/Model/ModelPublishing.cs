@@ -7,15 +7,15 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>
-/// What happens before the operation that is checked. Without a queue it makes room in the cluster
-/// only.
+/// A change in the number and size of messages that is not applied yet, but that a space check must
+/// include. If <c>Queue</c> is null, it counts only for the limits of the cluster.
 /// </summary>
 internal readonly record struct ModelChange(ModelQueue? Queue, int Messages, long Bytes);
 
-/// <summary>Publishes, and the space that they need.</summary>
+/// <summary>The part of the reference model that checks and stores published messages.</summary>
 internal sealed class ModelPublishing(ModelEngine engine)
 {
-    /// <summary>The ids of messages that queues remember.</summary>
+    /// <summary>The message ids that queues remember for deduplication.</summary>
     public ModelKeys Ids { get; } = new();
 
     public RequestResult Do(Publish publish)
@@ -24,10 +24,13 @@ internal sealed class ModelPublishing(ModelEngine engine)
         return check.Refusal == Refusal.None ? Store(publish) : check;
     }
 
-    /// <summary>Says why a publish is refused. If it is not, its changes are added.</summary>
+    /// <summary>
+    /// Checks whether a publish is refused. If it is accepted, adds its changes to <paramref
+    /// name="changes"/>.
+    /// </summary>
     /// <param name="publish">The publish.</param>
-    /// <param name="changes">What earlier operations of the same transaction change.</param>
-    /// <param name="place">Its place in the transaction.</param>
+    /// <param name="changes">The changes of earlier operations in the same transaction.</param>
+    /// <param name="place">The index of the publish among the transaction's operations.</param>
     public RequestResult Check(Publish publish, List<ModelChange> changes, int place = 0)
     {
         int length = publish.Content.EncodedBytes;
@@ -59,7 +62,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
         return space;
     }
 
-    /// <summary>Stores a message in the queues that do not know its id.</summary>
+    /// <summary>Stores a message in each target queue in which it is not a duplicate.</summary>
     public RequestResult Store(Publish publish)
     {
         MessageContent content = publish.Content;
@@ -102,7 +105,8 @@ internal sealed class ModelPublishing(ModelEngine engine)
     }
 
     /// <summary>
-    /// Says why there is no space for one message more in each of some queues, and in the cluster.
+    /// Checks that one more message fits into each of the queues, and that all these copies fit
+    /// into the cluster. Returns the refusal if they do not fit.
     /// </summary>
     public RequestResult CheckSpace(IReadOnlyList<ModelQueue> queues, long length, IReadOnlyList<ModelChange> changes)
     {

@@ -1,9 +1,9 @@
 namespace RaftMQ.Storage.Wal;
 
-/// <summary>How much space is left for the log (design, storage rule 9).</summary>
+/// <summary>How much space is left for the log (docs/decisions/0009).</summary>
 public enum WalSpace
 {
-    /// <summary>There is enough space, as far as is known.</summary>
+    /// <summary>The reserve file exists, so publishes are accepted.</summary>
     Ample,
 
     /// <summary>
@@ -12,6 +12,6 @@ public enum WalSpace
     /// </summary>
     ReserveOnly,
 
-    /// <summary>The reserve is nearly used up. Nothing more is accepted.</summary>
+    /// <summary>The reserve is nearly used up. The log accepts no more entries.</summary>
     Exhausted,
 }
