@@ -1,3 +1,5 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Snapshots;
 
@@ -39,6 +41,33 @@ public sealed class FullFollowers
 
         UntilCaughtUp(world, follower);
         world.Until(() => follower.Replica.Core.AcceptsPublishes);
+    }
+
+    [Fact]
+    public void The_leader_takes_no_snapshots_for_it_while_request_keys_make_them_large()
+    {
+        (World world, _) = WithFollowerAheadOfItsDisk(restarts: false, segmentsBetweenSnapshots: 8);
+        WorldNode leader = world.Leader!;
+        for (int i = 0; i < 5_000; i++)
+        {
+            world.Submit(leader.Id, Ask.Publish("orders", [], $"key {i}"));
+        }
+
+        world.Pass(100);
+        while (leader.Replica.Machine.MessageCount > 0)
+        {
+            world.Do(leader.Id, QueueRequest.Of(new PurgeQueue(QueueName.Of("orders"))));
+        }
+
+        world.Pass(1_000);
+        int before = leader.SnapshotsAsked;
+        for (int second = 0; second < 10; second++)
+        {
+            world.Do(leader.Id, Ask.Publish("orders", "small"u8));
+            world.Pass(100);
+        }
+
+        leader.SnapshotsAsked.ShouldBeLessThanOrEqualTo(before + 1);
     }
 
     private static (World World, WorldNode Follower) WithFollowerAheadOfItsDisk(bool restarts, int segmentsBetweenSnapshots = 4)

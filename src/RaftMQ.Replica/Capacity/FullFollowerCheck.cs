@@ -12,20 +12,27 @@ internal sealed class FullFollowerCheck(ReplicaContext context)
     private const int IntervalMs = 2_000;
 
     private long _nextCheckMs;
-    private LogIndex _committedAtLastCheck;
+    private HashSet<(ServerId Server, LogIndex Match)> _behindAtLastCheck = [];
 
-    /// <summary>Whether a full follower has lacked committed entries for two seconds.</summary>
+    /// <summary>
+    /// Whether a full follower lacks committed entries, and has stored none for two seconds.
+    /// </summary>
     public bool IsAnyStalled { get; private set; }
 
     public void OnTick()
     {
-        if (context.NowMs >= _nextCheckMs)
+        if (context.NowMs < _nextCheckMs)
         {
-            IsAnyStalled = context.Core.Role == Role.Leader && context.Core.Peers.Any(IsStalled);
-            (_nextCheckMs, _committedAtLastCheck) = (context.NowMs + IntervalMs, context.Core.CommitIndex);
+            return;
         }
+
+        HashSet<(ServerId Server, LogIndex Match)> behind = context.Core.Role == Role.Leader
+            ? [.. context.Core.Peers.Where(IsFullAndBehind).Select(peer => (peer.Server, peer.MatchIndex))]
+            : [];
+        IsAnyStalled = behind.Overlaps(_behindAtLastCheck);
+        (_nextCheckMs, _behindAtLastCheck) = (context.NowMs + IntervalMs, behind);
     }
 
-    private bool IsStalled(PeerProgress peer) =>
-        !peer.AcceptsPublishes && context.Core.IsActive(peer) && peer.MatchIndex < _committedAtLastCheck;
+    private bool IsFullAndBehind(PeerProgress peer) =>
+        !peer.AcceptsPublishes && context.Core.IsActive(peer) && peer.MatchIndex < context.Core.CommitIndex;
 }

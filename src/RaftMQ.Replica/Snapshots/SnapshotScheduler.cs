@@ -9,7 +9,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>
-/// Decides when the queue is saved as a snapshot (§7; design, storage rule 7). The next start
+/// Decides when the queue is saved as a snapshot (§7; docs/decisions/0008). The next start
 /// continues after it, and the disk can reuse the log before it. Each replica decides for itself.
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
@@ -88,7 +88,15 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// Whether a follower with a full disk may have space for a snapshot of the current state.
     /// </summary>
     private bool MayFreeFollower =>
-        capacity.Followers.IsAnyStalled && LiveBytes <= context.Options.SnapshotLogBytes / NearlyEmptyShare;
+        capacity.Followers.IsAnyStalled && Math.Max(LiveBytes, StateBytes) <= NearlyEmptyBytes;
+
+    private long NearlyEmptyBytes => context.Options.SnapshotLogBytes / NearlyEmptyShare;
+
+    /// <summary>
+    /// Roughly the size of the state without the bodies. Request keys can make it large while the
+    /// queues are empty.
+    /// </summary>
+    private long StateBytes => Math.Min(_lastSnapshotBytes, context.Machine.MostSnapshotBytes);
 
     private SnapshotMark Now => new(context.Applied, LiveBytes, _loggedBytes, PaddingBytes);
 
