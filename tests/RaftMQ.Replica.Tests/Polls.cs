@@ -196,6 +196,29 @@ public sealed class Polls
     }
 
     [Fact]
+    public void Pops_that_keep_a_queue_from_expiring_stay_in_order_and_share_their_log_entries()
+    {
+        var world = new World(seed: 1, nodes: 3);
+        WorldNode leader = world.StartAndElect();
+        var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
+        world.Do(leader.Id, QueueRequest.Of(declare));
+        var pops = new List<PendingOperation>();
+        for (int i = 0; i < 10; i++)
+        {
+            pops.Add(world.Follower.Submit(Ask.Pop("replies") with { WaitMs = 5_000 }));
+            world.Pass(2);
+        }
+
+        ulong before = leader.Replica.AppliedIndex.Value;
+        world.Pass(205);
+        (leader.Replica.AppliedIndex.Value - before).ShouldBeLessThan(20UL);
+        world.Do(leader.Id, Ask.Publish("replies", "late"u8));
+
+        world.Until(() => pops.Any(pop => pop.HasEnded));
+        pops[0].Result.Text().ShouldBe("late");
+    }
+
+    [Fact]
     public void A_waiting_pop_gets_a_message_that_came_with_a_snapshot()
     {
         var world = new World(seed: 92, nodes: 3, options => options with

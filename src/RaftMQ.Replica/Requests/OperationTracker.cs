@@ -23,6 +23,12 @@ internal sealed class OperationTracker(
     ReplicaContext context, Deadlines deadlines, ReadTracker reads, BatchClient batches, ContentLoader contents,
     DiskCapacity capacity)
 {
+    /// <summary>
+    /// Log time may run twice as fast as the clock, and one report is missed when the first take
+    /// ends. So a queue needs more than four reports in the time after which it expires.
+    /// </summary>
+    private const int ReportsBeforeExpiry = 5;
+
     private readonly LongPolls _polls = new();
     private readonly Subscriptions _subscriptions = new(context);
 
@@ -172,9 +178,8 @@ internal sealed class OperationTracker(
         switch (operation.Stage)
         {
             case OperationStage.Polling when operation.PollUntilMs > context.NowMs:
-                _polls.Remove(operation);
-                BeginWait(operation);
-                batches.Add(operation);
+                ReportUse(operation);
+                SetPollDeadline(operation);
                 break;
             case OperationStage.Polling:
                 // It is linearizable at the index at which its queue was empty.
@@ -308,15 +313,32 @@ internal sealed class OperationTracker(
         if (take.PollUntilMs > context.NowMs && !context.IsStopping)
         {
             _polls.Add(take.Applied.Reply.Number, take);
-
-            // A queue that expires learns only from the log that it is in use. So the take is
-            // repeated in time, even if log time runs twice as fast as the clock.
-            long unusedMs = context.Machine.SettingsOf(take.Applied.Reply.Number)?.ExpiresUnusedMs ?? 0;
-            deadlines.Set(take, unusedMs == 0 ? take.PollUntilMs : Math.Min(take.PollUntilMs, context.NowMs + (unusedMs / 3)));
+            SetPollDeadline(take);
         }
         else
         {
             EndWith(take, []);
+        }
+    }
+
+    /// <summary>
+    /// A queue that expires learns only from the log that it is in use. So a take that waits for
+    /// such a queue has earlier deadlines, at which it reports the use.
+    /// </summary>
+    private void SetPollDeadline(PendingOperation take)
+    {
+        long unusedMs = context.Machine.SettingsOf(take.PolledQueue)?.ExpiresUnusedMs ?? 0;
+        long reportMs = unusedMs == 0 ? long.MaxValue : context.NowMs + Math.Max(1, unusedMs / ReportsBeforeExpiry);
+        deadlines.Set(take, Math.Min(take.PollUntilMs, reportMs));
+    }
+
+    /// <summary>The first take that waits for a queue reports for all of them.</summary>
+    private void ReportUse(PendingOperation take)
+    {
+        if (take.PollPlace!.Previous is null)
+        {
+            var use = new ChangeQueue(take.Request.TakesFrom!.Value, new SettingChanges());
+            batches.Add(new PendingOperation(QueueRequest.Of(use)) { IsOfNode = true });
         }
     }
 
