@@ -146,8 +146,9 @@ internal sealed class QueueEndpoints(HttpService service)
         long messages = 0;
         do
         {
+            bool hasBegun = result.Reply.ContinueBelow != 0;
             result = await service.Queues.SubmitAsync(QueueRequest.Of(next(name, result.Reply), key), context.RequestAborted);
-            if (messages > 0 && _results.ProblemOf(result, queue) is { } problem)
+            if (hasBegun && _results.ProblemOf(result, queue) is { } problem)
             {
                 ProblemAnswer.Write(context, new Problem(Reason.PartlyDone, $"{messages} messages are done; {problem.Text}"));
                 return;

@@ -33,6 +33,9 @@ internal sealed class FakeNode : IQueueService
     public void Prescribe(RequestResult reply) =>
         Prescribed = new OperationResult(RequestOutcome.Replied, null) { Reply = reply, Index = 42 };
 
+    /// <summary>The requests up to this number are carried out all the same.</summary>
+    public int PrescribedAfter { get; set; }
+
     /// <summary>Whether requests wait until their client goes away.</summary>
     public bool Holds { get; set; }
 
@@ -124,7 +127,7 @@ internal sealed class FakeNode : IQueueService
             await Ready.WaitAsync(cancellation);
         }
 
-        return Prescribed ?? await ApplyAsync(request, cancellation);
+        return Prescribed is { } end && Submitted > PrescribedAfter ? end : await ApplyAsync(request, cancellation);
     }
 
     /// <summary>Bytes of messages that were taken and are not released yet.</summary>

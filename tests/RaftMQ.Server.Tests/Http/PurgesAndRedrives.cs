@@ -30,6 +30,20 @@ public sealed class PurgesAndRedrives
     }
 
     [Fact]
+    public async Task A_repetition_that_is_interrupted_says_that_a_part_is_done()
+    {
+        await using Service service = await Service.StartAsync(SmallSteps);
+        await service.Put(Jobs);
+        await PublishAsync(service, Jobs, "a", "b", "c", "d", "e");
+        QueueRequest firstStep = QueueRequest.Of(new PurgeQueue(QueueName.Of("jobs")), "k"u8.ToArray());
+        await service.Node.SubmitAsync(firstStep, TestContext.Current.CancellationToken);
+        service.Node.Prescribed = new OperationResult(RequestOutcome.NoLeader, null);
+        service.Node.PrescribedAfter = service.Node.Submitted + 1;
+
+        (await service.Post(Jobs + "/purge", key: "k")).Reason.ShouldBe("partly-done");
+    }
+
+    [Fact]
     public async Task A_repetition_finishes_a_purge_that_was_interrupted()
     {
         await using Service service = await Service.StartAsync(SmallSteps);
