@@ -20,7 +20,7 @@ public sealed class LargeAnswers
         await using Service service = await ServiceWithAsync(message);
 
         (await service.Get("/message/orders")).Body.ShouldBe(JsonOf(message));
-        service.Node.TakenBytes.ShouldBe(0);
+        await UntilReleasedAsync(service);
     }
 
     [Fact]
@@ -71,10 +71,17 @@ public sealed class LargeAnswers
             service.Node.TakenBytes.ShouldBe(Bytes);
         }
 
+        await UntilReleasedAsync(service);
+    }
+
+    /// <summary>The node releases a message after the write, so its client may be faster.</summary>
+    private static async Task UntilReleasedAsync(Service service)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         using var look = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (service.Node.TakenBytes > 0)
+        while (service.Node.TakenBytes != 0)
         {
-            await look.WaitForNextTickAsync(Limit);
+            await look.WaitForNextTickAsync(patience.Token);
         }
     }
 
