@@ -6,7 +6,8 @@ namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
 /// Workers that receive over <c>/v1/queues</c>, on real processes. They and the nodes die at any
-/// moment. Every message is done in the end, and a message that comes twice says so.
+/// moment. Every message is accepted once in the end. A message comes again only because its
+/// visibility timeout has ended, and then says so.
 /// </summary>
 [Collection("cluster")]
 public sealed class Workers
@@ -41,7 +42,11 @@ public sealed class Workers
         Node[] others = [.. cluster.Nodes.Where(node => node != leader)];
         await AskAsync(leader, HttpMethod.Put, "", new { });
         Task<IReadOnlyList<Received>> waiting = ReceiveAsync(others[0], visibilityTimeoutMs: 30_000);
+        await Eventually.TrueAsync(
+            async () => (await others[0].ReportAsync())?.UsedOf("budgets.maxRequests") == 1, cluster.Outputs);
 
+        // Reads are served in order. After this one, the receive knows that the queue is empty.
+        await others[0].TopicsAsync();
         cluster.Kill(leader.Id);
         await cluster.LeaderAsync();
         await AskAsync(others[1], HttpMethod.Post, "/messages", new { body = "late" });
@@ -54,7 +59,7 @@ public sealed class Workers
     {
         using var cluster = new ServeCluster(3);
         await AskAsync(await cluster.StartAllAsync(), HttpMethod.Put, "", new { maxFailures = 0, retryDelayMs = 0 });
-        var seen = new ConcurrentDictionary<string, bool>();
+        var seen = new ConcurrentDictionary<(string Job, int Failures), bool>();
         var done = new ConcurrentDictionary<string, bool>();
         using var end = new CancellationTokenSource();
         Task[] workers = [.. Enumerable.Range(0, 4).Select(i => WorkAsync(cluster, i, seen, done, end.Token))];
@@ -73,6 +78,10 @@ public sealed class Workers
         await end.CancelAsync();
         await Task.WhenAll(workers);
         done.Keys.Order().ShouldBe(Enumerable.Range(0, Jobs).Select(Name).Order());
+        JsonElement counts = JsonElement.Parse(
+            (await (await cluster.LeaderAsync()).SendAsync(HttpMethod.Get, $"/v1/queues/{Queue}", null, null)).Body);
+        int Count(string name) => counts.GetProperty(name).GetInt32();
+        (Count("published"), Count("accepted"), Count("bytes")).ShouldBe((Jobs, Jobs, 0));
     }
 
     private static string Name(int job) => $"job-{job:D4}";
@@ -92,18 +101,20 @@ public sealed class Workers
 
     /// <summary>A worker that forgets every tenth message, as if it had died with it.</summary>
     private static async Task WorkAsync(
-        ServeCluster cluster, int worker, ConcurrentDictionary<string, bool> seen, ConcurrentDictionary<string, bool> done,
-        CancellationToken end)
+        ServeCluster cluster, int worker, ConcurrentDictionary<(string Job, int Failures), bool> seen,
+        ConcurrentDictionary<string, bool> done, CancellationToken end)
     {
         for (int turn = worker; !end.IsCancellationRequested; turn++)
         {
             bool isServed = await TryAsync(async () =>
             {
                 Node node = cluster.Nodes[turn % 3];
+                HashSet<string> doneBefore = [.. done.Keys];
                 foreach (Received job in await ReceiveAsync(node, visibilityTimeoutMs: 2_000, waitMs: 500))
                 {
-                    bool isFirst = seen.TryAdd(job.Body, true);
-                    (isFirst || job.Redelivered).ShouldBeTrue($"{job.Body} comes again and does not say so");
+                    doneBefore.ShouldNotContain(job.Body, "it comes again after it was accepted");
+                    seen.TryAdd((job.Body, job.Failures), true).ShouldBeTrue($"{job.Body} comes again without a timeout");
+                    (job.Failures == 0 || job.Redelivered).ShouldBeTrue($"{job.Body} comes again and does not say so");
                     if (turn % 10 != 0 && await IsDoneAsync(cluster, turn, job.Receipt))
                     {
                         done.TryAdd(job.Body, true);

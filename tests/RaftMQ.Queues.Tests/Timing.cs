@@ -24,7 +24,7 @@ public sealed class Timing
     }
 
     [Fact]
-    public void A_million_messages_due_after_an_outage_come_in_bounded_steps()
+    public void Messages_that_became_due_during_an_outage_come_in_bounded_steps()
     {
         _engine.Do(new ChangeLimits(LimitChanges.To(new EngineLimits { WorkPerAdvance = 20, WorkPerTurn = 5 })));
         _engine.Declare("a");

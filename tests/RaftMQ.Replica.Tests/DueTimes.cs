@@ -79,6 +79,28 @@ public sealed class DueTimes
     }
 
     [Fact]
+    public void Messages_that_became_due_while_all_nodes_were_down_are_ready_seconds_after_the_election()
+    {
+        const int Messages = 20_000;
+        for (int i = 0; i < Messages; i++)
+        {
+            _world.Submit(1, Delayed("later", delayMs: HourMs));
+        }
+
+        _world.Until(() => _world.Nodes.All(node => node.Replica.Machine.MessageCount == Messages));
+        foreach (WorldNode node in _world.Nodes)
+        {
+            node.Kill();
+            node.WallAheadMs = 2 * HourMs;
+        }
+
+        WorldNode leader = _world.StartAndElect();
+        _world.Pass(300);
+
+        leader.Replica.Machine.FindQueue(QueueName.Of("orders"))!.Ready.ShouldBe(Messages);
+    }
+
+    [Fact]
     public void Clocks_beyond_the_range_of_log_time_do_not_count()
     {
         long before = LogTimeMs();
