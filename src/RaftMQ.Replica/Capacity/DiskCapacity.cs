@@ -9,7 +9,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>
-/// Refuses publishes before the disk is full (design, storage rule 9). The remaining space is for
+/// Refuses publishes before the disk is full (docs/decisions/0009). The remaining space is for
 /// consuming and for snapshots, which free space again. A leader with a full disk transfers its
 /// leadership.
 /// </summary>

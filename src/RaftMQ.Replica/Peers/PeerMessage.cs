@@ -18,7 +18,7 @@ public sealed record RaftPeerMessage(Message Message) : PeerMessage(Message.From
 
 /// <summary>
 /// An initialised node sends its cluster's first entry to a member that may be uninitialised
-/// (design, storage rule 8).
+/// (docs/decisions/0016).
 /// </summary>
 /// <param name="From">Any initialised member.</param>
 /// <param name="To">The receiver.</param>

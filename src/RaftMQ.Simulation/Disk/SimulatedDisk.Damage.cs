@@ -5,8 +5,8 @@ namespace RaftMQ.Simulation.Disk;
 /// <summary>
 /// Damage to durable data: changed bits, unreadable pages, misdirected writes and reads. The page
 /// cache may still have the right data. The last write of the log is spared while nothing follows
-/// it, because no log can tell damage there from a torn write (storage rule 3 of the design). This
-/// ends when the log has been idle for so long that its synced-up-to mark follows this write.
+/// it, because no log can tell damage there from a torn write. This ends when the log has been idle
+/// for so long that its synced-up-to mark follows this write.
 /// </summary>
 public sealed partial class SimulatedDisk
 {

@@ -5,9 +5,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// The message bodies that are still needed, but whose log entries were deleted (design, storage
-/// rule 6). They are in files that replace separate ranges of the log. The class is synchronous and
-/// single-threaded, like the log.
+/// The message bodies that are still needed, but whose log entries were deleted
+/// (docs/decisions/0007). They are in files that replace separate ranges of the log. The class is
+/// synchronous and single-threaded, like the log.
 /// </summary>
 public sealed class BodyStore
 {

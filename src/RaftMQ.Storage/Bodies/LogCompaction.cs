@@ -5,8 +5,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// Frees disk space that is no longer needed (design, "Reclaiming space"). It handles the segments
-/// of the log before the oldest snapshot. A segment without needed bodies is deleted. One with many
+/// Frees disk space that is no longer needed (docs/decisions/0007). It handles the segments of the
+/// log before the oldest snapshot. A segment without needed bodies is deleted. One with many
 /// becomes a body file. From one with few, only they are copied, not their whole entries. Body
 /// files with few needed bodies are merged. The work is done in small steps between batches. After
 /// a crash at any step, every needed body is in a file that the next start finds.

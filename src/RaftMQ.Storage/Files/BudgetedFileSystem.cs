@@ -2,8 +2,8 @@ namespace RaftMQ.Storage.Files;
 
 /// <summary>
 /// A data folder with a limit for its size. Beyond the limit it reports a full disk, so that the
-/// rest of the program needs only one mechanism (design, storage rule 9). The size is calculated
-/// once from the lengths of the files, and then updated with each change.
+/// rest of the program needs only one mechanism (docs/decisions/0009). The size is calculated once
+/// from the lengths of the files, and then updated with each change.
 /// </summary>
 public sealed class BudgetedFileSystem : IFileSystem
 {

@@ -4,7 +4,7 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>
-/// The snapshots of a folder (design, storage rule 7). Usually the newest two are kept; if space is
+/// The snapshots of a folder (docs/decisions/0008). Usually the newest two are kept; if space is
 /// short, only the newest. A snapshot is durable before an older one is deleted. A damaged snapshot
 /// is ignored, and deleted when the next one is complete. The class is synchronous and
 /// single-threaded, like the log.

@@ -6,10 +6,10 @@ using RaftMQ.Storage.Transfer;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Writes the log: entries, truncations and hard states, appended to segments (design, storage
-/// rules 1 to 5; format in <c>FORMAT.md</c>). Every commit waits for it, so it does nothing else.
-/// The caller writes batches, and makes them durable with one sync. A segment begins in a spare
-/// segment, which the <see cref="WriteAheadLog"/> has prepared.
+/// Writes the log: entries, truncations and hard states, appended to segments (format in
+/// <c>FORMAT.md</c>). Every commit waits for it, so it does nothing else. The caller writes
+/// batches, and makes them durable with one sync. A segment begins in a spare segment, which the
+/// <see cref="WriteAheadLog"/> has prepared.
 /// </summary>
 public sealed class LogWriter : IDisposable
 {

@@ -6,8 +6,8 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>
 /// Reads the log at the start. It removes an incomplete write at the end, and reports damage, with
-/// which the node does not start (design, storage rule 3). Then it writes the last segment to a new
-/// file, because the page cache may contain data that never reached the disk (rule 4).
+/// which the node does not start. Then it writes the last segment to a new file, because the page
+/// cache may contain data that never reached the disk.
 /// </summary>
 /// <remarks>
 /// The methods that are called for each record use AggressiveOptimization. Otherwise a log of a

@@ -4,7 +4,7 @@ using RaftMQ.Storage.Snapshots;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Deletes segments that snapshots have replaced (§7; design, storage rule 6). The log is complete
+/// Deletes segments that snapshots have replaced (§7; docs/decisions/0007). The log is complete
 /// from the oldest snapshot on. Earlier segments are deleted one by one, oldest first, so that a
 /// crash never leaves a gap.
 /// </summary>

@@ -4,8 +4,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// The durable log (design, storage rules 1 to 5; format in <c>FORMAT.md</c>). It reads entries,
-/// prepares spare segments and deletes old ones. A <see cref="LogWriter"/> writes to it.
+/// The durable log (format in <c>FORMAT.md</c>). It reads entries, prepares spare segments and
+/// deletes old ones. A <see cref="LogWriter"/> writes to it.
 /// </summary>
 /// <remarks>
 /// Log and writer may each have a thread of its own. Then the caller passes
