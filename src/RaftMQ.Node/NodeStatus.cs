@@ -14,7 +14,7 @@ public enum NodePhase
     Uninitialised,
 
     /// <summary>It belongs to a cluster, but is no voter yet.</summary>
-    AwaitingAdmission,
+    AwaitingPromotion,
 
     /// <summary>It is a voter.</summary>
     Member,

@@ -20,7 +20,7 @@ public sealed partial class RaftNode
             : !replica.Identity.Cluster.IsSet ? NodePhase.Uninitialised
             : replica.IsMember ? NodePhase.Member
             : replica.IsRemoved ? NodePhase.Removed
-            : NodePhase.AwaitingAdmission;
+            : NodePhase.AwaitingPromotion;
         NodeStatus before = Status;
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
             || before.Leader != core.Leader?.Node || before.Identity != replica.Identity;

@@ -69,7 +69,7 @@ public sealed partial class QueueReplica
             recovered);
         _context = new ReplicaContext(options, identity, core, restored?.Machine ?? new QueueEngine(), ports);
         _context.Clock.Observe(recovered.LastTime);
-        _context.TakeTime(start);
+        _context.UpdateTime(start);
         _applier = new Applier(_context);
         _contents = new ContentLoader(_context);
         _capacity = new DiskCapacity(_context, new MemoryBudget(_context));
@@ -260,7 +260,7 @@ public sealed partial class QueueReplica
 
     private void OnTick(TickInput tick)
     {
-        _context.TakeTime(tick);
+        _context.UpdateTime(tick);
         Core.Tick();
         _bootstrap.OnTick();
         _membership.OnTick();

@@ -114,7 +114,7 @@ internal sealed class ReplicaContext(
     /// <summary>The election timeout in force.</summary>
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.TickMilliseconds;
 
-    public void TakeTime(TickInput tick)
+    public void UpdateTime(TickInput tick)
     {
         NowMs = tick.MonotonicMs;
         WallMs = tick.WallMs;

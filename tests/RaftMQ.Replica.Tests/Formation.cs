@@ -202,7 +202,7 @@ public sealed class Formation
         world.Pass(500);
 
         world.Nodes.ShouldAllBe(node => !node.Replica.Identity.Cluster.IsSet);
-        world[1].Reports.ShouldContain(new WaitingForAdmission(ClusterId.None));
+        world[1].Reports.ShouldContain(new WaitingToJoin(ClusterId.None));
     }
 
     [Fact]
@@ -309,7 +309,7 @@ public sealed class Formation
         world[1].Start();
         world.Pass(200);
         world[1].Replica.Identity.Cluster.IsSet.ShouldBeFalse();
-        world[1].Reports.ShouldContain(new WaitingForAdmission(ClusterId.None));
+        world[1].Reports.ShouldContain(new WaitingToJoin(ClusterId.None));
 
         world[3].Start();
         world.Until(() => world.Nodes.All(node => node.Replica.IsMember && node.Replica.Identity.Cluster == cluster));

@@ -115,7 +115,7 @@ public sealed class Repairs
         world.Pass(500);
         world[1].Replica.Identity.Cluster.IsSet.ShouldBeFalse();
         world[1].Replica.Identity.Joins.ShouldBe(cluster);
-        world[1].Reports.ShouldContain(new WaitingForAdmission(cluster));
+        world[1].Reports.ShouldContain(new WaitingToJoin(cluster));
         world[3].Start();
         world.Pass(500);
 

@@ -91,8 +91,8 @@ public sealed class SnapshotInstallations
         using CompactedLog two = Leader(out _, seed: 12);
         byte[] first = [.. Pieces(one, 1_000).SelectMany(piece => piece)];
         byte[] second = [.. Pieces(two, 1_000).SelectMany(piece => piece)];
-        int at = FrameBoundaryBehind(first, first.Length / 2);
-        int other = FrameBoundaryBehind(second, second.Length / 2);
+        int at = FrameBoundaryAfter(first, first.Length / 2);
+        int other = FrameBoundaryAfter(second, second.Length / 2);
         using Follower to = Old(new SimulatedDisk(9));
 
         Should.Throw<FormatException>(() => to.Take([first[..at], second[other..]]));
@@ -251,7 +251,7 @@ public sealed class SnapshotInstallations
                 && a.Configurations.Count == b.Configurations.Count,
             _ => 0);
 
-    private static int FrameBoundaryBehind(byte[] stream, int offset)
+    private static int FrameBoundaryAfter(byte[] stream, int offset)
     {
         int at = 0;
         while (at < offset)

@@ -8,7 +8,7 @@ namespace RaftMQ.Replica.Events;
 /// <param name="Cluster">
 /// The only cluster that it may join; <see cref="ClusterId.None"/> if it may join any.
 /// </param>
-public sealed record WaitingForAdmission(ClusterId Cluster) : ReplicaEvent;
+public sealed record WaitingToJoin(ClusterId Cluster) : ReplicaEvent;
 
 /// <summary>
 /// This node has no data and cannot reach members that are needed for a new cluster.

@@ -216,7 +216,7 @@ internal sealed class Bootstrap
     {
         if (_context.Identity.Joins.IsSet || clusterExists)
         {
-            return new WaitingForAdmission(_context.Identity.Joins);
+            return new WaitingToJoin(_context.Identity.Joins);
         }
 
         IReadOnlyList<NodeId> missing = MissingMembers;

@@ -12,7 +12,7 @@ namespace RaftMQ.Server.Hosting;
 internal static partial class AddressWait
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(10);
 
     /// <summary>
     /// Starts and runs the node. If an address is not available, it waits and tries again.
@@ -33,7 +33,7 @@ internal static partial class AddressWait
             }
             catch (CommandFailedException failure) when (failure.ExitCode == ExitCode.AddressUnavailable)
             {
-                if (failure.Message != notice || Stopwatch.GetElapsedTime(noticed) >= ReminderInterval)
+                if (failure.Message != notice || Stopwatch.GetElapsedTime(noticed) >= NoticeInterval)
                 {
                     (notice, noticed) = (failure.Message, Stopwatch.GetTimestamp());
                     LogWaiting(logger, failure.Message);

@@ -17,13 +17,13 @@ internal static partial class FolderWait
     /// <param name="stop">Ends the wait.</param>
     public static async Task UntilFreeAsync(IFileSystem files, ILogger logger, StopSignal stop)
     {
-        bool isNoted = false;
+        bool isLogged = false;
         while (!IsFree(files) && !stop.Requested.IsCompleted)
         {
-            if (!isNoted)
+            if (!isLogged)
             {
                 LogWaiting(logger, files.Description);
-                isNoted = true;
+                isLogged = true;
             }
 
             await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval));

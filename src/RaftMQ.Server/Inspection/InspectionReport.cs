@@ -50,7 +50,7 @@ internal sealed record IdentityReport(string? Cluster, uint Node, string Incarna
 /// <summary>The log, up to its end or to the first damage.</summary>
 internal sealed record LogReport(
     bool Whole,
-    ulong BeginsBehind,
+    ulong BeginsAfter,
     PositionReport? First,
     PositionReport? Last,
     long LastTime,
@@ -62,7 +62,7 @@ internal sealed record LogReport(
     long Truncations,
     ulong TruncatedEntries,
     bool MarkedAsSynced,
-    long EntriesBehindDamage)
+    long EntriesAfterDamage)
 {
     public static LogReport Of(InspectedLog log) => new(
         log.IsWhole,

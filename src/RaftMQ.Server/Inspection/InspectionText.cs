@@ -104,7 +104,7 @@ internal sealed class InspectionText(TextWriter output)
         {
             { IsWhole: false } =>
                 $"damaged; all of the above is up to there, and {Count(log.EntriesAfterDamage, "entry", "entries")} can be "
-                + "read behind it",
+                + "read after it",
             { EndsWithMark: true } => "marked as synced: the log was idle",
             _ => "not marked as synced: the log was in use",
         }];

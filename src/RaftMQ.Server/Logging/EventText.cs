@@ -33,11 +33,11 @@ internal static class EventText
             $"handing leadership over to node {e.Target}: the memory budget of this node is used up, "
             + "and a majority of the nodes has space; consume messages or raise budgets.memoryBytes"),
 
-        WaitingForAdmission { Cluster.IsSet: true } e => Info(
+        WaitingToJoin { Cluster.IsSet: true } e => Info(
             $"this node has no data yet: waiting for the leader of cluster {e.Cluster} to admit it, "
             + "because it was told to join that cluster or its damaged folder was set aside; "
             + "raftmq cluster status shows whether there is a leader"),
-        WaitingForAdmission => Info(
+        WaitingToJoin => Info(
             "this node has no data, and another member belongs to a cluster: "
             + "waiting for the leader of that cluster to admit this node; "
             + "raftmq cluster status shows whether there is a leader"),

@@ -13,7 +13,7 @@ internal static class MessageFacts
         RaftPeerMessage raft => Of(raft.Message),
         BatchMessage batch => OfBatch(batch),
         StatusReport report => (TraceKind.StatusReport, 0, (long)report.Refusal, 0),
-        _ => (TraceKind.Certificate, 1, 0, 0),
+        _ => (TraceKind.Bootstrap, 1, 0, 0),
     };
 
     private static (TraceKind Kind, long Term, long C, long D) OfBatch(BatchMessage message)

@@ -140,7 +140,7 @@ internal sealed class SimulatedProcess : IDisposable
     {
         if (!IsPaused && IsTickDue)
         {
-            TakeTurn();
+            RunTurn();
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class SimulatedProcess : IDisposable
         _turnIsDue = false;
         if (!IsPaused)
         {
-            TakeTurn();
+            RunTurn();
         }
     }
 
@@ -172,7 +172,7 @@ internal sealed class SimulatedProcess : IDisposable
         DiskThreads.Begin();
         if (IsTickDue)
         {
-            TakeTurn();
+            RunTurn();
         }
     }
 
@@ -214,7 +214,7 @@ internal sealed class SimulatedProcess : IDisposable
         _folder.Dispose();
     }
 
-    private void TakeTurn()
+    private void RunTurn()
     {
         IReadOnlyDictionary<NodeId, string> peers = Replica.Peers;
         long tickDueMs = _driver.NextTickMs;

@@ -166,15 +166,15 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
         _entries.Add(entry);
         if (entry.Kind == EntryKind.Membership)
         {
-            TakeConfiguration(index, Membership.Decode(entry.Payload.Span, out _));
+            RecordConfiguration(index, Membership.Decode(entry.Payload.Span, out _));
         }
         else if (entry.Kind == EntryKind.Bootstrap)
         {
-            TakeConfiguration(index, BootstrapEntry.Decode(entry.Payload).Members);
+            RecordConfiguration(index, BootstrapEntry.Decode(entry.Payload).Members);
         }
     }
 
-    private void TakeConfiguration(ulong index, Membership membership)
+    private void RecordConfiguration(ulong index, Membership membership)
     {
         Configuration = (index, membership);
         _pastVoters.UnionWith(membership.Voters);

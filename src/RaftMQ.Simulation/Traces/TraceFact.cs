@@ -38,7 +38,7 @@ internal readonly record struct TraceFact(long At, int Node, TraceKind Kind, lon
         TraceKind.VoteAsked => ("from", "term", "last", "prevote"),
         TraceKind.VoteReply => ("from", "term", "granted", "prevote"),
         TraceKind.ReadAsked or TraceKind.ReadReply => ("from", "term", "index", ""),
-        TraceKind.TimeoutNow or TraceKind.TransferRefusal or TraceKind.OlderCopy or TraceKind.Certificate =>
+        TraceKind.TimeoutNow or TraceKind.TransferRefusal or TraceKind.OlderCopy or TraceKind.Bootstrap =>
             ("from", "term", "", ""),
         TraceKind.HistoryNotice => ("from", "term", "match", "left"),
         TraceKind.Batch => ("from", "", "run", "batch"),

@@ -25,7 +25,7 @@ internal enum TraceKind : byte
     TransferRefusal,
     OlderCopy,
     HistoryNotice,
-    Certificate,
+    Bootstrap,
     Install,
     InstallReply,
     Installed,

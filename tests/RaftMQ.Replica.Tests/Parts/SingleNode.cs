@@ -29,7 +29,7 @@ internal sealed class SingleNode : IReplicaPorts
     {
         var core = new RaftCore(new RaftOptions { Self = _self, Seed = 1 }, new RecoveredLog());
         Context = new ReplicaContext(options ?? Options, new ServerIdentity(_cluster, _self), core, new QueueEngine(), this);
-        Context.TakeTime(new TickInput(1_000, 1_700_000_000_000));
+        Context.UpdateTime(new TickInput(1_000, 1_700_000_000_000));
 
         var bootstrap = new BootstrapEntry(
             _cluster,
@@ -79,7 +79,7 @@ internal sealed class SingleNode : IReplicaPorts
     public LogEntry Apply(params ReadOnlySpan<QueueRequest> requests) => Apply(_entries.Next(requests));
 
     public void Pass(int milliseconds) =>
-        Context.TakeTime(new TickInput(Context.NowMs + milliseconds, Context.WallMs + milliseconds));
+        Context.UpdateTime(new TickInput(Context.NowMs + milliseconds, Context.WallMs + milliseconds));
 
     public bool Send(PeerMessage message) => true;
 

@@ -32,7 +32,7 @@ public sealed class HealthChecks
     [Theory]
     [InlineData(NodePhase.Recovering, false, "not-ready")]
     [InlineData(NodePhase.Uninitialised, false, "no-leader")]
-    [InlineData(NodePhase.AwaitingAdmission, true, "not-ready")]
+    [InlineData(NodePhase.AwaitingPromotion, true, "not-ready")]
     [InlineData(NodePhase.Removed, true, "not-a-member")]
     [InlineData(NodePhase.OlderCopy, true, "not-ready")]
     [InlineData(NodePhase.Stopping, true, "stopping")]

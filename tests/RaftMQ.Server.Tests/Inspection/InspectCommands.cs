@@ -174,7 +174,7 @@ public sealed class InspectCommands : IDisposable
             $$"""{"file":"{{NodeFolder.Copy}}","bytes":24376,"first":1,"last":15"""
             + ""","kind":"copy","entries":4,"sound":true,"within":null}""");
         document.RootElement.GetProperty("bodyFiles")[1].GetProperty("kind").GetString().ShouldBe("segment");
-        document.RootElement.GetProperty("log").GetProperty("beginsBehind").GetUInt64().ShouldBe(36UL);
+        document.RootElement.GetProperty("log").GetProperty("beginsAfter").GetUInt64().ShouldBe(36UL);
     }
 
     [Fact]

@@ -13,7 +13,7 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 public sealed class ReplacementsUnderKills
 {
     private const long Second = 1_000_000;
-    private const int EventsBehind = 5;
+    private const int EventsAfter = 5;
 
     public enum Role
     {
@@ -63,7 +63,7 @@ public sealed class ReplacementsUnderKills
         long before = replacement.Cluster.Events;
         replacement.Ask();
         replacement.Cluster.Run(() => replacement.IsDone, 10 * Second).ShouldBeTrue();
-        return replacement.Cluster.Events - before + EventsBehind;
+        return replacement.Cluster.Events - before + EventsAfter;
     }
 
     /// <summary>A cluster of three nodes, and a fourth node that replaces one of them.</summary>
