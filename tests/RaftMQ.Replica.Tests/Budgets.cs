@@ -25,54 +25,54 @@ public sealed class Budgets
     [InlineData(3)]
     public void A_leader_refuses_publishes_beyond_its_memory_budget_until_messages_are_consumed(int nodes)
     {
-        var world = new World(seed: 3, nodes, WithLittleMemory);
-        world.StartAndElect();
-        world.Do(1, CreateOrders).Outcome.ShouldBe(RequestOutcome.Replied);
-        uint asked = nodes == 1 ? 1 : world.Follower.Id;
+        var cluster = new TestCluster(seed: 3, nodes, WithLittleMemory);
+        cluster.StartAndElect();
+        cluster.Do(1, CreateOrders).Outcome.ShouldBe(RequestOutcome.Replied);
+        uint asked = nodes == 1 ? 1 : cluster.Follower.Id;
         int accepted = 0;
         OperationResult result;
-        while ((result = world.Do(asked, PublishOrder)).Outcome == RequestOutcome.Replied)
+        while ((result = cluster.Do(asked, PublishOrder)).Outcome == RequestOutcome.Replied)
         {
             (++accepted).ShouldBeLessThan(10_000);
-            world.Pass();
+            cluster.Pass();
         }
 
         accepted.ShouldBeInRange(100, 2_000);
         result.Outcome.ShouldBe(RequestOutcome.MemoryFull);
         result.Limit.ShouldBe(new LimitReached(NodeLimit.MemoryBudget, MemoryBudget));
-        LogIndex last = world.Leader!.Replica.Core.Log.Last.Index;
-        world.Do(asked, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
-        world.Do(asked, Ask.Create("more")).Outcome.ShouldBe(RequestOutcome.MemoryFull);
-        world.Leader!.Replica.Core.Log.Last.Index.ShouldBe(last, "nothing was proposed");
+        LogIndex last = cluster.Leader!.Replica.Core.Log.Last.Index;
+        cluster.Do(asked, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
+        cluster.Do(asked, Ask.Create("more")).Outcome.ShouldBe(RequestOutcome.MemoryFull);
+        cluster.Leader!.Replica.Core.Log.Last.Index.ShouldBe(last, "nothing was proposed");
 
         for (int i = 0; i < accepted / 2; i++)
         {
-            TakenMessage popped = world.Do(asked, PopOrders).Messages.ShouldHaveSingleItem();
-            world.Do(asked, Ask.Accept([popped.Delivery])).Outcome.ShouldBe(RequestOutcome.Replied);
+            TakenMessage popped = cluster.Do(asked, PopOrders).Messages.ShouldHaveSingleItem();
+            cluster.Do(asked, Ask.Accept([popped.Delivery])).Outcome.ShouldBe(RequestOutcome.Replied);
         }
 
-        world.Until(() => world.Do(asked, PublishOrder).Outcome == RequestOutcome.Replied);
-        world.Until(() => world.Running.Select(node => node.Replica.AppliedIndex).Distinct().Count() == 1);
-        world.Running.Select(node => node.Replica.Machine.StateHash).Distinct().Count().ShouldBe(1);
+        cluster.Until(() => cluster.Do(asked, PublishOrder).Outcome == RequestOutcome.Replied);
+        cluster.Until(() => cluster.Running.Select(node => node.Replica.AppliedIndex).Distinct().Count() == 1);
+        cluster.Running.Select(node => node.Replica.Machine.StateHash).Distinct().Count().ShouldBe(1);
     }
 
     [Fact]
     public void A_repeated_publish_is_accepted_beyond_the_budget()
     {
-        var world = new World(seed: 3, 3, WithLittleMemory);
-        WorldNode leader = world.StartAndElect();
-        world.Do(1, CreateOrders);
+        var cluster = new TestCluster(seed: 3, 3, WithLittleMemory);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
         QueueRequest keyed = Ask.Publish("orders", "an order"u8, "key");
-        OperationResult first = world.Do(1, keyed);
-        foreach (WorldNode node in world.Running)
+        OperationResult first = cluster.Do(1, keyed);
+        foreach (TestNode node in cluster.Running)
         {
             node.Replica.BufferBytes = MemoryBudget;
         }
 
-        world.Pass(50);
+        cluster.Pass(50);
         QueueRequest other = Ask.Publish("orders", "an order"u8, "another key");
-        world.Do(leader.Id, other).Outcome.ShouldBe(RequestOutcome.MemoryFull);
-        OperationResult again = world.Do(leader.Id, keyed);
+        cluster.Do(leader.Id, other).Outcome.ShouldBe(RequestOutcome.MemoryFull);
+        OperationResult again = cluster.Do(leader.Id, keyed);
 
         (again.Outcome, again.Reply.Message).ShouldBe((RequestOutcome.Replied, first.Reply.Message));
     }
@@ -80,65 +80,65 @@ public sealed class Budgets
     [Fact]
     public void Buffers_for_requests_count_as_memory()
     {
-        var world = new World(seed: 3, 1, WithLittleMemory);
-        WorldNode leader = world.StartAndElect();
-        world.Do(1, CreateOrders);
+        var cluster = new TestCluster(seed: 3, 1, WithLittleMemory);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
         leader.Replica.BufferBytes = MemoryBudget;
 
-        world.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
+        cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
 
         leader.Replica.BufferBytes = 0;
-        world.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
+        cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
     [Fact]
     public void A_leader_beyond_its_memory_budget_transfers_leadership_to_a_node_with_free_memory()
     {
         int made = 0;
-        var world = new World(seed: 3, 3, options => ++made == 1 ? WithLittleMemory(options) : options);
-        world.StartAndElect();
-        world.Do(1, CreateOrders);
-        world.Leader!.Replica.Core.TransferLeadership(new NodeId(1));
-        world.Until(() => world.Leader?.Id == 1);
+        var cluster = new TestCluster(seed: 3, 3, options => ++made == 1 ? WithLittleMemory(options) : options);
+        cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
+        cluster.Leader!.Replica.Core.TransferLeadership(new NodeId(1));
+        cluster.Until(() => cluster.Leader?.Id == 1);
 
-        world.Until(() =>
+        cluster.Until(() =>
         {
-            world.Submit(1, PublishOrder);
-            world.Settle();
-            return world.Leader?.Id != 1;
+            cluster.Submit(1, PublishOrder);
+            cluster.Settle();
+            return cluster.Leader?.Id != 1;
         });
 
-        world.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
-        world[1].Reports.OfType<LeaderFull>().ShouldContain(report => !report.IsDisk);
+        cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
+        cluster[1].Reports.OfType<LeaderFull>().ShouldContain(report => !report.IsDisk);
     }
 
     [Fact]
     public void A_leader_whose_buffers_exceed_the_memory_budget_stays_leader()
     {
-        var world = new World(seed: 3, 3, WithLittleMemory);
-        WorldNode leader = world.StartAndElect();
-        world.Do(1, CreateOrders);
+        var cluster = new TestCluster(seed: 3, 3, WithLittleMemory);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
 
         leader.Replica.BufferBytes = MemoryBudget;
-        world.Pass(200);
+        cluster.Pass(200);
 
-        world.Leader.ShouldBe(leader);
-        world.Do(world.Follower.Id, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
+        cluster.Leader.ShouldBe(leader);
+        cluster.Do(cluster.Follower.Id, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
     }
 
     [Fact]
     public void If_fewer_than_a_majority_have_space_the_refusal_says_how_many_nodes_need_it()
     {
-        var world = new World(seed: 3, 3, WithLittleMemory);
-        WorldNode leader = world.StartAndElect();
-        world.Do(1, CreateOrders);
-        foreach (WorldNode follower in world.Running.Where(node => node != leader))
+        var cluster = new TestCluster(seed: 3, 3, WithLittleMemory);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
+        foreach (TestNode follower in cluster.Running.Where(node => node != leader))
         {
             follower.Replica.BufferBytes = MemoryBudget;
         }
 
-        world.Pass(50);
-        OperationResult result = world.Do(leader.Id, PublishOrder);
+        cluster.Pass(50);
+        OperationResult result = cluster.Do(leader.Id, PublishOrder);
 
         (result.Outcome, result.Limit).ShouldBe((RequestOutcome.DiskFull, new LimitReached(NodeLimit.NodesWithRoom, 2)));
     }
@@ -148,13 +148,13 @@ public sealed class Budgets
     [InlineData(null, NodeLimit.Disk, 0)]
     public void A_refusal_says_whether_the_disk_or_its_budget_is_full(int? budget, NodeLimit limit, long value)
     {
-        var world = new World(seed: 3, 1);
-        WorldNode leader = world.StartAndElect();
-        world.Do(1, CreateOrders);
+        var cluster = new TestCluster(seed: 3, 1);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
         leader.DiskIsHeld = true;
         leader.Handle(new DiskSpaceInput(WalSpace.Ample, 0, budget));
 
-        OperationResult result = world.Do(1, PublishOrder);
+        OperationResult result = cluster.Do(1, PublishOrder);
 
         (result.Outcome, result.Limit).ShouldBe((RequestOutcome.DiskFull, new LimitReached(limit, value)));
     }
@@ -187,36 +187,36 @@ public sealed class Budgets
     public void A_folder_above_a_lowered_budget_is_freed_by_consuming()
     {
         const int Messages = 8_000;
-        var world = new World(seed: 12, nodes: 1);
-        WorldNode node = world.StartAndElect();
-        world.Do(1, CreateOrders);
+        var cluster = new TestCluster(seed: 12, nodes: 1);
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
         for (int i = 0; i < Messages; i++)
         {
-            world.Do(1, PublishOrder);
+            cluster.Do(1, PublishOrder);
         }
 
         long snapshotBytes = node.Replica.Machine.MostSnapshotBytes;
         snapshotBytes.ShouldBeGreaterThan(
-            3 * WorldNode.WalOptions.SegmentBytes, "a snapshot needs more space than the reserve has");
+            3 * TestNode.WalOptions.SegmentBytes, "a snapshot needs more space than the reserve has");
         node.Kill();
-        node.DiskBudgetBytes = 8 * WorldNode.WalOptions.SegmentBytes;
+        node.DiskBudgetBytes = 8 * TestNode.WalOptions.SegmentBytes;
         node.Disk.UsedBytes.ShouldBeGreaterThan(node.DiskBudgetBytes.Value);
         node.Start();
-        world.Until(() => world.Leader is not null);
-        world.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.DiskFull);
+        cluster.Until(() => cluster.Leader is not null);
+        cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.DiskFull);
 
         for (int i = 0; i < Messages; i++)
         {
-            world.Until(() => IsDone(PopOrders));
+            cluster.Until(() => IsDone(PopOrders));
         }
 
-        world.Until(() => IsDone(PublishOrder));
+        cluster.Until(() => IsDone(PublishOrder));
         node.Disk.UsedBytes.ShouldBeLessThanOrEqualTo(node.DiskBudgetBytes.Value);
 
         bool IsDone(QueueRequest request)
         {
             node.RestDisk();
-            return world.Do(1, request).Outcome == RequestOutcome.Replied;
+            return cluster.Do(1, request).Outcome == RequestOutcome.Replied;
         }
     }
 
@@ -229,25 +229,25 @@ public sealed class Budgets
     {
         // A pop that is synced alone needs more log than the message that it frees. The snapshot is
         // larger than a segment.
-        var world = new World(seed: 12, nodes: 1);
-        WorldNode node = world[1];
-        node.Disk.CapacityBytes = segments * WorldNode.WalOptions.SegmentBytes;
-        world.StartAndElect();
-        world.Do(1, CreateOrders);
+        var cluster = new TestCluster(seed: 12, nodes: 1);
+        TestNode node = cluster[1];
+        node.Disk.CapacityBytes = segments * TestNode.WalOptions.SegmentBytes;
+        cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
         int accepted = 0;
         for (int refused = 0; refused < 20; refused++)
         {
-            while (IsDone(world, PublishOrder))
+            while (IsDone(cluster, PublishOrder))
             {
                 accepted++;
             }
 
-            world.Pass(100);
+            cluster.Pass(100);
         }
 
         accepted.ShouldBeGreaterThan(segments * 30);
-        PopOneByOne(world, accepted, restarts);
-        world.Until(() => IsDone(world, PublishOrder));
+        PopOneByOne(cluster, accepted, restarts);
+        cluster.Until(() => IsDone(cluster, PublishOrder));
     }
 
     [Theory]
@@ -256,41 +256,41 @@ public sealed class Budgets
     [InlineData(1_500, true)]
     public void A_disk_without_any_free_space_is_freed_by_consuming_small_messages_one_by_one(int messages, bool restarts)
     {
-        int segmentBytes = WorldNode.WalOptions.SegmentBytes;
-        var world = new World(seed: 13, nodes: 1, options => options with { SnapshotLogBytes = 4 * segmentBytes });
-        WorldNode node = world.StartAndElect();
-        world.Do(1, CreateOrders);
+        int segmentBytes = TestNode.WalOptions.SegmentBytes;
+        var cluster = new TestCluster(seed: 13, nodes: 1, options => options with { SnapshotLogBytes = 4 * segmentBytes });
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, CreateOrders);
         for (int i = 0; i < messages; i++)
         {
-            world.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
+            cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
         }
 
         // Another program uses all free space.
         node.Disk.CapacityBytes = node.Disk.UsedBytes;
-        PopOneByOne(world, messages, restarts);
-        world.Until(() => IsDone(world, PublishOrder));
+        PopOneByOne(cluster, messages, restarts);
+        cluster.Until(() => IsDone(cluster, PublishOrder));
     }
 
     /// <summary>Consumes all messages of node 1. It may restart four times meanwhile.</summary>
-    private static void PopOneByOne(World world, int messages, bool restarts)
+    private static void PopOneByOne(TestCluster cluster, int messages, bool restarts)
     {
         for (int popped = 0; popped < messages; popped++)
         {
             if (restarts && popped % (messages / 4) == messages / 8)
             {
-                world[1].Kill();
-                world[1].Start();
-                world.Until(() => world.Leader is not null);
+                cluster[1].Kill();
+                cluster[1].Start();
+                cluster.Until(() => cluster.Leader is not null);
             }
 
-            world.Until(() => IsDone(world, PopOrders));
+            cluster.Until(() => IsDone(cluster, PopOrders));
         }
     }
 
-    private static bool IsDone(World world, QueueRequest request)
+    private static bool IsDone(TestCluster cluster, QueueRequest request)
     {
-        world[1].RestDisk();
-        return world.Do(1, request).Outcome == RequestOutcome.Replied;
+        cluster[1].RestDisk();
+        return cluster.Do(1, request).Outcome == RequestOutcome.Replied;
     }
 
     /// <summary>

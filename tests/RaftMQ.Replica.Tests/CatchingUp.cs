@@ -21,67 +21,67 @@ public sealed class CatchingUp
     [Fact]
     public void A_restarted_follower_is_caught_up_only_when_it_has_applied_all_committed_entries()
     {
-        World world = WithOneAway(seed: 71, SmallWindow, isCut: false, out WorldNode leader, out WorldNode away);
+        TestCluster cluster = WithOneAway(seed: 71, SmallWindow, isCut: false, out TestNode leader, out TestNode away);
         away.Start();
         away.Replica.IsCaughtUp.ShouldBeFalse("it has heard nobody");
         away.DiskIsHeld = true;
 
         // Its disk is held, so it acknowledges nothing. The leader sends only the entries that fit
         // into its window.
-        world.Until(() => away.Replica.AppliedIndex > LogIndex.Zero);
-        world.Pass(20);
+        cluster.Until(() => away.Replica.AppliedIndex > LogIndex.Zero);
+        cluster.Pass(20);
         away.Replica.AppliedIndex.ShouldBeLessThan(leader.Replica.Core.CommitIndex);
         away.Replica.Core.CommitIndex.ShouldBe(away.Replica.AppliedIndex);
         (away.Replica.IsMember, away.Replica.IsCaughtUp).ShouldBe((true, false));
 
         away.DiskIsHeld = false;
-        world.Until(() => away.Replica.IsCaughtUp);
+        cluster.Until(() => away.Replica.IsCaughtUp);
         away.Replica.AppliedIndex.ShouldBe(leader.Replica.Core.CommitIndex);
     }
 
     [Fact]
     public void Nobody_is_caught_up_before_the_leader_has_committed_in_its_own_term()
     {
-        var world = new World(seed: 72, nodes: 3);
-        world.StartAndElect().Kill();
-        WorldNode[] left = [.. world.Running];
+        var cluster = new TestCluster(seed: 72, nodes: 3);
+        cluster.StartAndElect().Kill();
+        TestNode[] left = [.. cluster.Running];
         left.ShouldAllBe(node => node.Replica.IsCaughtUp);
         Array.ForEach(left, node => node.DiskIsHeld = true);
-        world.Until(() => left.Any(node => node.Replica.Core.VotedFor == node.Replica.Identity.Server));
-        WorldNode candidate = left.First(node => node.Replica.Core.VotedFor == node.Replica.Identity.Server);
-        WorldNode voter = left.First(node => node != candidate);
+        cluster.Until(() => left.Any(node => node.Replica.Core.VotedFor == node.Replica.Identity.Server));
+        TestNode candidate = left.First(node => node.Replica.Core.VotedFor == node.Replica.Identity.Server);
+        TestNode voter = left.First(node => node != candidate);
 
         // The new leader has its first entry only in memory, so the entry has no majority.
         candidate.DiskIsHeld = false;
-        world.Settle();
+        cluster.Settle();
         candidate.DiskIsHeld = true;
         voter.DiskIsHeld = false;
-        world.Settle();
-        world.Leader.ShouldBe(candidate);
+        cluster.Settle();
+        cluster.Leader.ShouldBe(candidate);
         voter.Replica.Core.Leader.ShouldBe(candidate.Replica.Identity.Server);
         voter.Replica.AppliedIndex.ShouldBe(candidate.Replica.Core.CommitIndex);
         left.ShouldAllBe(node => !node.Replica.IsCaughtUp);
 
         candidate.DiskIsHeld = false;
-        world.Until(() => left.All(node => node.Replica.IsCaughtUp));
+        cluster.Until(() => left.All(node => node.Replica.IsCaughtUp));
         candidate.Replica.Core.HasCommittedInOwnTerm.ShouldBeTrue();
     }
 
     [Fact]
     public void A_follower_that_receives_a_snapshot_is_caught_up_only_with_the_entries_after_it()
     {
-        World world = WithOneAway(seed: 73, OftenSnapshots, isCut: true, out WorldNode leader, out WorldNode away);
+        TestCluster cluster = WithOneAway(seed: 73, OftenSnapshots, isCut: true, out TestNode leader, out TestNode away);
         away.Replica.AppliedIndex.ShouldBeLessThan(leader.Replica.Core.Log.Base.Index);
 
         // The leader's disk does not read the snapshot yet.
         leader.DiskIsHeld = true;
-        world.Heal();
-        world.Until(() => away.Replica.Core.Leader == leader.Replica.Identity.Server);
+        cluster.Heal();
+        cluster.Until(() => away.Replica.Core.Leader == leader.Replica.Identity.Server);
         away.Replica.Core.IsCatchingUpBySnapshot.ShouldBeFalse();
         away.Replica.IsCaughtUp.ShouldBeFalse();
 
         leader.DiskIsHeld = false;
-        world.Until(
+        cluster.Until(
             () =>
             {
                 (away.Replica.IsCaughtUp && away.Replica.AppliedIndex < leader.Replica.Core.CommitIndex).ShouldBeFalse();
@@ -94,33 +94,33 @@ public sealed class CatchingUp
     [Fact]
     public void An_isolated_follower_is_caught_up_again_when_it_has_the_missed_entries()
     {
-        World world = WithOneAway(seed: 74, SmallWindow, isCut: true, out WorldNode leader, out WorldNode away);
+        TestCluster cluster = WithOneAway(seed: 74, SmallWindow, isCut: true, out TestNode leader, out TestNode away);
         LogIndex had = away.Replica.AppliedIndex;
         (away.Replica.IsCaughtUp, leader.Replica.IsCaughtUp).ShouldBe((false, true));
 
         away.DiskIsHeld = true;
-        world.Heal();
-        world.Until(() => away.Replica.AppliedIndex > had);
-        world.Pass(20);
+        cluster.Heal();
+        cluster.Until(() => away.Replica.AppliedIndex > had);
+        cluster.Pass(20);
         away.Replica.IsCaughtUp.ShouldBeFalse();
 
         away.DiskIsHeld = false;
-        world.Until(() => away.Replica.IsCaughtUp);
+        cluster.Until(() => away.Replica.IsCaughtUp);
         away.Replica.AppliedIndex.ShouldBe(leader.Replica.Core.CommitIndex);
     }
 
     [Fact]
     public void A_follower_with_all_entries_and_a_stalled_disk_is_not_caught_up()
     {
-        var world = new World(seed: 75, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode follower = world.Nodes.First(node => node != leader);
-        world.Until(() => follower.Replica.IsCaughtUp);
+        var cluster = new TestCluster(seed: 75, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode follower = cluster.Nodes.First(node => node != leader);
+        cluster.Until(() => follower.Replica.IsCaughtUp);
         follower.DiskIsHeld = true;
-        world.Do(leader.Id, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
-        world.Pass(20);
+        cluster.Do(leader.Id, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
+        cluster.Pass(20);
         follower.Replica.IsCaughtUp.ShouldBeTrue("a disk may take a moment");
-        world.Pass(100);
+        cluster.Pass(100);
 
         follower.Replica.AppliedIndex.ShouldBe(leader.Replica.AppliedIndex);
         follower.Replica.IsCaughtUp.ShouldBeFalse();
@@ -129,49 +129,49 @@ public sealed class CatchingUp
     [Fact]
     public void A_learner_with_all_entries_is_not_caught_up()
     {
-        var world = new World(seed: 77, nodes: 2, initialMembers: 1);
-        WorldNode learner = world[2];
-        world[1].Start();
-        world.Until(() => world.Leader is not null);
+        var cluster = new TestCluster(seed: 77, nodes: 2, initialMembers: 1);
+        TestNode learner = cluster[2];
+        cluster[1].Start();
+        cluster.Until(() => cluster.Leader is not null);
         learner.Start();
-        world.Change(new MemberAddition(World.MemberOf(2)));
-        world.Until(() => learner.Replica.Identity.Cluster.IsSet);
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(2)));
+        cluster.Until(() => learner.Replica.Identity.Cluster.IsSet);
         learner.DiskIsHeld = true;
-        world.Until(() => learner.Replica.AppliedIndex > LogIndex.Zero);
+        cluster.Until(() => learner.Replica.AppliedIndex > LogIndex.Zero);
 
         (learner.Replica.AppliedIndex, learner.Replica.Core.Leader).ShouldBe(
-            (world[1].Replica.AppliedIndex, world[1].Replica.Identity.Server));
+            (cluster[1].Replica.AppliedIndex, cluster[1].Replica.Identity.Server));
         (learner.Replica.IsMember, learner.Replica.IsCaughtUp).ShouldBe((false, false));
 
         learner.DiskIsHeld = false;
-        world.Until(() => learner.Replica.IsCaughtUp);
+        cluster.Until(() => learner.Replica.IsCaughtUp);
         learner.Replica.IsMember.ShouldBeTrue();
     }
 
     [Fact]
     public void A_node_on_its_own_is_caught_up_when_it_leads()
     {
-        var world = new World(seed: 76, nodes: 1);
-        world.StartAndElect().Replica.IsCaughtUp.ShouldBeTrue();
+        var cluster = new TestCluster(seed: 76, nodes: 1);
+        cluster.StartAndElect().Replica.IsCaughtUp.ShouldBeTrue();
     }
 
     /// <summary>
     /// Three replicas, of which a follower lacks the last 300 messages: it is down, or cut off.
     /// </summary>
-    private static World WithOneAway(
+    private static TestCluster WithOneAway(
         int seed,
         Func<ReplicaOptions, ReplicaOptions> configure,
         bool isCut,
-        out WorldNode leader,
-        out WorldNode away)
+        out TestNode leader,
+        out TestNode away)
     {
-        var world = new World(seed, nodes: 3, configure);
-        WorldNode leads = leader = world.StartAndElect();
-        away = world.Nodes.First(node => node != leads);
-        world.Do(leader.Id, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
+        var cluster = new TestCluster(seed, nodes: 3, configure);
+        TestNode leads = leader = cluster.StartAndElect();
+        away = cluster.Nodes.First(node => node != leads);
+        cluster.Do(leader.Id, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
         if (isCut)
         {
-            world.Isolate(away.Id);
+            cluster.Isolate(away.Id);
         }
         else
         {
@@ -180,17 +180,17 @@ public sealed class CatchingUp
 
         for (int i = 0; i < 300; i++)
         {
-            world
+            cluster
                 .Do(leader.Id, Ask.Publish("orders", Encoding.UTF8.GetBytes("message " + i)))
                 .Reply.Refusal.ShouldBe(Refusal.None);
             if (i == 150)
             {
-                world.PassSnapshotPatience();
+                cluster.PassSnapshotPatience();
             }
         }
 
-        world.Pass(100);
-        world.Leader.ShouldBe(leader);
-        return world;
+        cluster.Pass(100);
+        cluster.Leader.ShouldBe(leader);
+        return cluster;
     }
 }

@@ -16,40 +16,40 @@ public sealed class Changes
     [InlineData(3)]
     public void A_cluster_grows_from_one_to_five_and_shrinks_to_one_and_keeps_every_message(int seed)
     {
-        var world = new World(seed, nodes: 5, initialMembers: 1);
-        world[1].Start();
-        world.Until(() => world.Leader is not null);
-        world.StartAll();
+        var cluster = new TestCluster(seed, nodes: 5, initialMembers: 1);
+        cluster[1].Start();
+        cluster.Until(() => cluster.Leader is not null);
+        cluster.StartAll();
         var published = new List<string>();
-        world.Do(1, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
+        cluster.Do(1, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
 
         for (uint id = 2; id <= 5; id++)
         {
-            world.Change(new MemberAddition(World.MemberOf(id)));
-            PublishUntil(world, published, () => world.Votes([.. Enumerable.Range(1, (int)id).Select(each => (uint)each)]));
+            cluster.Change(new MemberAddition(TestCluster.MemberOf(id)));
+            PublishUntil(cluster, published, () => cluster.Votes([.. Enumerable.Range(1, (int)id).Select(each => (uint)each)]));
         }
 
         for (uint id = 1; id <= 4; id++)
         {
-            world.Change(new MemberRemoval(new NodeId(id)));
-            PublishUntil(world, published, () =>
-                world.Votes([.. Enumerable.Range((int)id + 1, 5 - (int)id).Select(each => (uint)each)]));
-            world.Until(() => world[id].Reports.OfType<NodeRemoved>().Any());
-            PendingOperation asked = world.Submit(id, Ask.Pop("orders"));
+            cluster.Change(new MemberRemoval(new NodeId(id)));
+            PublishUntil(cluster, published, () =>
+                cluster.Votes([.. Enumerable.Range((int)id + 1, 5 - (int)id).Select(each => (uint)each)]));
+            cluster.Until(() => cluster[id].Reports.OfType<NodeRemoved>().Any());
+            PendingOperation asked = cluster.Submit(id, Ask.Pop("orders"));
 
             // On a removed node, requests do not wait for a leader. A removed leader refuses them
             // after an election timeout at the latest.
-            world.Until(() => asked.HasEnded, atMostTicks: 60);
+            cluster.Until(() => asked.HasEnded, atMostTicks: 60);
             asked.Result.Outcome.ShouldBe(RequestOutcome.NoLeader);
-            world[id].Kill();
+            cluster[id].Kill();
         }
 
         foreach (string message in published)
         {
-            Pop(world, 5).ShouldBe(message);
+            Pop(cluster, 5).ShouldBe(message);
         }
 
-        world.Do(5, Ask.Pop("orders")).ShouldHaveFoundNothing();
+        cluster.Do(5, Ask.Pop("orders")).ShouldHaveFoundNothing();
     }
 
     [Theory]
@@ -57,110 +57,110 @@ public sealed class Changes
     [InlineData(2)]
     public void A_replacement_takes_the_place_of_another_in_one_step(int seed)
     {
-        var world = new World(seed, nodes: 4, initialMembers: 3);
+        var cluster = new TestCluster(seed, nodes: 4, initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
-            world[id].Start();
+            cluster[id].Start();
         }
 
-        world.Until(() => world.Votes(1, 2, 3) && world.Leader is not null);
-        uint leaves = world.Leader!.Id;
+        cluster.Until(() => cluster.Votes(1, 2, 3) && cluster.Leader is not null);
+        uint leaves = cluster.Leader!.Id;
         var sizes = new List<int>();
-        world.Change(new MemberReplacement(new NodeId(leaves), World.MemberOf(4)));
-        world.Pass(100);
-        world.Votes(1, 2, 3).ShouldBeFalse("a learner is a member");
-        world.Leader!.Replica.Core.Membership!.Voters.Count.ShouldBe(3, "the newcomer is not even there");
-        Refusal(world, new MemberAddition(World.MemberOf(4)))
+        cluster.Change(new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(4)));
+        cluster.Pass(100);
+        cluster.Votes(1, 2, 3).ShouldBeFalse("a learner is a member");
+        cluster.Leader!.Replica.Core.Membership!.Voters.Count.ShouldBe(3, "the newcomer is not even there");
+        Refusal(cluster, new MemberAddition(TestCluster.MemberOf(4)))
             .ShouldBe($"node 4 is already replacing node {leaves}; remove node 4 first, or wait");
 
-        world[4].Start();
-        world.Until(() =>
+        cluster[4].Start();
+        cluster.Until(() =>
         {
-            sizes.Add(world.Leader?.Replica.Core.Membership!.NewVoters.Count ?? 3);
-            return world.Votes([.. new uint[] { 1, 2, 3, 4 }.Where(id => id != leaves)]);
+            sizes.Add(cluster.Leader?.Replica.Core.Membership!.NewVoters.Count ?? 3);
+            return cluster.Votes([.. new uint[] { 1, 2, 3, 4 }.Where(id => id != leaves)]);
         });
         sizes.ShouldAllBe(size => size == 3);
-        world.Until(() => world[leaves].Reports.OfType<NodeRemoved>().Any());
-        world.Change(new MemberReplacement(new NodeId(leaves), World.MemberOf(4)));
+        cluster.Until(() => cluster[leaves].Reports.OfType<NodeRemoved>().Any());
+        cluster.Change(new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(4)));
     }
 
     [Fact]
     public void A_node_has_at_most_one_replacement_and_none_after_its_removal()
     {
-        World world = StartThreeOf(seed: 14, nodes: 4);
-        uint leaves = world.Running.First(node => node != world.Leader).Id;
-        world.Change(new MemberReplacement(new NodeId(leaves), World.MemberOf(4)));
-        Refusal(world, new MemberReplacement(new NodeId(leaves), World.MemberOf(5)))
+        TestCluster cluster = StartThreeOf(seed: 14, nodes: 4);
+        uint leaves = cluster.Running.First(node => node != cluster.Leader).Id;
+        cluster.Change(new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(4)));
+        Refusal(cluster, new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(5)))
             .ShouldBe($"node 4 is already replacing node {leaves}; remove that one first");
-        Refusal(world, new MemberReplacement(new NodeId(leaves), World.MemberOf(4) with { PeerAddress = "elsewhere:1" }))
+        Refusal(cluster, new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(4) with { PeerAddress = "elsewhere:1" }))
             .ShouldBe(AlreadyAt(4, peer: "elsewhere:1"));
-        uint stays = world.Leader!.Id;
-        Refusal(world, new MemberReplacement(new NodeId(stays), World.MemberOf(4)))
+        uint stays = cluster.Leader!.Id;
+        Refusal(cluster, new MemberReplacement(new NodeId(stays), TestCluster.MemberOf(4)))
             .ShouldBe($"node 4 is a member already and does not replace node {stays}; remove node 4 first, and ask again");
-        world.Change(new MemberRemoval(new NodeId(leaves)));
-        world.Until(() => world.Leader?.Replica.Core.Membership is { IsJoint: false, Voters.Count: 2 });
-        world.Leader!.Replica.Core.Membership!.Find(new NodeId(4))!.Replaces.ShouldBe(default);
-        Refusal(world, new MemberReplacement(new NodeId(leaves), World.MemberOf(4))).ShouldBeNull("it is on its way");
+        cluster.Change(new MemberRemoval(new NodeId(leaves)));
+        cluster.Until(() => cluster.Leader?.Replica.Core.Membership is { IsJoint: false, Voters.Count: 2 });
+        cluster.Leader!.Replica.Core.Membership!.Find(new NodeId(4))!.Replaces.ShouldBe(default);
+        Refusal(cluster, new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(4))).ShouldBeNull("it is on its way");
     }
 
     [Fact]
     public void The_next_leader_completes_a_change_of_a_failed_leader()
     {
-        World world = StartThreeOf(seed: 7, nodes: 4);
-        world.Change(new MemberAddition(World.MemberOf(4)));
-        world.Leader!.Kill();
-        world[4].Start();
-        world.Until(() => world[4].Replica.IsMember);
-        world.StartAll();
-        world.Until(() => world.Votes(1, 2, 3, 4));
+        TestCluster cluster = StartThreeOf(seed: 7, nodes: 4);
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster.Leader!.Kill();
+        cluster[4].Start();
+        cluster.Until(() => cluster[4].Replica.IsMember);
+        cluster.StartAll();
+        cluster.Until(() => cluster.Votes(1, 2, 3, 4));
     }
 
     [Fact]
     public void A_repeated_change_has_no_effect_and_an_invalid_one_is_refused_with_a_reason()
     {
-        World world = StartThreeOf(seed: 8, nodes: 4);
-        LogIndex last = world.Leader!.Replica.Core.Log.Last.Index;
-        Refusal(world, new MemberAddition(World.MemberOf(1))).ShouldBeNull();
-        Refusal(world, new MemberAddition(World.MemberOf(1) with { PeerAddress = "elsewhere:1" }))
+        TestCluster cluster = StartThreeOf(seed: 8, nodes: 4);
+        LogIndex last = cluster.Leader!.Replica.Core.Log.Last.Index;
+        Refusal(cluster, new MemberAddition(TestCluster.MemberOf(1))).ShouldBeNull();
+        Refusal(cluster, new MemberAddition(TestCluster.MemberOf(1) with { PeerAddress = "elsewhere:1" }))
             .ShouldBe(AlreadyAt(1, peer: "elsewhere:1"));
-        Refusal(world, new MemberAddition(World.MemberOf(4) with { ClientAddress = "PEER2:1" }))
+        Refusal(cluster, new MemberAddition(TestCluster.MemberOf(4) with { ClientAddress = "PEER2:1" }))
             .ShouldBe("node 2 is a member at peer2:1 for peers and client2:1 for clients; choose other addresses");
-        Refusal(world, new MemberMove(new NodeId(1), "peer3:1", "client1:1"))
+        Refusal(cluster, new MemberMove(new NodeId(1), "peer3:1", "client1:1"))
             .ShouldBe("node 3 is a member at peer3:1 for peers and client3:1 for clients; choose other addresses");
-        Refusal(world, new MemberRemoval(new NodeId(9))).ShouldBeNull();
-        Refusal(world, new MemberReplacement(new NodeId(9), World.MemberOf(4)))
+        Refusal(cluster, new MemberRemoval(new NodeId(9))).ShouldBeNull();
+        Refusal(cluster, new MemberReplacement(new NodeId(9), TestCluster.MemberOf(4)))
             .ShouldBe("node 9 is not a voter of this cluster; see raftmq cluster status");
-        Refusal(world, new MemberReplacement(new NodeId(1), World.MemberOf(1)))!.ShouldStartWith("node 1 cannot replace itself");
-        Refusal(world, new MemberReplacement(new NodeId(1), World.MemberOf(2))).ShouldBe(
+        Refusal(cluster, new MemberReplacement(new NodeId(1), TestCluster.MemberOf(1)))!.ShouldStartWith("node 1 cannot replace itself");
+        Refusal(cluster, new MemberReplacement(new NodeId(1), TestCluster.MemberOf(2))).ShouldBe(
             "node 2 is a member already and does not replace node 1; to only remove node 1: raftmq cluster remove 1");
-        Refusal(world, new MemberReplacement(new NodeId(9), World.MemberOf(2))).ShouldBeNull("nothing has to change");
-        Refusal(world, new MemberReplacement(new NodeId(9), World.MemberOf(2) with { ClientAddress = "elsewhere:1" }))
+        Refusal(cluster, new MemberReplacement(new NodeId(9), TestCluster.MemberOf(2))).ShouldBeNull("nothing has to change");
+        Refusal(cluster, new MemberReplacement(new NodeId(9), TestCluster.MemberOf(2) with { ClientAddress = "elsewhere:1" }))
             .ShouldBe(AlreadyAt(2, client: "elsewhere:1"));
-        Refusal(world, new MemberMove(new NodeId(9), "a:1", "b:1"))
+        Refusal(cluster, new MemberMove(new NodeId(9), "a:1", "b:1"))
             .ShouldBe("node 9 is not a member of this cluster; see raftmq cluster status");
-        Refusal(world, new MemberMove(new NodeId(1), "peer1:1", "client1:1")).ShouldBeNull();
-        world.Leader!.Replica.Core.Log.Last.Index.ShouldBe(last, "nothing was written");
+        Refusal(cluster, new MemberMove(new NodeId(1), "peer1:1", "client1:1")).ShouldBeNull();
+        cluster.Leader!.Replica.Core.Log.Last.Index.ShouldBe(last, "nothing was written");
 
-        WorldNode follower = world.Running.First(node => node != world.Leader);
+        TestNode follower = cluster.Running.First(node => node != cluster.Leader);
         PendingChange asked = follower.Change(new MemberRemoval(new NodeId(1)));
-        world.Until(() => asked.HasEnded);
-        (asked.Result.Outcome, asked.Result.Leader).ShouldBe((ChangeOutcome.NotLeader, new NodeId(world.Leader!.Id)));
+        cluster.Until(() => asked.HasEnded);
+        (asked.Result.Outcome, asked.Result.Leader).ShouldBe((ChangeOutcome.NotLeader, new NodeId(cluster.Leader!.Id)));
     }
 
     [Fact]
     public void A_change_that_waits_for_another_change_does_not_report_its_earlier_reason()
     {
-        World world = StartThreeOf(seed: 14, nodes: 3);
-        WorldNode leader = world.Leader!;
-        WorldNode[] followers = [.. world.Running.Where(node => node != leader)];
+        TestCluster cluster = StartThreeOf(seed: 14, nodes: 3);
+        TestNode leader = cluster.Leader!;
+        TestNode[] followers = [.. cluster.Running.Where(node => node != leader)];
         followers[0].Kill();
-        world.Until(() => leader.Replica.Core.Peers.Any(peer => !leader.Replica.Core.IsActive(peer)));
+        cluster.Until(() => leader.Replica.Core.Peers.Any(peer => !leader.Replica.Core.IsActive(peer)));
         PendingChange asked = leader.Change(new MemberRemoval(new NodeId(followers[1].Id)));
-        world.Until(() => asked.Reason is not null);
+        cluster.Until(() => asked.Reason is not null);
         followers[1].DiskIsHeld = true;
         leader.Change(new MemberMove(new NodeId(leader.Id), "elsewhere:1", "client:1"));
 
-        world.Until(() => asked.HasEnded);
+        cluster.Until(() => asked.HasEnded);
 
         (asked.Result.Outcome, asked.Reason).ShouldBe((ChangeOutcome.Busy, null));
     }
@@ -168,150 +168,150 @@ public sealed class Changes
     [Fact]
     public void A_removal_is_refused_if_too_few_of_the_remaining_voters_answer()
     {
-        World world = StartThreeOf(seed: 13, nodes: 3);
-        WorldNode[] followers = [.. world.Running.Where(node => node != world.Leader)];
+        TestCluster cluster = StartThreeOf(seed: 13, nodes: 3);
+        TestNode[] followers = [.. cluster.Running.Where(node => node != cluster.Leader)];
         followers[0].Kill();
-        world.Until(() => world.Leader!.Replica.Core.Peers.Any(peer => !world.Leader.Replica.Core.IsActive(peer)));
-        PendingChange asked = world.Leader!.Change(new MemberRemoval(new NodeId(followers[1].Id)));
-        world.Until(() => asked.HasEnded);
+        cluster.Until(() => cluster.Leader!.Replica.Core.Peers.Any(peer => !cluster.Leader.Replica.Core.IsActive(peer)));
+        PendingChange asked = cluster.Leader!.Change(new MemberRemoval(new NodeId(followers[1].Id)));
+        cluster.Until(() => asked.HasEnded);
         (asked.Result.Outcome, asked.Reason).ShouldBe(
             (ChangeOutcome.TooFewVoters, "of the 2 future voters, fewer than a majority answer at the moment"));
-        Refusal(world, new MemberRemoval(new NodeId(followers[0].Id))).ShouldBeNull();
-        world.Until(() => world.Votes([.. new[] { world.Leader!.Id, followers[1].Id }.Order()]));
+        Refusal(cluster, new MemberRemoval(new NodeId(followers[0].Id))).ShouldBeNull();
+        cluster.Until(() => cluster.Votes([.. new[] { cluster.Leader!.Id, followers[1].Id }.Order()]));
     }
 
     [Fact]
     public void The_last_voter_cannot_be_removed()
     {
-        var world = new World(seed: 9, nodes: 1);
-        world.StartAndElect();
-        Refusal(world, new MemberRemoval(new NodeId(1)))
+        var cluster = new TestCluster(seed: 9, nodes: 1);
+        cluster.StartAndElect();
+        Refusal(cluster, new MemberRemoval(new NodeId(1)))
             .ShouldBe("node 1 is the last voter: without it nobody could decide anything; add another node first");
     }
 
     [Fact]
     public void A_cluster_has_at_most_nine_voters()
     {
-        var world = new World(seed: 10, nodes: 9);
-        world.StartAndElect();
-        Refusal(world, new MemberAddition(World.MemberOf(10)))
+        var cluster = new TestCluster(seed: 10, nodes: 9);
+        cluster.StartAndElect();
+        Refusal(cluster, new MemberAddition(TestCluster.MemberOf(10)))
             .ShouldBe(
                 "there are 9 other members already, and a cluster has at most 9; remove one first: raftmq cluster remove");
-        Refusal(world, new MemberReplacement(new NodeId(1), World.MemberOf(10))).ShouldBeNull();
+        Refusal(cluster, new MemberReplacement(new NodeId(1), TestCluster.MemberOf(10))).ShouldBeNull();
     }
 
     [Fact]
     public void Links_follow_the_configuration_and_a_removed_node_is_told_before_its_link_closes()
     {
-        World world = StartThreeOf(seed: 11, nodes: 4);
-        WorldNode leader = world.Leader!;
+        TestCluster cluster = StartThreeOf(seed: 11, nodes: 4);
+        TestNode leader = cluster.Leader!;
         leader.Replica.Peers.ShouldNotContainKey(new NodeId(4));
-        world.Change(new MemberAddition(World.MemberOf(4)));
-        world.Until(() => world.Running.All(node => node.Replica.Peers.GetValueOrDefault(new NodeId(4)) == "peer4:1"));
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster.Until(() => cluster.Running.All(node => node.Replica.Peers.GetValueOrDefault(new NodeId(4)) == "peer4:1"));
 
-        world.Change(new MemberMove(new NodeId(4), "elsewhere:1", "client4:1"));
-        world.Until(() => world.Running.All(node => node.Replica.Peers.GetValueOrDefault(new NodeId(4)) == "elsewhere:1"));
+        cluster.Change(new MemberMove(new NodeId(4), "elsewhere:1", "client4:1"));
+        cluster.Until(() => cluster.Running.All(node => node.Replica.Peers.GetValueOrDefault(new NodeId(4)) == "elsewhere:1"));
 
-        uint leaves = world.Running.First(node => node != leader).Id;
-        world.Do(leaves, Ask.Create("orders")).IsDone().ShouldBeTrue();
-        world.Isolate(leaves);
-        PendingOperation passedOn = world.Submit(leaves, Ask.Publish("orders", "never comes"u8));
-        world.Change(new MemberRemoval(new NodeId(leaves)));
-        world.Pass();
+        uint leaves = cluster.Running.First(node => node != leader).Id;
+        cluster.Do(leaves, Ask.Create("orders")).IsDone().ShouldBeTrue();
+        cluster.Isolate(leaves);
+        PendingOperation passedOn = cluster.Submit(leaves, Ask.Publish("orders", "never comes"u8));
+        cluster.Change(new MemberRemoval(new NodeId(leaves)));
+        cluster.Pass();
         leader.Replica.Peers.ShouldContainKey(new NodeId(leaves), "it does not know yet");
-        world.Heal();
-        world.Until(() => world[leaves].Reports.OfType<NodeRemoved>().Any());
+        cluster.Heal();
+        cluster.Until(() => cluster[leaves].Reports.OfType<NodeRemoved>().Any());
         passedOn.Result.Outcome.ShouldBe(
             RequestOutcome.OutcomeUnknown,
             "a removed node cannot learn the outcome, and does not wait for it");
-        world.Until(() => world.Running.All(node => node.Id == leaves || !node.Replica.Peers.ContainsKey(new NodeId(leaves))));
+        cluster.Until(() => cluster.Running.All(node => node.Id == leaves || !node.Replica.Peers.ContainsKey(new NodeId(leaves))));
     }
 
     [Fact]
     public void An_unknown_node_of_the_same_cluster_gets_a_link_for_half_a_minute()
     {
-        World world = StartThreeOf(seed: 21, nodes: 3);
-        WorldNode node = world.Running.First(node => node != world.Leader);
+        TestCluster cluster = StartThreeOf(seed: 21, nodes: 3);
+        TestNode node = cluster.Running.First(node => node != cluster.Leader);
         node.Handle(new PeerMetInput(OfCluster(node, 7), "peer7:1"));
         node.Handle(new PeerMetInput(new ServerIdentity(new ClusterId(77), new ServerId(new NodeId(8), 8)), "peer8:1"));
         node.Handle(new PeerMetInput(OfCluster(node, 9)));
         node.Handle(new PeerMetInput(OfCluster(node, node.Id), "elsewhere:1"));
-        world.Pass();
+        cluster.Pass();
         node.Replica.Peers.Where(peer => peer.Key.Value > 3)
             .ShouldBe(
                 [new(new NodeId(7), "peer7:1")],
                 "no link for another cluster, for a node without an address, or for the node itself");
 
-        world.Pass(2_000);
+        cluster.Pass(2_000);
         node.Handle(new PeerMetInput(OfCluster(node, 7), "elsewhere:1"));
-        world.Pass(2_000);
+        cluster.Pass(2_000);
         node.Replica.Peers[new NodeId(7)].ShouldBe("elsewhere:1", "it has asked again");
-        world.Pass(1_100);
+        cluster.Pass(1_100);
         node.Replica.Peers.Keys.ShouldBe(
-            world.Running.Where(other => other != node).Select(other => new NodeId(other.Id)),
+            cluster.Running.Where(other => other != node).Select(other => new NodeId(other.Id)),
             ignoreOrder: true);
     }
 
     [Fact]
     public void A_member_that_has_connected_loses_its_link_when_it_is_removed()
     {
-        World world = StartThreeOf(seed: 25, nodes: 4);
-        world[4].Start();
-        world.Change(new MemberAddition(World.MemberOf(4)));
-        world.Until(() => world.Votes(1, 2, 3, 4));
-        uint leaves = world.Running.First(node => node != world.Leader).Id;
-        foreach (WorldNode node in world.Running)
+        TestCluster cluster = StartThreeOf(seed: 25, nodes: 4);
+        cluster[4].Start();
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster.Until(() => cluster.Votes(1, 2, 3, 4));
+        uint leaves = cluster.Running.First(node => node != cluster.Leader).Id;
+        foreach (TestNode node in cluster.Running)
         {
-            foreach (WorldNode other in world.Running.Where(other => other != node))
+            foreach (TestNode other in cluster.Running.Where(other => other != node))
             {
                 node.Handle(new PeerMetInput(other.Replica.Identity, $"peer{other.Id}:1"));
             }
         }
 
-        world.Change(new MemberRemoval(new NodeId(leaves)));
-        world.Until(
-            () => world.Running.All(node => node.Id == leaves || !node.Replica.Peers.ContainsKey(new NodeId(leaves))),
+        cluster.Change(new MemberRemoval(new NodeId(leaves)));
+        cluster.Until(
+            () => cluster.Running.All(node => node.Id == leaves || !node.Replica.Peers.ContainsKey(new NodeId(leaves))),
             atMostTicks: 1_000);
-        world.Until(() => world[leaves].Replica.Peers.Count == 0, atMostTicks: 1_000);
+        cluster.Until(() => cluster[leaves].Replica.Peers.Count == 0, atMostTicks: 1_000);
     }
 
     [Fact]
     public void The_number_of_links_with_unknown_nodes_is_limited()
     {
-        World world = StartThreeOf(seed: 22, nodes: 3);
-        WorldNode node = world.Leader!;
+        TestCluster cluster = StartThreeOf(seed: 22, nodes: 3);
+        TestNode node = cluster.Leader!;
         for (uint id = 100; id < 200; id++)
         {
             node.Handle(new PeerMetInput(OfCluster(node, id), $"peer{id}:1"));
         }
 
-        world.Pass();
+        cluster.Pass();
         node.Replica.Peers.Count.ShouldBe(2 + Membership.MaxMembers);
     }
 
     [Fact]
     public void An_uninitialised_node_has_links_with_configured_members_and_with_members_that_connect()
     {
-        var world = new World(seed: 23, nodes: 3);
-        world[3].Start();
-        world[3].Handle(new PeerMetInput(new ServerIdentity(new ClusterId(77), new ServerId(new NodeId(7), 7)), "peer7:1"));
-        world.Pass();
+        var cluster = new TestCluster(seed: 23, nodes: 3);
+        cluster[3].Start();
+        cluster[3].Handle(new PeerMetInput(new ServerIdentity(new ClusterId(77), new ServerId(new NodeId(7), 7)), "peer7:1"));
+        cluster.Pass();
 
-        world[3].Replica.Peers.Keys.Select(node => node.Value).ShouldBe([1U, 2U, 7U], ignoreOrder: true);
+        cluster[3].Replica.Peers.Keys.Select(node => node.Value).ShouldBe([1U, 2U, 7U], ignoreOrder: true);
     }
 
     [Fact]
     public void A_node_that_was_removed_while_down_is_told_on_its_return_and_closes_its_links()
     {
-        World world = StartThreeOf(seed: 24, nodes: 3);
-        WorldNode leaves = world.Running.First(node => node != world.Leader);
+        TestCluster cluster = StartThreeOf(seed: 24, nodes: 3);
+        TestNode leaves = cluster.Running.First(node => node != cluster.Leader);
         leaves.Kill();
-        world.Change(new MemberRemoval(new NodeId(leaves.Id)));
-        world.Until(() => world.Running.All(node => !node.Replica.Peers.ContainsKey(new NodeId(leaves.Id))));
+        cluster.Change(new MemberRemoval(new NodeId(leaves.Id)));
+        cluster.Until(() => cluster.Running.All(node => !node.Replica.Peers.ContainsKey(new NodeId(leaves.Id))));
 
         leaves.Start();
-        world.Until(() => leaves.Reports.OfType<NodeRemoved>().Any());
-        world.Until(() => leaves.Replica.Peers.Count == 0);
+        cluster.Until(() => leaves.Reports.OfType<NodeRemoved>().Any());
+        cluster.Until(() => leaves.Replica.Peers.Count == 0);
         leaves.Reports.OfType<NodeRemoved>().Count().ShouldBe(1);
     }
 
@@ -327,85 +327,85 @@ public sealed class Changes
     [InlineData(true, true)]
     public void A_removed_node_is_told_at_its_start_although_no_log_names_it_any_more(bool atOnce, bool wasThere)
     {
-        var world = new World(
+        var cluster = new TestCluster(
             seed: 25,
             nodes: 4,
             options => options with { SnapshotLogBytes = 2_000, Raft = options.Raft with { TailBytes = 0 } },
             initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
-            world[id].Start();
+            cluster[id].Start();
         }
 
-        world.Until(() => world.Votes(1, 2, 3) && world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
-        world[4].Start();
-        world.Change(new MemberAddition(World.MemberOf(4)));
-        world.Until(() => world.Votes(1, 2, 3, 4));
+        cluster.Until(() => cluster.Votes(1, 2, 3) && cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+        cluster[4].Start();
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster.Until(() => cluster.Votes(1, 2, 3, 4));
         if (!wasThere)
         {
-            world[4].Kill();
+            cluster[4].Kill();
         }
 
-        world.Change(new MemberRemoval(new NodeId(4)));
-        world.Until(() => world.Votes(1, 2, 3));
+        cluster.Change(new MemberRemoval(new NodeId(4)));
+        cluster.Until(() => cluster.Votes(1, 2, 3));
         if (wasThere)
         {
-            world.Until(() => world[4].Replica.IsRemoved);
-            world[4].Kill();
+            cluster.Until(() => cluster[4].Replica.IsRemoved);
+            cluster[4].Kill();
         }
 
-        LogIndex removedAt = world.Leader!.Replica.Core.Log.Last.Index;
-        world.Do(1, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
-        for (int i = 0; i < 200 || world.Running.Any(node => node.Replica.Core.Log.Base.Index < removedAt); i++)
+        LogIndex removedAt = cluster.Leader!.Replica.Core.Log.Last.Index;
+        cluster.Do(1, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
+        for (int i = 0; i < 200 || cluster.Running.Any(node => node.Replica.Core.Log.Base.Index < removedAt); i++)
         {
-            world.Do(1, Ask.Publish("orders", new byte[100])).Outcome.ShouldBe(RequestOutcome.Replied);
+            cluster.Do(1, Ask.Publish("orders", new byte[100])).Outcome.ShouldBe(RequestOutcome.Replied);
             i.ShouldBeLessThan(2_000);
         }
 
         // The current leader still remembers the removed node. After a restart no node does.
-        Refusal(world, new MemberMove(new NodeId(3), "elsewhere:1", "client3:1")).ShouldBeNull();
-        foreach (WorldNode node in world.Running.ToArray())
+        Refusal(cluster, new MemberMove(new NodeId(3), "elsewhere:1", "client3:1")).ShouldBeNull();
+        foreach (TestNode node in cluster.Running.ToArray())
         {
             node.Kill();
         }
 
         for (uint id = 1; id <= 3; id++)
         {
-            world[id].Start();
+            cluster[id].Start();
         }
 
         if (!atOnce)
         {
-            world.Until(() => world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+            cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
         }
 
-        world[4].Start();
-        PendingOperation waiting = world.Submit(4, Ask.Publish("orders", "refused"u8));
-        PendingRead<string[]> read = world[4].AskQueues();
+        cluster[4].Start();
+        PendingOperation waiting = cluster.Submit(4, Ask.Publish("orders", "refused"u8));
+        PendingRead<string[]> read = cluster[4].AskQueues();
 
-        world.Until(() => world[4].Replica.IsRemoved);
-        world[4].Replica.IsMember.ShouldBeFalse("whatever its own log says");
+        cluster.Until(() => cluster[4].Replica.IsRemoved);
+        cluster[4].Replica.IsMember.ShouldBeFalse("whatever its own log says");
         (waiting.Result.Outcome, read.Result.Outcome).ShouldBe(
             (RequestOutcome.NoLeader, RequestOutcome.NoLeader),
             "and not only when its time is over");
-        world.Pass(100);
-        world[4].Reports.OfType<NodeRemoved>().Count().ShouldBe(wasThere ? 2 : 1);
-        world[4].Replica.Core.Role.ShouldBe(Role.Follower, "it disturbs nobody");
-        world.Do(4, Ask.Publish("orders", "refused"u8)).Outcome.ShouldBe(RequestOutcome.NoLeader);
-        world.Until(
-            () => world.Running.All(node => node.Id == 4 || !node.Replica.Peers.ContainsKey(new NodeId(4))),
+        cluster.Pass(100);
+        cluster[4].Reports.OfType<NodeRemoved>().Count().ShouldBe(wasThere ? 2 : 1);
+        cluster[4].Replica.Core.Role.ShouldBe(Role.Follower, "it disturbs nobody");
+        cluster.Do(4, Ask.Publish("orders", "refused"u8)).Outcome.ShouldBe(RequestOutcome.NoLeader);
+        cluster.Until(
+            () => cluster.Running.All(node => node.Id == 4 || !node.Replica.Peers.ContainsKey(new NodeId(4))),
             atMostTicks: 10_000);
 
-        world.Change(new MemberAddition(World.MemberOf(4)));
-        world.Until(() => world.Votes(1, 2, 3, 4), atMostTicks: 10_000);
-        world.Do(4, Ask.Publish("orders", "taken"u8)).Outcome.ShouldBe(RequestOutcome.Replied);
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster.Until(() => cluster.Votes(1, 2, 3, 4), atMostTicks: 10_000);
+        cluster.Do(4, Ask.Publish("orders", "taken"u8)).Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
     [Fact]
     public void A_new_member_receives_the_first_entry_after_many_unknown_nodes_connected()
     {
-        World world = StartThreeOf(seed: 26, nodes: 4);
-        foreach (WorldNode node in world.Running)
+        TestCluster cluster = StartThreeOf(seed: 26, nodes: 4);
+        foreach (TestNode node in cluster.Running)
         {
             for (uint id = 1_000; id < 1_100; id++)
             {
@@ -413,71 +413,71 @@ public sealed class Changes
             }
         }
 
-        world[4].Start();
-        world.Change(new MemberAddition(World.MemberOf(4)));
-        world.Until(() => world.Votes(1, 2, 3, 4));
+        cluster[4].Start();
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster.Until(() => cluster.Votes(1, 2, 3, 4));
     }
 
-    private static ServerIdentity OfCluster(WorldNode node, uint id) =>
+    private static ServerIdentity OfCluster(TestNode node, uint id) =>
         new(node.Replica.Identity.Cluster, new ServerId(new NodeId(id), id));
 
     [Fact]
     public void Leadership_goes_to_the_transfer_target_and_a_repeated_transfer_has_no_effect()
     {
-        World world = StartThreeOf(seed: 12, nodes: 3);
-        uint first = world.Leader!.Id;
+        TestCluster cluster = StartThreeOf(seed: 12, nodes: 3);
+        uint first = cluster.Leader!.Id;
         uint successor = first % 3 + 1;
-        PendingChange asked = world.Leader.Change(new LeadershipTransfer(new NodeId(successor)));
-        world.Until(() => asked.HasEnded, atMostTicks: 5);
-        (asked.Result.Outcome, asked.Result.Leader, world.Leader!.Id)
+        PendingChange asked = cluster.Leader.Change(new LeadershipTransfer(new NodeId(successor)));
+        cluster.Until(() => asked.HasEnded, atMostTicks: 5);
+        (asked.Result.Outcome, asked.Result.Leader, cluster.Leader!.Id)
             .ShouldBe((ChangeOutcome.Done, new NodeId(successor), successor));
-        Refusal(world, new LeadershipTransfer(new NodeId(successor))).ShouldBeNull();
-        Refusal(world, new LeadershipTransfer(new NodeId(9)))
+        Refusal(cluster, new LeadershipTransfer(new NodeId(successor))).ShouldBeNull();
+        Refusal(cluster, new LeadershipTransfer(new NodeId(9)))
             .ShouldBe("node 9 is not a voter of this cluster; see raftmq cluster status");
-        Refusal(world, new LeadershipTransfer(null)).ShouldBeNull();
-        world.Leader!.Id.ShouldNotBe(successor);
+        Refusal(cluster, new LeadershipTransfer(null)).ShouldBeNull();
+        cluster.Leader!.Id.ShouldNotBe(successor);
 
-        WorldNode dead = world.Running.First(node => node != world.Leader);
+        TestNode dead = cluster.Running.First(node => node != cluster.Leader);
         dead.Kill();
-        world.Until(() => world.Leader!.Replica.Core.Peers.Any(peer => !world.Leader.Replica.Core.IsActive(peer)));
-        Refusal(world, new LeadershipTransfer(new NodeId(dead.Id)))
+        cluster.Until(() => cluster.Leader!.Replica.Core.Peers.Any(peer => !cluster.Leader.Replica.Core.IsActive(peer)));
+        Refusal(cluster, new LeadershipTransfer(new NodeId(dead.Id)))
             .ShouldBe(
                 $"node {dead.Id} does not answer at the moment, or is far behind; see raftmq cluster status; ask again "
                     + "when it has caught up");
     }
 
-    private static World StartThreeOf(int seed, int nodes)
+    private static TestCluster StartThreeOf(int seed, int nodes)
     {
-        var world = new World(seed, nodes, initialMembers: 3);
+        var cluster = new TestCluster(seed, nodes, initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
-            world[id].Start();
+            cluster[id].Start();
         }
 
-        world.Until(() => world.Votes(1, 2, 3) && world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
-        return world;
+        cluster.Until(() => cluster.Votes(1, 2, 3) && cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+        return cluster;
     }
 
     private static string AlreadyAt(uint id, string? client = null, string? peer = null) =>
         $"node {id} is a member already, at peer{id}:1 for peers and client{id}:1 for clients; to reach it elsewhere: "
         + $"raftmq cluster move {id} --client {client ?? $"client{id}:1"} --peer {peer ?? $"peer{id}:1"}";
 
-    private static string? Refusal(World world, ClusterChange change)
+    private static string? Refusal(TestCluster cluster, ClusterChange change)
     {
-        PendingChange asked = world.Leader!.Change(change);
-        world.Until(() => asked.HasEnded);
+        PendingChange asked = cluster.Leader!.Change(change);
+        cluster.Until(() => asked.HasEnded);
         asked.Result.Outcome.ShouldBe(asked.Reason is null ? ChangeOutcome.Done : ChangeOutcome.Refused);
         return asked.Reason;
     }
 
-    private static void PublishUntil(World world, List<string> published, Func<bool> condition)
+    private static void PublishUntil(TestCluster cluster, List<string> published, Func<bool> condition)
     {
-        world.Until(() =>
+        cluster.Until(() =>
         {
             string message = $"message {published.Count}";
             if (
-                world.Leader is { } leader
-                && world.Do(leader.Id, Ask.Publish("orders", System.Text.Encoding.UTF8.GetBytes(message)))
+                cluster.Leader is { } leader
+                && cluster.Do(leader.Id, Ask.Publish("orders", System.Text.Encoding.UTF8.GetBytes(message)))
                     is { Outcome: RequestOutcome.Replied })
             {
                 published.Add(message);
@@ -487,9 +487,9 @@ public sealed class Changes
         });
     }
 
-    private static string Pop(World world, uint node)
+    private static string Pop(TestCluster cluster, uint node)
     {
-        OperationResult result = world.Do(node, Ask.Pop("orders"));
+        OperationResult result = cluster.Do(node, Ask.Pop("orders"));
         return result.Text();
     }
 }

@@ -52,72 +52,72 @@ public sealed class FullDisks
     [Fact]
     public void A_follower_that_accepts_no_entries_refuses_commands_because_it_could_not_answer_them()
     {
-        var world = new World(seed: 61, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode follower = world.Nodes.First(node => node != leader);
-        world.Do(leader.Id, Ask.Create("orders"));
-        world.Settle();
+        var cluster = new TestCluster(seed: 61, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode follower = cluster.Nodes.First(node => node != leader);
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Settle();
         follower.Handle(new DiskSpaceInput(WalSpace.Exhausted, 0, BudgetBytes: 77));
 
-        OperationResult refused = world.Do(follower.Id, Ask.Publish("orders", "refused"u8));
+        OperationResult refused = cluster.Do(follower.Id, Ask.Publish("orders", "refused"u8));
         refused.Outcome.ShouldBe(RequestOutcome.DiskFull);
         refused.Limit.ShouldBe(new LimitReached(NodeLimit.DiskBudget, 77), "the limit is its own, not the leader's");
-        world.Do(leader.Id, Ask.Publish("orders", "accepted"u8)).Reply.Refusal.ShouldBe(Refusal.None);
+        cluster.Do(leader.Id, Ask.Publish("orders", "accepted"u8)).Reply.Refusal.ShouldBe(Refusal.None);
         leader.Replica.Machine.MessageCount.ShouldBe(1);
 
         follower.Handle(new DiskSpaceInput(WalSpace.Ample, 1 << 20));
-        world.Do(follower.Id, Ask.Publish("orders", "accepted again"u8)).Reply.Refusal.ShouldBe(Refusal.None);
+        cluster.Do(follower.Id, Ask.Publish("orders", "accepted again"u8)).Reply.Refusal.ShouldBe(Refusal.None);
     }
 
     [Fact]
     public void While_all_disks_are_full_every_node_refuses_publishes_and_nothing_else()
     {
-        var world = new World(seed: 60, nodes: 3);
-        world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
-        foreach (WorldNode node in world.Nodes)
+        var cluster = new TestCluster(seed: 60, nodes: 3);
+        cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
+        foreach (TestNode node in cluster.Nodes)
         {
-            world.Do(node.Id, Ask.Publish("orders", "kept"u8)).IsDone().ShouldBeTrue();
+            cluster.Do(node.Id, Ask.Publish("orders", "kept"u8)).IsDone().ShouldBeTrue();
         }
 
         SetSpace(WalSpace.ReserveOnly, freeBytes: 0);
-        foreach (WorldNode node in world.Nodes)
+        foreach (TestNode node in cluster.Nodes)
         {
-            world.Do(node.Id, Ask.Publish("orders", "refused"u8)).Outcome.ShouldBe(RequestOutcome.DiskFull);
-            world.Do(node.Id, Ask.Pop("orders")).Text().ShouldBe("kept");
+            cluster.Do(node.Id, Ask.Publish("orders", "refused"u8)).Outcome.ShouldBe(RequestOutcome.DiskFull);
+            cluster.Do(node.Id, Ask.Pop("orders")).Text().ShouldBe("kept");
         }
 
-        world.Until(() => world.Leader!.Replica.Machine.MessageCount == 0, atMostTicks: 10);
+        cluster.Until(() => cluster.Leader!.Replica.Machine.MessageCount == 0, atMostTicks: 10);
         SetSpace(WalSpace.Ample, freeBytes: 1 << 20);
-        foreach (WorldNode node in world.Nodes)
+        foreach (TestNode node in cluster.Nodes)
         {
-            world.Do(node.Id, Ask.Publish("orders", "accepted"u8)).IsDone().ShouldBeTrue();
+            cluster.Do(node.Id, Ask.Publish("orders", "accepted"u8)).IsDone().ShouldBeTrue();
         }
 
         void SetSpace(WalSpace space, long freeBytes)
         {
-            foreach (WorldNode node in world.Nodes)
+            foreach (TestNode node in cluster.Nodes)
             {
                 node.Handle(new DiskSpaceInput(space, freeBytes));
             }
 
-            world.Pass(10);
+            cluster.Pass(10);
         }
     }
 
     [Fact]
     public void A_leader_does_not_propose_more_than_fits_on_its_disk()
     {
-        var world = new World(seed: 27, nodes: 1);
-        WorldNode node = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
+        var cluster = new TestCluster(seed: 27, nodes: 1);
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
         // Space for a snapshot and the reserve, and for no further segment.
-        node.Disk.CapacityBytes = node.Disk.UsedBytes + WorldNode.WalOptions.SegmentBytes + 100_000;
-        world.Do(1, Ask.Publish("orders", "small"u8)).IsDone().ShouldBeTrue();
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + TestNode.WalOptions.SegmentBytes + 100_000;
+        cluster.Do(1, Ask.Publish("orders", "small"u8)).IsDone().ShouldBeTrue();
 
         PendingOperation[] requests = [.. Enumerable.Range(0, 20)
-            .Select(_ => world.Submit(1, Ask.Publish("orders", new byte[10_000])))];
-        world.Until(() => Array.TrueForAll(requests, request => request.HasEnded), atMostTicks: 10);
+            .Select(_ => cluster.Submit(1, Ask.Publish("orders", new byte[10_000])))];
+        cluster.Until(() => Array.TrueForAll(requests, request => request.HasEnded), atMostTicks: 10);
 
         requests.Count(request => request.Result.Outcome == RequestOutcome.Replied).ShouldBeInRange(1, 6);
         requests.Count(request => request.Result.Outcome == RequestOutcome.DiskFull).ShouldBeInRange(14, 19);
@@ -126,31 +126,31 @@ public sealed class FullDisks
     [Fact]
     public void A_leader_without_disk_reserve_refuses_pops_too()
     {
-        var world = new World(seed: 29, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        world.Do(leader.Id, Ask.Create("orders"));
-        world.Do(leader.Id, Ask.Publish("orders", "kept"u8));
+        var cluster = new TestCluster(seed: 29, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Do(leader.Id, Ask.Publish("orders", "kept"u8));
 
         leader.Handle(new DiskSpaceInput(Storage.Wal.WalSpace.Exhausted, 0));
 
-        world.Do(leader.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.DiskFull);
+        cluster.Do(leader.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.DiskFull);
         leader.Replica.Machine.MessageCount.ShouldBe(1);
     }
 
     [Fact]
     public void A_leader_without_disk_reserve_delays_the_batches_of_others()
     {
-        var world = new World(seed: 29, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        world.Do(world.Follower.Id, Ask.Create("orders"));
-        world.Do(leader.Id, Ask.Publish("orders", "kept"u8));
+        var cluster = new TestCluster(seed: 29, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(cluster.Follower.Id, Ask.Create("orders"));
+        cluster.Do(leader.Id, Ask.Publish("orders", "kept"u8));
         leader.Handle(new DiskSpaceInput(WalSpace.Exhausted, 0));
 
-        PendingOperation pop = world.Follower.Submit(Ask.Pop("orders"));
-        world.Settle();
+        PendingOperation pop = cluster.Follower.Submit(Ask.Pop("orders"));
+        cluster.Settle();
         pop.HasEnded.ShouldBeFalse();
         leader.Handle(new DiskSpaceInput(WalSpace.Ample, 1 << 20));
-        world.Settle();
+        cluster.Settle();
 
         pop.Result.Text().ShouldBe("kept");
     }
@@ -158,40 +158,40 @@ public sealed class FullDisks
     [Fact]
     public void A_follower_without_disk_reserve_accepts_no_entries_but_votes()
     {
-        var world = new World(seed: 34, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode follower = world.Follower;
-        WorldNode third = world.Nodes.Single(node => node != leader && node != follower);
-        world.Settle();
+        var cluster = new TestCluster(seed: 34, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode follower = cluster.Follower;
+        TestNode third = cluster.Nodes.Single(node => node != leader && node != follower);
+        cluster.Settle();
         LogPosition last = follower.Replica.Core.Log.Last;
         follower.Handle(new DiskSpaceInput(Storage.Wal.WalSpace.Exhausted, 0));
 
-        world.Do(leader.Id, Ask.Create("orders")).IsDone().ShouldBeTrue();
-        world.Pass(5);
+        cluster.Do(leader.Id, Ask.Create("orders")).IsDone().ShouldBeTrue();
+        cluster.Pass(5);
         follower.Replica.Core.Log.Last.ShouldBe(last);
 
         leader.Kill();
-        world.Until(() => world.Leader == third);
+        cluster.Until(() => cluster.Leader == third);
         follower.Handle(new DiskSpaceInput(Storage.Wal.WalSpace.Ample, 1 << 20));
-        world.Until(() => follower.Replica.Core.Log.Last == third.Replica.Core.Log.Last);
+        cluster.Until(() => follower.Replica.Core.Log.Last == third.Replica.Core.Log.Last);
     }
 
     [Fact]
     public void A_follower_with_an_exhausted_disk_receives_heartbeats_without_entries()
     {
-        var world = new World(seed: 63, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode full = world.Nodes.First(node => node != leader);
-        world.Do(leader.Id, Ask.Create("orders"));
-        world.Pass(10);
+        var cluster = new TestCluster(seed: 63, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode full = cluster.Nodes.First(node => node != leader);
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Pass(10);
         full.Handle(new DiskSpaceInput(WalSpace.Exhausted, 0));
         LogPosition last = full.Replica.Core.Log.Last;
         for (int i = 0; i < 100; i++)
         {
-            world.Do(leader.Id, Ask.Publish("orders", new byte[1_000]));
+            cluster.Do(leader.Id, Ask.Publish("orders", new byte[1_000]));
         }
 
-        List<PeerMessage> sent = world.SentDuring(() => world.Pass(100));
+        List<PeerMessage> sent = cluster.SentDuring(() => cluster.Pass(100));
 
         AppendEntries[] heartbeats =
         [
@@ -204,7 +204,7 @@ public sealed class FullDisks
         full.Replica.Core.Leader.ShouldBe(leader.Replica.Identity.Server);
 
         full.Handle(new DiskSpaceInput(WalSpace.Ample, 1 << 20));
-        world.Until(() => full.Replica.AppliedIndex == leader.Replica.AppliedIndex, atMostTicks: 20);
+        cluster.Until(() => full.Replica.AppliedIndex == leader.Replica.AppliedIndex, atMostTicks: 20);
         full.Replica.Machine.StateHash.ShouldBe(leader.Replica.Machine.StateHash);
     }
 
@@ -212,31 +212,31 @@ public sealed class FullDisks
     [Fact]
     public void A_follower_with_an_exhausted_disk_acknowledges_and_applies_the_entries_that_it_has()
     {
-        var world = new World(seed: 64, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode[] others = [.. world.Nodes.Where(node => node != leader)];
-        (WorldNode full, WorldNode gone) = (others[0], others[1]);
+        var cluster = new TestCluster(seed: 64, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode[] others = [.. cluster.Nodes.Where(node => node != leader)];
+        (TestNode full, TestNode gone) = (others[0], others[1]);
         gone.Kill();
-        world.Do(leader.Id, Ask.Create("orders"));
-        world.Pass(10);
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Pass(10);
 
         // The acknowledgement is lost. The disk is full when the entry is sent again, together with
         // one that the follower does not have.
         full.DiskIsHeld = true;
-        PendingOperation published = world.Submit(leader.Id, Ask.Publish("orders", "stored, not acknowledged"u8));
-        world.Settle();
-        world.Loss = 1;
+        PendingOperation published = cluster.Submit(leader.Id, Ask.Publish("orders", "stored, not acknowledged"u8));
+        cluster.Settle();
+        cluster.Loss = 1;
         full.DiskIsHeld = false;
-        world.Settle();
+        cluster.Settle();
         full.Handle(new DiskSpaceInput(WalSpace.Exhausted, 0));
-        world.Submit(leader.Id, Ask.Publish("orders", "not stored"u8));
-        world.Settle();
+        cluster.Submit(leader.Id, Ask.Publish("orders", "not stored"u8));
+        cluster.Settle();
         full.LoseLink(leader);
         leader.LoseLink(full);
-        world.Loss = 0;
+        cluster.Loss = 0;
         published.HasEnded.ShouldBeFalse();
 
-        world.Until(() => published.HasEnded && full.Replica.AppliedIndex == leader.Replica.AppliedIndex, atMostTicks: 20);
+        cluster.Until(() => published.HasEnded && full.Replica.AppliedIndex == leader.Replica.AppliedIndex, atMostTicks: 20);
         full.Replica.AppliedIndex.ShouldBe(full.Replica.Core.Log.Last.Index);
         published.Result.IsDone().ShouldBeTrue();
     }
@@ -244,38 +244,38 @@ public sealed class FullDisks
     [Fact]
     public void Reads_on_a_follower_with_an_exhausted_disk_end_with_not_ready()
     {
-        var world = new World(seed: 65, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode full = world.Nodes.First(node => node != leader);
-        world.Do(leader.Id, Ask.Create("orders"));
-        world.Pass(10);
+        var cluster = new TestCluster(seed: 65, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode full = cluster.Nodes.First(node => node != leader);
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Pass(10);
         full.Handle(new DiskSpaceInput(WalSpace.Exhausted, 0));
-        world.Do(leader.Id, Ask.Publish("orders", "not stored"u8));
+        cluster.Do(leader.Id, Ask.Publish("orders", "not stored"u8));
 
         PendingRead<string[]>[] reads = [.. Enumerable.Range(0, 20_000).Select(_ => full.AskQueues())];
-        world.Pass(10);
+        cluster.Pass(10);
         full.Replica.ReadsToServe.ShouldBe(20_000);
-        world.Until(() => reads.All(read => read.HasEnded), atMostTicks: 600);
+        cluster.Until(() => reads.All(read => read.HasEnded), atMostTicks: 600);
 
         reads.ShouldAllBe(
             read => read.Result.Outcome == RequestOutcome.NotReady, "there is a leader, but this node cannot apply its entries");
         full.Replica.ReadsToServe.ShouldBeLessThanOrEqualTo(16_384);
         full.Handle(new DiskSpaceInput(WalSpace.Ample, 1 << 20));
         PendingRead<string[]> read = full.AskQueues();
-        world.Until(() => read.HasEnded, atMostTicks: 20);
+        cluster.Until(() => read.HasEnded, atMostTicks: 20);
         read.Result.Value!.ShouldBe(["orders"]);
     }
 
     [Fact]
     public void Nodes_whose_disks_are_full_alternately_do_not_pass_leadership_back_and_forth()
     {
-        var world = new World(seed: 62, nodes: 3);
-        world.StartAndElect();
-        WorldNode? full = null;
+        var cluster = new TestCluster(seed: 62, nodes: 3);
+        cluster.StartAndElect();
+        TestNode? full = null;
         int transfers = 0;
         for (int tick = 0; tick < 450; tick++)
         {
-            if (world.Leader is { } leader && leader != full)
+            if (cluster.Leader is { } leader && leader != full)
             {
                 full?.Handle(new DiskSpaceInput(WalSpace.Ample, 1 << 20));
                 leader.Handle(new DiskSpaceInput(WalSpace.ReserveOnly, 0));
@@ -283,7 +283,7 @@ public sealed class FullDisks
                 full = leader;
             }
 
-            world.Pass();
+            cluster.Pass();
         }
 
         transfers.ShouldBeInRange(1, 3, "each at most once in five seconds");

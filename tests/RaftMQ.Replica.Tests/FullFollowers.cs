@@ -17,12 +17,12 @@ public sealed class FullFollowers
     [InlineData(true)]
     public void It_catches_up_when_its_disk_has_space_again(bool restarts)
     {
-        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts);
+        (TestCluster cluster, TestNode follower) = WithFollowerAheadOfItsDisk(restarts);
 
         follower.Disk.CapacityBytes = long.MaxValue;
 
-        UntilCaughtUp(world, follower);
-        world.Do(follower.Id, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
+        UntilCaughtUp(cluster, follower);
+        cluster.Do(follower.Id, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
     }
 
     [Theory]
@@ -32,67 +32,67 @@ public sealed class FullFollowers
     [InlineData(false, 1_000)]
     public void Consuming_frees_its_disk(bool restarts, int segmentsBetweenSnapshots)
     {
-        (World world, WorldNode follower) = WithFollowerAheadOfItsDisk(restarts, segmentsBetweenSnapshots);
+        (TestCluster cluster, TestNode follower) = WithFollowerAheadOfItsDisk(restarts, segmentsBetweenSnapshots);
 
         for (int i = 0; i < Messages; i++)
         {
-            world.Do(world.Leader!.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
+            cluster.Do(cluster.Leader!.Id, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
         }
 
-        UntilCaughtUp(world, follower);
-        world.Until(() => follower.Replica.Core.AcceptsPublishes);
+        UntilCaughtUp(cluster, follower);
+        cluster.Until(() => follower.Replica.Core.AcceptsPublishes);
     }
 
     [Fact]
     public void The_leader_takes_no_snapshots_for_it_while_request_keys_make_them_large()
     {
-        (World world, _) = WithFollowerAheadOfItsDisk(restarts: false, segmentsBetweenSnapshots: 8);
-        WorldNode leader = world.Leader!;
+        (TestCluster cluster, _) = WithFollowerAheadOfItsDisk(restarts: false, segmentsBetweenSnapshots: 8);
+        TestNode leader = cluster.Leader!;
         for (int i = 0; i < 5_000; i++)
         {
-            world.Submit(leader.Id, Ask.Publish("orders", [], $"key {i}"));
+            cluster.Submit(leader.Id, Ask.Publish("orders", [], $"key {i}"));
         }
 
-        world.Pass(100);
+        cluster.Pass(100);
         while (leader.Replica.Machine.MessageCount > 0)
         {
-            world.Do(leader.Id, QueueRequest.Of(new PurgeQueue(QueueName.Of("orders"))));
+            cluster.Do(leader.Id, QueueRequest.Of(new PurgeQueue(QueueName.Of("orders"))));
         }
 
-        world.Pass(1_000);
+        cluster.Pass(1_000);
         int before = leader.SnapshotsAsked;
         for (int second = 0; second < 10; second++)
         {
-            world.Do(leader.Id, Ask.Publish("orders", "small"u8));
-            world.Pass(100);
+            cluster.Do(leader.Id, Ask.Publish("orders", "small"u8));
+            cluster.Pass(100);
         }
 
         leader.SnapshotsAsked.ShouldBeLessThanOrEqualTo(before + 1);
     }
 
-    private static (World World, WorldNode Follower) WithFollowerAheadOfItsDisk(bool restarts, int segmentsBetweenSnapshots = 4)
+    private static (TestCluster TestCluster, TestNode Follower) WithFollowerAheadOfItsDisk(bool restarts, int segmentsBetweenSnapshots = 4)
     {
-        int segmentBytes = WorldNode.WalOptions.SegmentBytes;
-        var world = new World(
+        int segmentBytes = TestNode.WalOptions.SegmentBytes;
+        var cluster = new TestCluster(
             seed: 1, nodes: 3, options => options with { SnapshotLogBytes = segmentsBetweenSnapshots * segmentBytes });
-        WorldNode leader = world.StartAndElect();
-        WorldNode follower = world.Follower;
-        world.Do(leader.Id, Ask.Create("orders"));
+        TestNode leader = cluster.StartAndElect();
+        TestNode follower = cluster.Follower;
+        cluster.Do(leader.Id, Ask.Create("orders"));
 
         // Space for an empty folder and a small snapshot.
         follower.Disk.CapacityBytes = follower.Disk.UsedBytes + SnapshotStore.FileBytesOf(segmentBytes / 2);
         follower.DiskIsHeld = true;
         for (int i = 0; i < Messages; i++)
         {
-            world.Submit(leader.Id, Ask.Publish("orders", new byte[10_000]));
+            cluster.Submit(leader.Id, Ask.Publish("orders", new byte[10_000]));
             if (i % 10 == 9)
             {
-                world.Settle();
+                cluster.Settle();
             }
         }
 
         follower.DiskIsHeld = false;
-        world.Pass(10);
+        cluster.Pass(10);
         follower.Replica.AppliedIndex.ShouldBeGreaterThan(follower.Replica.Core.DurableIndex);
         if (restarts)
         {
@@ -100,15 +100,15 @@ public sealed class FullFollowers
             follower.Start();
         }
 
-        return (world, follower);
+        return (cluster, follower);
     }
 
-    private static void UntilCaughtUp(World world, WorldNode follower) => world.Until(
+    private static void UntilCaughtUp(TestCluster cluster, TestNode follower) => cluster.Until(
         () =>
         {
             follower.RestDisk();
-            return follower.Replica.Core.DurableIndex == world.Leader!.Replica.AppliedIndex
-                && follower.Replica.Machine.StateHash == world.Leader.Replica.Machine.StateHash;
+            return follower.Replica.Core.DurableIndex == cluster.Leader!.Replica.AppliedIndex
+                && follower.Replica.Machine.StateHash == cluster.Leader.Replica.Machine.StateHash;
         },
         atMostTicks: 20_000);
 }

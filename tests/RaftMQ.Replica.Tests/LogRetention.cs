@@ -14,12 +14,12 @@ public sealed class LogRetention
     [Fact]
     public void Requests_through_a_slow_follower_keep_their_result_while_the_leader_has_much_to_log()
     {
-        World world = WithSlowFollower(seed: 1, out WorldNode leader, out WorldNode slow);
+        TestCluster cluster = WithSlowFollower(seed: 1, out TestNode leader, out TestNode slow);
         PendingOperation[] requests = [.. Enumerable.Range(0, 20).Select(_ => slow.Submit(Message(10)))];
 
-        Use(world, leader, 400);
+        Use(cluster, leader, 400);
         slow.DiskIsHeld = false;
-        world.Until(() => Array.TrueForAll(requests, request => request.HasEnded));
+        cluster.Until(() => Array.TrueForAll(requests, request => request.HasEnded));
 
         requests.ShouldAllBe(request => request.Result.IsDone());
         slow.Reports.OfType<SnapshotInstalled>().ShouldBeEmpty();
@@ -28,13 +28,13 @@ public sealed class LogRetention
     [Fact]
     public void The_log_is_released_once_the_follower_has_it()
     {
-        World world = WithSlowFollower(seed: 2, out WorldNode leader, out WorldNode slow);
-        Use(world, leader, 400);
+        TestCluster cluster = WithSlowFollower(seed: 2, out TestNode leader, out TestNode slow);
+        Use(cluster, leader, 400);
         LogIndex releasedBefore = leader.Replica.Core.Log.Base.Index;
 
         slow.DiskIsHeld = false;
-        world.Until(() => slow.Replica.AppliedIndex == leader.Replica.AppliedIndex);
-        Use(world, leader, 200);
+        cluster.Until(() => slow.Replica.AppliedIndex == leader.Replica.AppliedIndex);
+        Use(cluster, leader, 200);
 
         leader.Replica.Core.Log.Base.Index.ShouldBeGreaterThan(releasedBefore + 200);
     }
@@ -42,11 +42,11 @@ public sealed class LogRetention
     [Fact]
     public void The_log_is_not_kept_for_a_follower_that_makes_no_progress()
     {
-        World world = WithSlowFollower(seed: 3, out WorldNode leader, out WorldNode slow);
-        Use(world, leader, 400);
+        TestCluster cluster = WithSlowFollower(seed: 3, out TestNode leader, out TestNode slow);
+        Use(cluster, leader, 400);
 
-        world.Pass(slow.Replica.Core.ElectionTimeoutTicks * 60);
-        Use(world, leader, 200);
+        cluster.Pass(slow.Replica.Core.ElectionTimeoutTicks * 60);
+        Use(cluster, leader, 200);
 
         leader.Replica.Core.Log.Base.Index.ShouldBeGreaterThan(new LogIndex(400));
     }
@@ -54,10 +54,10 @@ public sealed class LogRetention
     [Fact]
     public void The_log_is_not_kept_for_a_follower_when_the_disk_gets_full()
     {
-        World world = WithSlowFollower(seed: 4, out WorldNode leader, out WorldNode slow);
-        leader.Disk.CapacityBytes = leader.Disk.UsedBytes + (6 * WorldNode.WalOptions.SegmentBytes);
+        TestCluster cluster = WithSlowFollower(seed: 4, out TestNode leader, out TestNode slow);
+        leader.Disk.CapacityBytes = leader.Disk.UsedBytes + (6 * TestNode.WalOptions.SegmentBytes);
 
-        Use(world, leader, 100, bytes: 10_000);
+        Use(cluster, leader, 100, bytes: 10_000);
 
         slow.Replica.AppliedIndex.ShouldBeLessThan(leader.Replica.Core.Log.Base.Index);
     }
@@ -65,9 +65,9 @@ public sealed class LogRetention
     [Fact]
     public void The_log_that_is_kept_for_a_slow_follower_has_a_bound()
     {
-        World world = WithSlowFollower(seed: 5, out WorldNode leader, out _, snapshotLogBytes: 20_000);
+        TestCluster cluster = WithSlowFollower(seed: 5, out TestNode leader, out _, snapshotLogBytes: 20_000);
 
-        Use(world, leader, 400);
+        Use(cluster, leader, 400);
 
         leader.Replica.Core.Log.Base.Index.ShouldBeGreaterThan(new LogIndex(50));
     }
@@ -75,39 +75,39 @@ public sealed class LogRetention
     [Fact]
     public void A_backup_does_not_wait_for_a_slow_follower()
     {
-        World world = WithSlowFollower(seed: 6, out WorldNode leader, out _);
-        Use(world, leader, 200);
+        TestCluster cluster = WithSlowFollower(seed: 6, out TestNode leader, out _);
+        Use(cluster, leader, 200);
         var backup = new PendingBackup();
 
         leader.Handle(new RequestInput(backup));
 
-        world.Until(() => backup.HasEnded, atMostTicks: 10);
+        cluster.Until(() => backup.HasEnded, atMostTicks: 10);
         backup.Result.Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
     /// <summary>
     /// Creates three nodes that take snapshots often. The disk of one follower completes nothing.
     /// </summary>
-    private static World WithSlowFollower(int seed, out WorldNode leader, out WorldNode slow, int snapshotLogBytes = 400_000)
+    private static TestCluster WithSlowFollower(int seed, out TestNode leader, out TestNode slow, int snapshotLogBytes = 400_000)
     {
-        var world = new World(seed, nodes: 3, options => options with
+        var cluster = new TestCluster(seed, nodes: 3, options => options with
         {
             SnapshotLogBytes = snapshotLogBytes,
             Raft = options.Raft with { TailBytes = 0, MaxAppendEntries = 4, MaxInFlightAppends = 2 },
         });
-        WorldNode leads = leader = world.StartAndElect();
-        slow = world.Nodes.First(node => node != leads);
-        world.Do(leader.Id, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
+        TestNode leads = leader = cluster.StartAndElect();
+        slow = cluster.Nodes.First(node => node != leads);
+        cluster.Do(leader.Id, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
         slow.DiskIsHeld = true;
-        return world;
+        return cluster;
     }
 
-    private static void Use(World world, WorldNode node, int messages, int bytes = 10)
+    private static void Use(TestCluster cluster, TestNode node, int messages, int bytes = 10)
     {
         for (int i = 0; i < messages; i++)
         {
-            world.Until(() => world.Do(node.Id, Message(bytes)).IsDone());
-            world.Until(() => world.Do(node.Id, Ask.Pop("orders")).Messages.Count == 1);
+            cluster.Until(() => cluster.Do(node.Id, Message(bytes)).IsDone());
+            cluster.Until(() => cluster.Do(node.Id, Ask.Pop("orders")).Messages.Count == 1);
         }
     }
 

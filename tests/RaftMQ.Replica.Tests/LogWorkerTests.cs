@@ -16,7 +16,7 @@ public sealed class LogWorkerTests
     public LogWorkerTests()
     {
         ulong id = 0;
-        _folder = ReplicaFolder.Open(_files, new NodeId(1), WorldNode.WalOptions, () => ++id, null);
+        _folder = ReplicaFolder.Open(_files, new NodeId(1), TestNode.WalOptions, () => ++id, null);
         _worker = new LogWorker(_files, _folder);
     }
 

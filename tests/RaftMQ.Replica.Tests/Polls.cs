@@ -12,28 +12,28 @@ namespace RaftMQ.Replica.Tests;
 /// <summary>Pops that wait for a message.</summary>
 public sealed class Polls
 {
-    private readonly World _world = new(seed: 91, nodes: 3);
+    private readonly TestCluster _cluster = new(seed: 91, nodes: 3);
 
     public Polls()
     {
-        _world.StartAndElect();
-        _world.Do(1, Ask.Create("orders"));
+        _cluster.StartAndElect();
+        _cluster.Do(1, Ask.Create("orders"));
     }
 
     [Fact]
     public void Waiting_pops_of_a_node_get_messages_in_the_order_of_their_arrival()
     {
         PendingOperation[] polls = [.. Enumerable.Range(0, 3).Select(_ => Poll(node: 2))];
-        LogPosition before = _world.Leader!.Replica.Core.Log.Last;
-        _world.Pass(50);
-        _world.Leader!.Replica.Core.Log.Last.ShouldBe(before, "waiting needs no log entry");
+        LogPosition before = _cluster.Leader!.Replica.Core.Log.Last;
+        _cluster.Pass(50);
+        _cluster.Leader!.Replica.Core.Log.Last.ShouldBe(before, "waiting needs no log entry");
 
-        _world.Do(1, Ask.Publish("orders", "first"u8));
-        _world.Pass(10);
+        _cluster.Do(1, Ask.Publish("orders", "first"u8));
+        _cluster.Pass(10);
         polls.Select(poll => poll.HasEnded).ShouldBe([true, false, false]);
-        _world.Do(3, Ask.Publish("orders", "second"u8));
-        _world.Do(2, Ask.Publish("orders", "third"u8));
-        _world.Pass(10);
+        _cluster.Do(3, Ask.Publish("orders", "second"u8));
+        _cluster.Do(2, Ask.Publish("orders", "third"u8));
+        _cluster.Pass(10);
 
         polls.Select(poll => poll.Result.Text()).ShouldBe(["first", "second", "third"]);
     }
@@ -45,12 +45,12 @@ public sealed class Polls
     public void A_pop_on_any_node_gets_a_message_of_any_node_without_a_heartbeat(uint publisher)
     {
         PendingOperation[] polls = [Poll(node: 1), Poll(node: 2), Poll(node: 3)];
-        _world.Pass(2);
+        _cluster.Pass(2);
 
         for (int i = 0; i < polls.Length; i++)
         {
-            _world.Submit(publisher, Ask.Publish("orders", "for one of them"u8));
-            _world.Settle();
+            _cluster.Submit(publisher, Ask.Publish("orders", "for one of them"u8));
+            _cluster.Settle();
         }
 
         polls.Select(poll => poll.HasEnded).ShouldBe([true, true, true], "no time has passed");
@@ -59,30 +59,30 @@ public sealed class Polls
     [Fact]
     public void Only_nodes_with_waiting_pops_are_told_at_once_what_is_committed()
     {
-        uint leader = _world.Leader!.Id;
-        _world.Do(leader, Ask.Create("invoices"));
-        Poll(_world.Follower.Id);
-        _world.Pass(200);
+        uint leader = _cluster.Leader!.Id;
+        _cluster.Do(leader, Ask.Create("invoices"));
+        Poll(_cluster.Follower.Id);
+        _cluster.Pass(200);
 
-        ServerId[] told = [.. CommitNoticesDuring(() => _world.Submit(leader, Ask.Publish("invoices", "for nobody"u8)))];
+        ServerId[] told = [.. CommitNoticesDuring(() => _cluster.Submit(leader, Ask.Publish("invoices", "for nobody"u8)))];
 
-        told.ShouldBe([_world.Follower.Replica.Identity.Server]);
+        told.ShouldBe([_cluster.Follower.Replica.Identity.Server]);
     }
 
     [Fact]
     public void While_entries_are_uncommitted_no_extra_message_announces_the_commit_index()
     {
-        uint leader = _world.Leader!.Id;
-        _world.Do(leader, Ask.Create("invoices"));
-        Poll(_world.Follower.Id);
-        _world.Pass(200);
+        uint leader = _cluster.Leader!.Id;
+        _cluster.Do(leader, Ask.Create("invoices"));
+        Poll(_cluster.Follower.Id);
+        _cluster.Pass(200);
 
         IEnumerable<ServerId> told = CommitNoticesDuring(() =>
         {
             for (int i = 0; i < 20; i++)
             {
-                _world.Submit(leader, Ask.Publish("invoices", "for nobody"u8));
-                _world.Step();
+                _cluster.Submit(leader, Ask.Publish("invoices", "for nobody"u8));
+                _cluster.Step();
             }
         });
 
@@ -94,9 +94,9 @@ public sealed class Polls
     {
         PendingOperation poll = Poll(node: 2, waitMs: 7_000);
 
-        _world.Pass(690);
+        _cluster.Pass(690);
         poll.HasEnded.ShouldBeFalse();
-        _world.Pass(10);
+        _cluster.Pass(10);
 
         poll.Result.ShouldHaveFoundNothing();
     }
@@ -106,12 +106,12 @@ public sealed class Polls
     {
         PendingOperation[] polls = [Poll(node: 1), Poll(node: 2), Poll(node: 3)];
 
-        _world.Do(1, Ask.Publish("orders", "for one of them"u8));
-        _world.Pass(20);
+        _cluster.Do(1, Ask.Publish("orders", "for one of them"u8));
+        _cluster.Pass(20);
         polls.Count(poll => poll.HasEnded).ShouldBe(1);
-        _world.Do(1, Ask.Publish("orders", "for the next"u8));
-        _world.Do(1, Ask.Publish("orders", "for the last"u8));
-        _world.Pass(20);
+        _cluster.Do(1, Ask.Publish("orders", "for the next"u8));
+        _cluster.Do(1, Ask.Publish("orders", "for the last"u8));
+        _cluster.Pass(20);
 
         polls.Select(poll => poll.Result.Text()).ShouldBe(["for one of them", "for the next", "for the last"], ignoreOrder: true);
     }
@@ -121,11 +121,11 @@ public sealed class Polls
     {
         PendingOperation gone = Poll(node: 2);
         PendingOperation next = Poll(node: 2);
-        _world[2].Handle(new RequestGoneInput(gone));
+        _cluster[2].Handle(new RequestGoneInput(gone));
         gone.Result.Outcome.ShouldBe(RequestOutcome.Cancelled);
 
-        _world.Do(1, Ask.Publish("orders", "for the next"u8));
-        _world.Until(() => next.HasEnded);
+        _cluster.Do(1, Ask.Publish("orders", "for the next"u8));
+        _cluster.Until(() => next.HasEnded);
 
         next.Result.Text().ShouldBe("for the next");
     }
@@ -137,15 +137,15 @@ public sealed class Polls
     {
         PendingOperation gone = Poll(node: 2);
         PendingOperation next = Poll(node: 2);
-        _world.Do(2, Ask.Create("invoices"));
-        _world[2].Submit(Ask.Publish("orders", "for the next"u8));
+        _cluster.Do(2, Ask.Create("invoices"));
+        _cluster[2].Submit(Ask.Publish("orders", "for the next"u8));
         while (gone.Stage != (isSent ? OperationStage.Sent : OperationStage.Waiting))
         {
-            _world.Step();
+            _cluster.Step();
         }
 
-        _world[2].Handle(new RequestGoneInput(gone));
-        _world.Until(() => next.HasEnded);
+        _cluster[2].Handle(new RequestGoneInput(gone));
+        _cluster.Until(() => next.HasEnded);
 
         gone.Result.Outcome.ShouldBe(outcome);
         next.Result.Text().ShouldBe("for the next");
@@ -155,25 +155,25 @@ public sealed class Polls
     [Fact]
     public void A_message_whose_receiver_has_gone_reaches_the_next_one_although_the_run_ends_before_the_pop_is_applied()
     {
-        (WorldNode leader, WorldNode follower) = (_world.Leader!, _world.Follower);
-        _world.Do(follower.Id, Ask.Create("invoices"));
+        (TestNode leader, TestNode follower) = (_cluster.Leader!, _cluster.Follower);
+        _cluster.Do(follower.Id, Ask.Create("invoices"));
         PendingOperation gone = Poll(follower.Id);
         PendingOperation next = Poll(follower.Id);
-        _world.Pass(2);
+        _cluster.Pass(2);
         leader.Submit(Ask.Publish("orders", "for the next"u8));
         while (gone.Stage != OperationStage.Waiting)
         {
-            _world.Step();
+            _cluster.Step();
         }
 
-        _world.Loss = 1;
-        _world.Step();
-        _world.Loss = 0;
+        _cluster.Loss = 1;
+        _cluster.Step();
+        _cluster.Loss = 0;
         gone.Stage.ShouldBe(OperationStage.Sent);
         follower.Handle(new RequestGoneInput(gone));
         uint run = leader.Replica.Machine.LastRunOf(follower.Id)!.Value.Number;
         leader.Replica.Core.Propose(new LogTime(leader.Replica.Machine.LastTimeMs), BatchWriter.Alone(new EndRun(run)));
-        _world.Until(() => next.HasEnded, atMostTicks: 500);
+        _cluster.Until(() => next.HasEnded, atMostTicks: 500);
 
         next.Result.Text().ShouldBe("for the next");
     }
@@ -181,69 +181,69 @@ public sealed class Polls
     [Fact]
     public void A_queue_does_not_expire_while_a_pop_waits_for_it()
     {
-        var world = new World(seed: 1, nodes: 3);
-        WorldNode leader = world.StartAndElect();
+        var cluster = new TestCluster(seed: 1, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
         var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
-        world.Do(leader.Id, QueueRequest.Of(declare));
-        PendingOperation pop = world.Follower.Submit(Ask.Pop("replies") with { WaitMs = 5_000 });
+        cluster.Do(leader.Id, QueueRequest.Of(declare));
+        PendingOperation pop = cluster.Follower.Submit(Ask.Pop("replies") with { WaitMs = 5_000 });
 
-        world.Pass(400);
-        world.Do(leader.Id, Ask.Publish("replies", "late"u8));
+        cluster.Pass(400);
+        cluster.Do(leader.Id, Ask.Publish("replies", "late"u8));
 
-        world.Until(() => pop.HasEnded);
+        cluster.Until(() => pop.HasEnded);
         pop.Result.Text().ShouldBe("late");
-        world.Until(() => leader.Replica.Machine.QueueCount == 0);
+        cluster.Until(() => leader.Replica.Machine.QueueCount == 0);
     }
 
     [Fact]
     public void Pops_that_keep_a_queue_from_expiring_stay_in_order_and_share_their_log_entries()
     {
-        var world = new World(seed: 1, nodes: 3);
-        WorldNode leader = world.StartAndElect();
+        var cluster = new TestCluster(seed: 1, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
         var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
-        world.Do(leader.Id, QueueRequest.Of(declare));
+        cluster.Do(leader.Id, QueueRequest.Of(declare));
         var pops = new List<PendingOperation>();
         for (int i = 0; i < 10; i++)
         {
-            pops.Add(world.Follower.Submit(Ask.Pop("replies") with { WaitMs = 5_000 }));
-            world.Pass(2);
+            pops.Add(cluster.Follower.Submit(Ask.Pop("replies") with { WaitMs = 5_000 }));
+            cluster.Pass(2);
         }
 
         ulong before = leader.Replica.AppliedIndex.Value;
-        world.Pass(205);
+        cluster.Pass(205);
         (leader.Replica.AppliedIndex.Value - before).ShouldBeLessThan(20UL);
-        world.Do(leader.Id, Ask.Publish("replies", "late"u8));
+        cluster.Do(leader.Id, Ask.Publish("replies", "late"u8));
 
-        world.Until(() => pops.Any(pop => pop.HasEnded));
+        cluster.Until(() => pops.Any(pop => pop.HasEnded));
         pops[0].Result.Text().ShouldBe("late");
     }
 
     [Fact]
     public void A_waiting_pop_gets_a_message_that_came_with_a_snapshot()
     {
-        var world = new World(seed: 92, nodes: 3, options => options with
+        var cluster = new TestCluster(seed: 92, nodes: 3, options => options with
         {
             SnapshotLogBytes = 500,
             Raft = options.Raft with { TailBytes = 0 },
         });
-        uint leader = world.StartAndElect().Id;
-        WorldNode follower = world.Follower;
-        world.Do(leader, Ask.Create("orders"));
-        world.Do(leader, Ask.Create("invoices"));
+        uint leader = cluster.StartAndElect().Id;
+        TestNode follower = cluster.Follower;
+        cluster.Do(leader, Ask.Create("orders"));
+        cluster.Do(leader, Ask.Create("invoices"));
         PendingOperation poll = follower.Submit(Ask.Pop("orders") with { WaitMs = 600_000 });
-        world.Settle();
+        cluster.Settle();
 
-        world.Isolate(follower.Id);
-        world.Do(leader, Ask.Publish("orders", "missed"u8));
+        cluster.Isolate(follower.Id);
+        cluster.Do(leader, Ask.Publish("orders", "missed"u8));
         for (int i = 0; i < 100; i++)
         {
-            world.Do(leader, Ask.Publish("invoices", "another"u8));
+            cluster.Do(leader, Ask.Publish("invoices", "another"u8));
         }
 
-        world.PassSnapshotPatience();
-        world.Do(leader, Ask.Publish("invoices", "the last"u8));
-        world.Heal();
-        world.Until(() => poll.HasEnded);
+        cluster.PassSnapshotPatience();
+        cluster.Do(leader, Ask.Publish("invoices", "the last"u8));
+        cluster.Heal();
+        cluster.Until(() => poll.HasEnded);
 
         follower.Reports.OfType<SnapshotInstalled>().ShouldNotBeEmpty();
         poll.Result.Text().ShouldBe("missed");
@@ -252,27 +252,27 @@ public sealed class Polls
     [Fact]
     public void A_waiting_pop_outlasts_its_leader()
     {
-        WorldNode follower = _world.Follower;
+        TestNode follower = _cluster.Follower;
         PendingOperation poll = Poll(follower.Id);
 
-        _world.Leader!.Kill();
-        _world.Pass(200);
+        _cluster.Leader!.Kill();
+        _cluster.Pass(200);
         poll.HasEnded.ShouldBeFalse();
-        _world.Do(follower.Id, Ask.Publish("orders", "from the next leader"u8)).IsDone().ShouldBeTrue();
-        _world.Settle();
+        _cluster.Do(follower.Id, Ask.Publish("orders", "from the next leader"u8)).IsDone().ShouldBeTrue();
+        _cluster.Settle();
 
         poll.Result.Text().ShouldBe("from the next leader");
     }
 
     /// <summary>The nodes that got an AppendEntries without entries.</summary>
     private IEnumerable<ServerId> CommitNoticesDuring(Action action) =>
-        _world.SentDuring(action).OfType<RaftPeerMessage>().Select(message => message.Message).OfType<AppendEntries>()
+        _cluster.SentDuring(action).OfType<RaftPeerMessage>().Select(message => message.Message).OfType<AppendEntries>()
             .Where(message => message.Entries.Length == 0).Select(message => message.To);
 
     private PendingOperation Poll(uint node, int waitMs = 20_000)
     {
-        PendingOperation poll = _world.Submit(node, Ask.Pop("orders") with { WaitMs = waitMs });
-        _world.Settle();
+        PendingOperation poll = _cluster.Submit(node, Ask.Pop("orders") with { WaitMs = waitMs });
+        _cluster.Settle();
         poll.HasEnded.ShouldBeFalse();
         return poll;
     }

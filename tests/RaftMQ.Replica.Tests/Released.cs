@@ -9,15 +9,15 @@ public sealed class Released
     [Fact]
     public void A_finished_request_is_released_while_an_older_one_is_undecided()
     {
-        var world = new World(seed: 51, nodes: 3);
-        WorldNode follower = WithQueue(world);
-        world.Do(follower.Id, Ask.Create("invoices"));
+        var cluster = new TestCluster(seed: 51, nodes: 3);
+        TestNode follower = WithQueue(cluster);
+        cluster.Do(follower.Id, Ask.Create("invoices"));
         PendingOperation undecided = follower.Submit(Ask.Pop("invoices") with { WaitMs = 60_000 });
-        world.Settle();
+        cluster.Settle();
 
         WeakReference finished = Finish(() => follower.Submit(Ask.Publish("orders", "m"u8)),
-            request => world.Until(() => request.HasEnded));
-        WeakReference read = Finish(follower.AskQueues, request => world.Until(() => request.HasEnded));
+            request => cluster.Until(() => request.HasEnded));
+        WeakReference read = Finish(follower.AskQueues, request => cluster.Until(() => request.HasEnded));
         Collect();
 
         undecided.HasEnded.ShouldBeFalse();
@@ -25,11 +25,11 @@ public sealed class Released
         read.IsAlive.ShouldBeFalse();
     }
 
-    private static WorldNode WithQueue(World world)
+    private static TestNode WithQueue(TestCluster cluster)
     {
-        world.StartAndElect();
-        WorldNode follower = world.Running.First(node => node != world.Leader);
-        world.Do(follower.Id, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
+        cluster.StartAndElect();
+        TestNode follower = cluster.Running.First(node => node != cluster.Leader);
+        cluster.Do(follower.Id, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
         return follower;
     }
 

@@ -21,36 +21,36 @@ public sealed class Repairs
     [Fact]
     public void A_majority_of_empty_folders_is_reported_by_the_node_that_is_left()
     {
-        var world = new World(seed: 61, nodes: 3);
-        world.StartAndElect();
-        world.Pass(50);
-        foreach (WorldNode node in world.Nodes)
+        var cluster = new TestCluster(seed: 61, nodes: 3);
+        cluster.StartAndElect();
+        cluster.Pass(50);
+        foreach (TestNode node in cluster.Nodes)
         {
             node.Kill();
         }
 
-        world[1].Start();
-        world.Pass(2_000);
-        world[1].Reports.OfType<MajorityLost>().ShouldBeEmpty("the others may only be stopped");
+        cluster[1].Start();
+        cluster.Pass(2_000);
+        cluster[1].Reports.OfType<MajorityLost>().ShouldBeEmpty("the others may only be stopped");
 
-        world[2].Wipe();
-        world[2].Start();
-        world[3].Wipe();
-        world[3].Start();
-        world.Pass(200);
+        cluster[2].Wipe();
+        cluster[2].Start();
+        cluster[3].Wipe();
+        cluster[3].Start();
+        cluster.Pass(200);
 
-        world[1].Reports.OfType<MajorityLost>().ShouldHaveSingleItem().Nodes.ShouldBe([new NodeId(2), new NodeId(3)]);
-        world[1].Replica.LostFolders.Count.ShouldBe(2);
+        cluster[1].Reports.OfType<MajorityLost>().ShouldHaveSingleItem().Nodes.ShouldBe([new NodeId(2), new NodeId(3)]);
+        cluster[1].Replica.LostFolders.Count.ShouldBe(2);
     }
 
     [Fact]
     public void A_damaged_node_returns_as_a_new_incarnation_and_deletes_its_old_files_only_as_a_voter()
     {
-        var world = new World(seed: 1, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        world.Do(leader.Id, CreateOrders);
-        world.Do(leader.Id, Ask.Publish("orders", "kept"u8));
-        WorldNode damaged = world.Nodes.First(node => node != leader);
+        var cluster = new TestCluster(seed: 1, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(leader.Id, CreateOrders);
+        cluster.Do(leader.Id, Ask.Publish("orders", "kept"u8));
+        TestNode damaged = cluster.Nodes.First(node => node != leader);
         ServerIdentity before = damaged.Replica.Identity;
         damaged.Kill();
 
@@ -59,70 +59,70 @@ public sealed class Repairs
 
         damaged.Replica.Identity.Joins.ShouldBe(before.Cluster);
         damaged.Replica.Identity.Server.Incarnation.ShouldNotBe(before.Server.Incarnation);
-        world.Until(() =>
+        cluster.Until(() =>
         {
             (HasAside(damaged) || damaged.Replica.IsMember).ShouldBeTrue("it is removed when the node is a voter again");
             return !HasAside(damaged);
         });
         damaged.Reports.OfType<SetAsideFilesDeleted>().ShouldHaveSingleItem().Files.ShouldBePositive();
         leader.Kill();
-        world.Until(() => world.Leader is not null);
-        world.Do(damaged.Id, Ask.Pop("orders")).Messages.ShouldHaveSingleItem();
+        cluster.Until(() => cluster.Leader is not null);
+        cluster.Do(damaged.Id, Ask.Pop("orders")).Messages.ShouldHaveSingleItem();
     }
 
     [Fact]
     public void Files_that_were_set_aside_stay_until_the_node_is_promoted()
     {
-        var world = new World(seed: 2, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode damaged = world.Nodes.First(node => node != leader);
-        WorldNode other = world.Nodes.First(node => node != leader && node != damaged);
+        var cluster = new TestCluster(seed: 2, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode damaged = cluster.Nodes.First(node => node != leader);
+        TestNode other = cluster.Nodes.First(node => node != leader && node != damaged);
         damaged.Kill();
         other.Kill();
         damaged.SetAside().ShouldBeNull();
         damaged.Start();
 
-        world.Pass(1_000);
+        cluster.Pass(1_000);
 
         damaged.Replica.IsMember.ShouldBeFalse();
         HasAside(damaged).ShouldBeTrue();
         other.Start();
-        world.Until(() => damaged.Replica.IsMember && !HasAside(damaged));
+        cluster.Until(() => damaged.Replica.IsMember && !HasAside(damaged));
     }
 
     [Fact]
     public void Two_damaged_nodes_of_three_create_no_cluster_and_keep_their_files_across_restarts()
     {
-        var world = new World(seed: 3, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        world.Do(leader.Id, CreateOrders);
-        ClusterId cluster = leader.Replica.Identity.Cluster;
-        foreach (WorldNode node in world.Nodes)
+        var cluster = new TestCluster(seed: 3, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(leader.Id, CreateOrders);
+        ClusterId clusterId = leader.Replica.Identity.Cluster;
+        foreach (TestNode node in cluster.Nodes)
         {
             node.Kill();
         }
 
         foreach (uint id in (uint[])[1, 2, 1])
         {
-            world[id].SetAside().ShouldBeNull();
-            world[id].Start();
-            world.Pass(300);
-            world[id].Kill();
+            cluster[id].SetAside().ShouldBeNull();
+            cluster[id].Start();
+            cluster.Pass(300);
+            cluster[id].Kill();
         }
 
-        world[1].Start();
-        world[2].Start();
-        world.Pass(500);
-        world[1].Replica.Identity.Cluster.IsSet.ShouldBeFalse();
-        world[1].Replica.Identity.Joins.ShouldBe(cluster);
-        world[1].Reports.ShouldContain(new WaitingToJoin(cluster));
-        world[3].Start();
-        world.Pass(500);
+        cluster[1].Start();
+        cluster[2].Start();
+        cluster.Pass(500);
+        cluster[1].Replica.Identity.Cluster.IsSet.ShouldBeFalse();
+        cluster[1].Replica.Identity.Joins.ShouldBe(clusterId);
+        cluster[1].Reports.ShouldContain(new WaitingToJoin(clusterId));
+        cluster[3].Start();
+        cluster.Pass(500);
 
-        world.Nodes.Count(node => node.Replica.IsMember).ShouldBeLessThanOrEqualTo(1);
-        world.Leader.ShouldBeNull();
-        HasAside(world[1]).ShouldBeTrue();
-        HasAside(world[2]).ShouldBeTrue();
+        cluster.Nodes.Count(node => node.Replica.IsMember).ShouldBeLessThanOrEqualTo(1);
+        cluster.Leader.ShouldBeNull();
+        HasAside(cluster[1]).ShouldBeTrue();
+        HasAside(cluster[2]).ShouldBeTrue();
     }
 
     [Fact]
@@ -130,29 +130,29 @@ public sealed class Repairs
     {
         // Node 1 creates a cluster with a majority: otherwise there would be none to refuse.
         int configured = 0;
-        var world = new World(seed: 4, nodes: 3, options =>
+        var cluster = new TestCluster(seed: 4, nodes: 3, options =>
             options with
             {
                 Bootstrap = ++configured == 1 ? BootstrapPolicy.Majority : BootstrapPolicy.AllMembers,
             });
-        WorldNode leader = world.StartAndElect();
-        world.Do(leader.Id, CreateOrders);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(leader.Id, CreateOrders);
         ClusterId former = leader.Replica.Identity.Cluster;
-        foreach (WorldNode node in world.Nodes)
+        foreach (TestNode node in cluster.Nodes)
         {
             node.Kill();
         }
 
-        world[1].Wipe();
-        world[2].SetAside().ShouldBeNull();
-        world[1].Start();
-        world[2].Start();
-        world.Pass(1_000);
+        cluster[1].Wipe();
+        cluster[2].SetAside().ShouldBeNull();
+        cluster[1].Start();
+        cluster[2].Start();
+        cluster.Pass(1_000);
 
-        world[1].Replica.Core.CommitIndex.ShouldBe(LogIndex.Zero);
-        world[2].Replica.Identity.Cluster.IsSet.ShouldBeFalse();
-        world[2].Replica.Identity.Joins.ShouldBe(former);
-        world[2].Reports.OfType<JoinRefused>().ShouldHaveSingleItem().Own.ShouldBe(former);
+        cluster[1].Replica.Core.CommitIndex.ShouldBe(LogIndex.Zero);
+        cluster[2].Replica.Identity.Cluster.IsSet.ShouldBeFalse();
+        cluster[2].Replica.Identity.Joins.ShouldBe(former);
+        cluster[2].Reports.OfType<JoinRefused>().ShouldHaveSingleItem().Own.ShouldBe(former);
     }
 
     [Theory]
@@ -160,23 +160,23 @@ public sealed class Repairs
     [InlineData(2)]
     public void A_member_whose_folder_was_set_aside_prevents_a_new_cluster_of_wiped_nodes(uint damaged)
     {
-        var world = new World(seed: 4, nodes: 3);
-        world.StartAndElect();
-        foreach (WorldNode node in world.Nodes)
+        var cluster = new TestCluster(seed: 4, nodes: 3);
+        cluster.StartAndElect();
+        foreach (TestNode node in cluster.Nodes)
         {
             node.Kill();
         }
 
-        foreach (WorldNode node in world.Nodes.Where(node => node.Id != damaged))
+        foreach (TestNode node in cluster.Nodes.Where(node => node.Id != damaged))
         {
             node.Wipe();
         }
 
-        world[damaged].SetAside().ShouldBeNull();
-        world.StartAll();
-        world.Pass(1_000);
+        cluster[damaged].SetAside().ShouldBeNull();
+        cluster.StartAll();
+        cluster.Pass(1_000);
 
-        world.Nodes.ShouldAllBe(node => !node.Replica.Identity.Cluster.IsSet);
+        cluster.Nodes.ShouldAllBe(node => !node.Replica.Identity.Cluster.IsSet);
     }
 
     [Theory]
@@ -184,21 +184,21 @@ public sealed class Repairs
     [InlineData(2)]
     public void A_folder_is_not_set_aside_if_the_other_nodes_are_not_a_majority(int nodes)
     {
-        var world = new World(seed: 5, nodes: nodes);
-        world.StartAndElect();
-        world[1].Kill();
+        var cluster = new TestCluster(seed: 5, nodes: nodes);
+        cluster.StartAndElect();
+        cluster[1].Kill();
 
-        world[1].SetAside()!.ShouldContain("no majority");
+        cluster[1].SetAside()!.ShouldContain("no majority");
 
-        IsUntouched(world[1]).ShouldBeTrue();
+        IsUntouched(cluster[1]).ShouldBeTrue();
     }
 
     [Fact]
     public void A_folder_is_not_set_aside_if_its_owner_is_in_doubt_or_the_bootstrap_policy_is_majority()
     {
-        var world = new World(seed: 6, nodes: 3);
-        world.StartAndElect();
-        WorldNode node = world[1];
+        var cluster = new TestCluster(seed: 6, nodes: 3);
+        cluster.StartAndElect();
+        TestNode node = cluster[1];
         node.Kill();
 
         SetAside(node, id: 2, BootstrapPolicy.AllMembers)!.ShouldContain("belongs to another node");
@@ -211,16 +211,16 @@ public sealed class Repairs
     [Fact]
     public void A_folder_is_not_set_aside_without_space_for_a_new_log()
     {
-        var world = new World(seed: 7, nodes: 3);
-        world.StartAndElect();
-        WorldNode node = world[1];
+        var cluster = new TestCluster(seed: 7, nodes: 3);
+        cluster.StartAndElect();
+        TestNode node = cluster[1];
         node.Kill();
         foreach (string spare in node.Disk.List().Where(name => name.EndsWith(".spare", StringComparison.Ordinal)))
         {
             node.Disk.Delete(spare);
         }
 
-        node.Disk.CapacityBytes = node.Disk.UsedBytes + (2 * WorldNode.WalOptions.SegmentBytes) - 1;
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + (2 * TestNode.WalOptions.SegmentBytes) - 1;
         node.SetAside()!.ShouldContain("no space");
         IsUntouched(node).ShouldBeTrue();
 
@@ -232,9 +232,9 @@ public sealed class Repairs
     [Fact]
     public void A_folder_at_its_budget_is_set_aside_because_its_old_files_do_not_count()
     {
-        var world = new World(seed: 8, nodes: 3);
-        world.StartAndElect();
-        WorldNode node = world[1];
+        var cluster = new TestCluster(seed: 8, nodes: 3);
+        cluster.StartAndElect();
+        TestNode node = cluster[1];
         node.Kill();
         foreach (string spare in node.Disk.List().Where(name => name.EndsWith(".spare", StringComparison.Ordinal)).Skip(1))
         {
@@ -242,13 +242,13 @@ public sealed class Repairs
         }
 
         var files = new BudgetedFileSystem(node.Disk, node.Disk.UsedBytes, reserveBytes: 0);
-        node.Disk.CapacityBytes = node.Disk.UsedBytes + WorldNode.WalOptions.SegmentBytes - 1;
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + TestNode.WalOptions.SegmentBytes - 1;
         SetAside(files)!.ShouldContain("no space");
         IsUntouched(node).ShouldBeTrue();
 
         node.Disk.CapacityBytes += 5_000;
         SetAside(files).ShouldBeNull();
-        ReplicaFolder.Open(files, new NodeId(1), WorldNode.WalOptions, world.DrawId, null).IsNew.ShouldBeTrue();
+        ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, cluster.DrawId, null).IsNew.ShouldBeTrue();
     }
 
     [Fact]
@@ -256,7 +256,7 @@ public sealed class Repairs
     {
         var files = new SimulatedDisk(1);
         ulong id = 0;
-        ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), WorldNode.WalOptions, () => ++id, null);
+        ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, () => ++id, null);
         var disk = new DiskWorkers(files, folder, scrubRestMoments: 3);
         var told = new List<ReplicaInput>();
         var batch = new WalBatch(new HardState(new Term(1), null), null, [.. Enumerable.Range(1, 10).Select(EntryAt)]);
@@ -286,7 +286,7 @@ public sealed class Repairs
     {
         var files = new SimulatedDisk(1);
         ulong id = 0;
-        ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), WorldNode.WalOptions, () => ++id, null);
+        ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, () => ++id, null);
         var disk = new DiskWorkers(files, folder);
         var told = new List<ReplicaInput>();
         disk.Do(
@@ -317,7 +317,7 @@ public sealed class Repairs
             new LogTime(index),
             Enumerable.Repeat((byte)7, 12_000).ToArray());
 
-    private static string? SetAside(WorldNode node, uint id, BootstrapPolicy policy) => SetAside(node.Disk, id, policy);
+    private static string? SetAside(TestNode node, uint id, BootstrapPolicy policy) => SetAside(node.Disk, id, policy);
 
     private static string? SetAside(IFileSystem files, uint id = 1, BootstrapPolicy policy = BootstrapPolicy.AllMembers)
     {
@@ -332,11 +332,11 @@ public sealed class Repairs
             FreshCluster = ClusterId.None,
             Bootstrap = policy,
         };
-        return DamagedFolder.SetAside(files, new NodeId(id), options, WorldNode.WalOptions, "a byte is wrong");
+        return DamagedFolder.SetAside(files, new NodeId(id), options, TestNode.WalOptions, "a byte is wrong");
     }
 
-    private static bool HasAside(WorldNode node) => node.Disk.List().Any(DataFolder.IsAside);
+    private static bool HasAside(TestNode node) => node.Disk.List().Any(DataFolder.IsAside);
 
-    private static bool IsUntouched(WorldNode node) =>
+    private static bool IsUntouched(TestNode node) =>
         !HasAside(node) && !DataFolder.IsBeingSetAside(node.Disk) && node.Disk.List().Contains("identity");
 }

@@ -10,25 +10,25 @@ public sealed class Silences
     [Fact]
     public void A_leader_reports_an_unreachable_member_once_and_its_return_once()
     {
-        var world = new World(seed: 71, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode silent = world.Nodes.First(node => node != leader);
-        world.Until(() => SilentMs(leader, silent) is null);
+        var cluster = new TestCluster(seed: 71, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode silent = cluster.Nodes.First(node => node != leader);
+        cluster.Until(() => SilentMs(leader, silent) is null);
         ReplicaEvent[] Said() => [.. leader.Reports.Where(report => report is PeerUnreachable or PeerReachable)];
 
-        world.Isolate(silent.Id);
-        world.Until(() => SilentMs(leader, silent) is not null);
+        cluster.Isolate(silent.Id);
+        cluster.Until(() => SilentMs(leader, silent) is not null);
         Said().ShouldBeEmpty("a short pause is not reported");
-        world.Until(() => Said().Length > 0);
-        world.Pass(1_000);
+        cluster.Until(() => Said().Length > 0);
+        cluster.Pass(1_000);
 
         SilentMs(leader, silent).ShouldNotBeNull().ShouldBeGreaterThan(10_000);
         PeerUnreachable unreachable = Said().ShouldHaveSingleItem().ShouldBeOfType<PeerUnreachable>();
         (unreachable.Node.Value, unreachable.HasOlderCopy).ShouldBe((silent.Id, false));
         unreachable.SilentMs.ShouldBeInRange(1_000, 1_099);
-        world.Heal();
-        world.Until(() => Said().Length > 1);
-        world.Pass(200);
+        cluster.Heal();
+        cluster.Until(() => Said().Length > 1);
+        cluster.Pass(200);
         Said().Length.ShouldBe(2);
         PeerReachable reachable = Said()[1].ShouldBeOfType<PeerReachable>();
         reachable.Node.Value.ShouldBe(silent.Id);
@@ -39,12 +39,12 @@ public sealed class Silences
     [Fact]
     public void A_member_without_a_link_is_not_also_reported_as_unreachable()
     {
-        var world = new World(seed: 72, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode down = world.Nodes.First(node => node != leader);
+        var cluster = new TestCluster(seed: 72, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode down = cluster.Nodes.First(node => node != leader);
 
         down.Kill();
-        world.Pass(1_000);
+        cluster.Pass(1_000);
 
         SilentMs(leader, down).ShouldNotBeNull().ShouldBeGreaterThan(9_000);
         leader.Reports.Where(report => report is PeerUnreachable or PeerReachable).ShouldBeEmpty();
@@ -53,18 +53,18 @@ public sealed class Silences
     [Fact]
     public void A_restarted_member_is_not_reported_as_unreachable()
     {
-        var world = new World(seed: 73, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode back = world.Nodes.First(node => node != leader);
+        var cluster = new TestCluster(seed: 73, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode back = cluster.Nodes.First(node => node != leader);
 
         back.Kill();
-        world.Pass(1_000);
+        cluster.Pass(1_000);
         back.Start();
-        world.Until(() => SilentMs(leader, back) is null);
+        cluster.Until(() => SilentMs(leader, back) is null);
 
         leader.Reports.Where(report => report is PeerUnreachable or PeerReachable).ShouldBeEmpty();
     }
 
-    private static long? SilentMs(WorldNode leader, WorldNode of) =>
+    private static long? SilentMs(TestNode leader, TestNode of) =>
         leader.Replica.SilentMsOf(leader.Replica.Core.Peers.Single(peer => peer.Server.Node.Value == of.Id));
 }

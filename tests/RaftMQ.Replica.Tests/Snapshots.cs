@@ -21,30 +21,30 @@ public sealed class Snapshots
     [Fact]
     public void A_snapshot_restores_messages_idempotency_keys_and_policies()
     {
-        World world = WithSnapshots(seed: 1);
-        WorldNode node = world[1];
+        TestCluster cluster = WithSnapshots(seed: 1);
+        TestNode node = cluster[1];
         ulong hash = node.Replica.Machine.StateHash;
         LogIndex applied = node.Replica.AppliedIndex;
-        Restart(world, node);
+        Restart(cluster, node);
 
         LogIndex restored = node.Replica.AppliedIndex;
         restored.Value.ShouldBeGreaterThan(applied.Value / 2);
         node.Replica.Core.CommitIndex.ShouldBe(restored);
-        world.Until(() => node.Replica.AppliedIndex > applied);
+        cluster.Until(() => node.Replica.AppliedIndex > applied);
         node.Replica.Machine.StateHash.ShouldBe(hash);
-        world.Do(1, Ask.Pop("orders", "a key")).Text().ShouldBe("message 0");
-        world.Do(1, Ask.Pop("orders")).Text().ShouldBe("message 1");
+        cluster.Do(1, Ask.Pop("orders", "a key")).Text().ShouldBe("message 0");
+        cluster.Do(1, Ask.Pop("orders")).Text().ShouldBe("message 1");
     }
 
     [Fact]
     public void If_the_newest_snapshot_is_damaged_the_previous_one_is_used_and_the_damage_is_reported()
     {
-        World world = WithSnapshots(seed: 2);
-        WorldNode node = world[1];
+        TestCluster cluster = WithSnapshots(seed: 2);
+        TestNode node = cluster[1];
         string[] kept = SnapshotsOf(node);
         kept.Length.ShouldBe(2);
 
-        ShouldRestoreItsState(world, node, damaged: [kept[1]], startsAt: IndexOf(kept[0]));
+        ShouldRestoreItsState(cluster, node, damaged: [kept[1]], startsAt: IndexOf(kept[0]));
 
         node.Damage.ShouldContain(damage => damage.Contains("ignoring a snapshot") && damage.Contains(kept[1]));
     }
@@ -52,17 +52,17 @@ public sealed class Snapshots
     [Fact]
     public void Without_a_complete_snapshot_a_complete_log_is_applied_again()
     {
-        World world = WithSnapshots(seed: 3, snapshotLogBytes: 3_000_000);
-        SnapshotsOf(world[1]).Length.ShouldBe(1);
+        TestCluster cluster = WithSnapshots(seed: 3, snapshotLogBytes: 3_000_000);
+        SnapshotsOf(cluster[1]).Length.ShouldBe(1);
 
-        ShouldRestoreItsState(world, world[1], damaged: SnapshotsOf(world[1]), startsAt: 0);
+        ShouldRestoreItsState(cluster, cluster[1], damaged: SnapshotsOf(cluster[1]), startsAt: 0);
     }
 
     [Fact]
     public void Without_a_complete_snapshot_an_incomplete_log_is_refused()
     {
-        World world = WithSnapshots(seed: 8);
-        WorldNode node = world[1];
+        TestCluster cluster = WithSnapshots(seed: 8);
+        TestNode node = cluster[1];
         node.Kill();
         foreach (string name in SnapshotsOf(node))
         {
@@ -75,9 +75,9 @@ public sealed class Snapshots
     [Fact]
     public void A_log_that_ends_before_the_snapshot_is_refused_because_it_lost_durable_entries()
     {
-        World world = WithSnapshots(seed: 4);
-        WorldNode node = world[1];
-        Restart(world, node);
+        TestCluster cluster = WithSnapshots(seed: 4);
+        TestNode node = cluster[1];
+        Restart(cluster, node);
         node.Kill();
         foreach (string segment in node.Disk.List().Where(name => name.EndsWith(".wal", StringComparison.Ordinal)).Skip(1))
         {
@@ -91,14 +91,14 @@ public sealed class Snapshots
     [Fact]
     public void A_small_state_is_saved_after_a_quarter_of_the_configured_log()
     {
-        var world = new World(seed: 12, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
-        WorldNode node = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
+        var cluster = new TestCluster(seed: 12, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
         int logged = 0;
         while (SnapshotsOf(node).Length == 0)
         {
-            world.Do(1, Ask.Publish("orders", new byte[8_000]));
-            world.Do(1, Ask.Pop("orders"));
+            cluster.Do(1, Ask.Publish("orders", new byte[8_000]));
+            cluster.Do(1, Ask.Pop("orders"));
             (logged += 8_200).ShouldBeLessThan(150_000);
         }
 
@@ -112,14 +112,14 @@ public sealed class Snapshots
     [Fact]
     public void Many_small_batches_cause_a_snapshot_too()
     {
-        var world = new World(seed: 12, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
-        WorldNode node = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
+        var cluster = new TestCluster(seed: 12, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
         int batches = 0;
         while (SnapshotsOf(node).Length == 0)
         {
-            world.Do(1, Ask.Publish("orders", new byte[10]));
-            world.Do(1, Ask.Pop("orders"));
+            cluster.Do(1, Ask.Publish("orders", new byte[10]));
+            cluster.Do(1, Ask.Pop("orders"));
             (batches += 3).ShouldBeLessThan(130);
         }
 
@@ -132,70 +132,70 @@ public sealed class Snapshots
     [Fact]
     public void Disk_usage_shrinks_when_messages_are_consumed()
     {
-        World world = WithLargeMessages(seed: 14, nodes: 1);
-        long used = world[1].Disk.UsedBytes;
+        TestCluster cluster = WithLargeMessages(seed: 14, nodes: 1);
+        long used = cluster[1].Disk.UsedBytes;
 
-        PopLargeMessages(world);
+        PopLargeMessages(cluster);
 
-        world.Until(() => world[1].Disk.UsedBytes < used / 3);
-        SnapshotsOf(world[1]).Length.ShouldBe(2);
+        cluster.Until(() => cluster[1].Disk.UsedBytes < used / 3);
+        SnapshotsOf(cluster[1]).Length.ShouldBe(2);
     }
 
     /// <summary>No later entry causes another snapshot.</summary>
     [Fact]
     public void Space_of_messages_that_are_consumed_while_a_snapshot_is_written_is_freed_too()
     {
-        World world = WithLargeMessages(seed: 16, nodes: 1);
-        WorldNode node = world[1];
+        TestCluster cluster = WithLargeMessages(seed: 16, nodes: 1);
+        TestNode node = cluster[1];
         long used = node.Disk.UsedBytes;
         node.UpkeepIsHeld = true;
-        PopLargeMessages(world);
+        PopLargeMessages(cluster);
         node.UpkeepIsHeld = false;
 
-        world.Until(() =>
+        cluster.Until(() =>
         {
             node.RestDisk();
             return node.Disk.UsedBytes < used / 4;
         });
-        ShouldRestoreItsState(world, node, damaged: [], startsAt: IndexOf(SnapshotsOf(node)[^1]));
+        ShouldRestoreItsState(cluster, node, damaged: [], startsAt: IndexOf(SnapshotsOf(node)[^1]));
     }
 
     [Fact]
     public void If_a_full_disk_has_no_space_for_a_snapshot_it_is_tried_again_until_there_is_space()
     {
-        World world = WithLargeMessages(seed: 17, nodes: 1);
-        WorldNode node = world[1];
+        TestCluster cluster = WithLargeMessages(seed: 17, nodes: 1);
+        TestNode node = cluster[1];
         long used = node.Disk.UsedBytes;
         LogIndex last = node.Replica.AppliedIndex;
-        node.Disk.CapacityBytes = used - (3 * WorldNode.WalOptions.SegmentBytes);
-        PopLargeMessages(world, atOnce: 25);
+        node.Disk.CapacityBytes = used - (3 * TestNode.WalOptions.SegmentBytes);
+        PopLargeMessages(cluster, atOnce: 25);
         int asked = node.SnapshotsAsked;
-        world.Pass(1_000);
+        cluster.Pass(1_000);
 
         SnapshotsOf(node).ShouldHaveSingleItem("the older one was deleted to free its space");
         (node.SnapshotsAsked - asked).ShouldBeInRange(1, 11, "one per second");
         IndexOf(SnapshotsOf(node)[0]).ShouldBeLessThanOrEqualTo(last.Value, "there was no space for a newer one");
         node.Disk.CapacityBytes = long.MaxValue;
-        world.Until(() => node.Disk.UsedBytes < used / 4);
+        cluster.Until(() => node.Disk.UsedBytes < used / 4);
     }
 
     /// <summary>Another program uses all free space.</summary>
     [Fact]
     public void A_disk_without_any_free_space_is_freed_by_consuming()
     {
-        World world = WithLargeMessages(seed: 19, nodes: 1);
-        WorldNode node = world[1];
-        world.Do(1, Ask.Create("others"));
+        TestCluster cluster = WithLargeMessages(seed: 19, nodes: 1);
+        TestNode node = cluster[1];
+        cluster.Do(1, Ask.Create("others"));
         long used = node.Disk.UsedBytes;
         node.Disk.CapacityBytes = used;
-        PopLargeMessages(world, atOnce: 25);
+        PopLargeMessages(cluster, atOnce: 25);
 
-        world.Until(() =>
+        cluster.Until(() =>
         {
             node.RestDisk();
             return node.Disk.UsedBytes < used / 4;
         });
-        world.Until(() => world.Do(1, Ask.Publish("others", new byte[1_000])).Outcome == RequestOutcome.Replied);
+        cluster.Until(() => cluster.Do(1, Ask.Publish("others", new byte[1_000])).Outcome == RequestOutcome.Replied);
     }
 
     [Fact]
@@ -203,11 +203,11 @@ public sealed class Snapshots
     {
         for (int steps = 0; steps < 24; steps++)
         {
-            World world = WithLargeMessages(seed: 20, nodes: 1);
-            WorldNode node = world[1];
+            TestCluster cluster = WithLargeMessages(seed: 20, nodes: 1);
+            TestNode node = cluster[1];
             long used = node.Disk.UsedBytes;
             node.UpkeepIsHeld = true;
-            PopLargeMessages(world);
+            PopLargeMessages(cluster);
             for (int step = 0; step < steps; step++)
             {
                 if (step % 2 == 0)
@@ -223,8 +223,8 @@ public sealed class Snapshots
             node.Kill();
             node.UpkeepIsHeld = false;
             node.Start();
-            world.Until(() => world.Leader is not null);
-            world.Pass(50);
+            cluster.Until(() => cluster.Leader is not null);
+            cluster.Pass(50);
             node.Disk.UsedBytes.ShouldBeLessThan(used / 4, $"killed after {steps} steps");
         }
     }
@@ -233,19 +233,19 @@ public sealed class Snapshots
     [Fact]
     public void The_space_of_a_message_that_was_popped_with_a_key_is_freed_when_the_key_expires()
     {
-        World world = WithLargeMessages(seed: 18, nodes: 1);
-        WorldNode node = world[1];
+        TestCluster cluster = WithLargeMessages(seed: 18, nodes: 1);
+        TestNode node = cluster[1];
         long used = node.Disk.UsedBytes;
         string[] before = SnapshotsOf(node);
-        PopLargeMessages(world, withKeys: true);
-        world.Pass(1_000);
+        PopLargeMessages(cluster, withKeys: true);
+        cluster.Pass(1_000);
         SnapshotsOf(node).ShouldBe(before);
-        world.Do(1, Ask.Pop("orders", "key 0")).Text().Length.ShouldBe(10_000);
+        cluster.Do(1, Ask.Pop("orders", "key 0")).Text().Length.ShouldBe(10_000);
 
-        world.Pass((int)(EngineLimits.Default.RequestKeyWindowMs / 10));
-        world.Do(1, Ask.Publish("orders", "later"u8));
+        cluster.Pass((int)(EngineLimits.Default.RequestKeyWindowMs / 10));
+        cluster.Do(1, Ask.Publish("orders", "later"u8));
 
-        world.Until(() => node.Disk.UsedBytes < used / 4);
+        cluster.Until(() => node.Disk.UsedBytes < used / 4);
     }
 
     /// <summary>
@@ -255,16 +255,16 @@ public sealed class Snapshots
     [Fact]
     public void A_follower_with_an_exhausted_disk_catches_up_when_the_missing_messages_are_consumed()
     {
-        World world = WithLargeMessages(seed: 15, nodes: 3, away: 3, snapshotLogBytes: 300_000);
-        WorldNode follower = world[3];
-        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + (world[1].Disk.UsedBytes / 4);
+        TestCluster cluster = WithLargeMessages(seed: 15, nodes: 3, away: 3, snapshotLogBytes: 300_000);
+        TestNode follower = cluster[3];
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + (cluster[1].Disk.UsedBytes / 4);
         follower.Start();
-        world.Until(() => follower.Reports.OfType<DiskReserveUsed>().Any());
-        PopLargeMessages(world);
+        cluster.Until(() => follower.Reports.OfType<DiskReserveUsed>().Any());
+        PopLargeMessages(cluster);
 
-        world.Until(() => follower.Replica.AppliedIndex == world[1].Replica.AppliedIndex);
-        follower.Replica.Machine.StateHash.ShouldBe(world[1].Replica.Machine.StateHash);
-        world.Do(3, Ask.Publish("orders", "accepted"u8)).Reply.Refusal.ShouldBe(Refusal.None);
+        cluster.Until(() => follower.Replica.AppliedIndex == cluster[1].Replica.AppliedIndex);
+        follower.Replica.Machine.StateHash.ShouldBe(cluster[1].Replica.Machine.StateHash);
+        cluster.Do(3, Ask.Publish("orders", "accepted"u8)).Reply.Refusal.ShouldBe(Refusal.None);
     }
 
     [Theory]
@@ -274,47 +274,47 @@ public sealed class Snapshots
     [InlineData(9)]
     public void A_full_disk_is_freed_by_consuming(int segments)
     {
-        var world = new World(seed: 6, nodes: 1);
-        WorldNode node = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
-        node.Disk.CapacityBytes = node.Disk.UsedBytes + (segments * WorldNode.WalOptions.SegmentBytes);
+        var cluster = new TestCluster(seed: 6, nodes: 1);
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + (segments * TestNode.WalOptions.SegmentBytes);
         int published = 0;
-        while (world.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome == RequestOutcome.Replied)
+        while (cluster.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome == RequestOutcome.Replied)
         {
             published++;
         }
 
         published.ShouldBeInRange(2, 50);
-        PopLargeMessages(world, published, atOnce: 25);
+        PopLargeMessages(cluster, published, atOnce: 25);
 
-        world.Until(() => world.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome == RequestOutcome.Replied);
+        cluster.Until(() => cluster.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome == RequestOutcome.Replied);
         ulong hash = node.Replica.Machine.StateHash;
         LogIndex applied = node.Replica.AppliedIndex;
         node.Kill();
         node.Start();
-        world.Until(() => node.Replica.AppliedIndex > applied);
+        cluster.Until(() => node.Replica.AppliedIndex > applied);
         node.Replica.Machine.StateHash.ShouldBe(hash);
     }
 
     [Fact]
     public void Space_is_freed_before_the_disk_is_full()
     {
-        var world = new World(seed: 6, nodes: 1);
-        WorldNode node = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
-        node.Disk.CapacityBytes = node.Disk.UsedBytes + (8 * WorldNode.WalOptions.SegmentBytes);
+        var cluster = new TestCluster(seed: 6, nodes: 1);
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + (8 * TestNode.WalOptions.SegmentBytes);
         for (int i = 0; i < 20; i++)
         {
-            world.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome.ShouldBe(RequestOutcome.Replied);
+            cluster.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome.ShouldBe(RequestOutcome.Replied);
         }
 
         long used = node.Disk.UsedBytes;
         for (int i = 0; i < 20; i++)
         {
-            world.Do(1, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
+            cluster.Do(1, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
         }
 
-        world.Until(() => node.Disk.UsedBytes < used - 100_000);
+        cluster.Until(() => node.Disk.UsedBytes < used - 100_000);
     }
 
     /// <summary>
@@ -324,24 +324,24 @@ public sealed class Snapshots
     [Fact]
     public void Log_may_be_released_before_it_is_reported_as_durable()
     {
-        var world = new World(seed: 21, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode follower = world.Nodes.First(node => node != leader);
-        world.Do(leader.Id, Ask.Create("orders"));
+        var cluster = new TestCluster(seed: 21, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode follower = cluster.Nodes.First(node => node != leader);
+        cluster.Do(leader.Id, Ask.Create("orders"));
         follower.ReportsLogLast = true;
-        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + (14 * WorldNode.WalOptions.SegmentBytes);
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + (14 * TestNode.WalOptions.SegmentBytes);
         for (int round = 0; round < 10; round++)
         {
             follower.DiskIsHeld = true;
             for (int i = 0; i < 10; i++)
             {
-                world.Do(leader.Id, Ask.Publish("orders", new byte[10_000]))
+                cluster.Do(leader.Id, Ask.Publish("orders", new byte[10_000]))
                     .Outcome.ShouldBe(RequestOutcome.Replied);
-                world.Do(leader.Id, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
+                cluster.Do(leader.Id, Ask.Pop("orders")).Body().Length.ShouldBe(10_000);
             }
 
             follower.DiskIsHeld = false;
-            world.Pass(100);
+            cluster.Pass(100);
             follower.Replica.Core.DurableIndex.ShouldBe(leader.Replica.Core.DurableIndex);
         }
 
@@ -351,26 +351,26 @@ public sealed class Snapshots
     [Fact]
     public void Popped_bodies_are_read_before_a_snapshot_allows_them_to_be_deleted()
     {
-        var world = new World(seed: 10, nodes: 1, options => options with
+        var cluster = new TestCluster(seed: 10, nodes: 1, options => options with
         {
             SnapshotLogBytes = 1,
             BodyLoadBytes = 1,
             Raft = options.Raft with { TailBytes = 0 },
         });
-        WorldNode node = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
-        world.Do(1, Ask.Create("others"));
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
+        cluster.Do(1, Ask.Create("others"));
         for (int i = 0; i < 40; i++)
         {
-            world.Do(1, Ask.Publish("orders", new byte[10_000 + i]));
+            cluster.Do(1, Ask.Publish("orders", new byte[10_000 + i]));
         }
 
         // All messages are popped at once, and one body is read in each round. In each round there
         // are new entries, so that a snapshot would be due.
-        PendingOperation[] pops = [.. Enumerable.Range(0, 40).Select(_ => world.Submit(1, Ask.Pop("orders")))];
+        PendingOperation[] pops = [.. Enumerable.Range(0, 40).Select(_ => cluster.Submit(1, Ask.Pop("orders")))];
         for (int round = 0; round < 400 && !Array.TrueForAll(pops, pop => pop.HasEnded); round++)
         {
-            world.Submit(1, Ask.Publish("others", new byte[5_000]));
+            cluster.Submit(1, Ask.Publish("others", new byte[5_000]));
             node.EndTurn();
         }
 
@@ -380,19 +380,19 @@ public sealed class Snapshots
     [Fact]
     public void Popped_bodies_are_read_before_a_snapshot_frees_a_full_disk()
     {
-        var world = new World(
+        var cluster = new TestCluster(
             seed: 11, nodes: 1, options => options with { BodyLoadBytes = 1, Raft = options.Raft with { TailBytes = 0 } });
-        WorldNode node = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
-        node.Disk.CapacityBytes = node.Disk.UsedBytes + (5 * WorldNode.WalOptions.SegmentBytes);
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + (5 * TestNode.WalOptions.SegmentBytes);
         int published = 0;
-        while (world.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome == RequestOutcome.Replied)
+        while (cluster.Do(1, Ask.Publish("orders", new byte[10_000])).Outcome == RequestOutcome.Replied)
         {
             published++;
         }
 
-        world.Pass(200);
-        PendingOperation[] pops = [.. Enumerable.Range(0, published).Select(_ => world.Submit(1, Ask.Pop("orders")))];
+        cluster.Pass(200);
+        PendingOperation[] pops = [.. Enumerable.Range(0, published).Select(_ => cluster.Submit(1, Ask.Pop("orders")))];
         for (int i = 0; i < 2 * published; i++)
         {
             node.EndTurn();
@@ -405,19 +405,19 @@ public sealed class Snapshots
     [Fact]
     public void A_leader_with_a_full_disk_transfers_leadership_to_a_node_with_free_space()
     {
-        var world = new World(seed: 9, nodes: 3);
-        WorldNode full = world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
+        var cluster = new TestCluster(seed: 9, nodes: 3);
+        TestNode full = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
         full.Disk.CapacityBytes = full.Disk.UsedBytes;
 
         for (int i = 0; i < 60; i++)
         {
-            world.Do(1 + (uint)(i % 3), Ask.Publish("orders", new byte[10_000]));
+            cluster.Do(1 + (uint)(i % 3), Ask.Publish("orders", new byte[10_000]));
         }
 
-        world.Until(() => full.Replica.Core.Role != Role.Leader);
+        cluster.Until(() => full.Replica.Core.Role != Role.Leader);
         full.Reports.OfType<LeaderFull>().ShouldNotBeEmpty();
-        world.Until(() => world.Do(world.Leader!.Id, Ask.Publish("orders", "more"u8)).Outcome == RequestOutcome.Replied);
+        cluster.Until(() => cluster.Do(cluster.Leader!.Id, Ask.Publish("orders", "more"u8)).Outcome == RequestOutcome.Replied);
     }
 
     [Fact]
@@ -425,7 +425,7 @@ public sealed class Snapshots
     {
         ulong id = 0;
         var files = new SimulatedDisk(1);
-        using ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), WorldNode.WalOptions, () => ++id, null);
+        using ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, () => ++id, null);
         var upkeep = new SnapshotUpkeep(folder);
         Save(upkeep, 1);
         upkeep.Keep([PositionOf(1)]);
@@ -444,12 +444,12 @@ public sealed class Snapshots
     [Fact]
     public void A_start_deletes_an_unfinished_snapshot_before_it_needs_space()
     {
-        World world = WithSnapshots(seed: 7);
-        WorldNode node = world[1];
+        TestCluster cluster = WithSnapshots(seed: 7);
+        TestNode node = cluster[1];
         node.Kill();
         using (Storage.Files.IFile left = node.Disk.Create("snapshot.tmp"))
         {
-            left.Write(0, new byte[3 * WorldNode.WalOptions.SegmentBytes]);
+            left.Write(0, new byte[3 * TestNode.WalOptions.SegmentBytes]);
         }
 
         foreach (string spare in node.Disk.List().Where(name => name.EndsWith(".spare", StringComparison.Ordinal)))
@@ -464,7 +464,7 @@ public sealed class Snapshots
         node.Disk.List().ShouldNotContain("snapshot.tmp");
     }
 
-    private static void ShouldRestoreItsState(World world, WorldNode node, string[] damaged, ulong startsAt)
+    private static void ShouldRestoreItsState(TestCluster cluster, TestNode node, string[] damaged, ulong startsAt)
     {
         ulong hash = node.Replica.Machine.StateHash;
         LogIndex applied = node.Replica.AppliedIndex;
@@ -476,69 +476,69 @@ public sealed class Snapshots
 
         node.Start();
         node.Replica.AppliedIndex.Value.ShouldBe(startsAt);
-        world.Until(() => node.Replica.AppliedIndex > applied);
+        cluster.Until(() => node.Replica.AppliedIndex > applied);
         node.Replica.Machine.StateHash.ShouldBe(hash);
     }
 
-    private static World WithSnapshots(int seed, long snapshotLogBytes = 2_000)
+    private static TestCluster WithSnapshots(int seed, long snapshotLogBytes = 2_000)
     {
-        var world = new World(
+        var cluster = new TestCluster(
             seed, nodes: 3,
             options => options with { SnapshotLogBytes = snapshotLogBytes, Raft = options.Raft with { TailBytes = 0 } });
-        world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
+        cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
         for (int i = 0; i < 900; i++)
         {
             QueueRequest publish = Ask.Publish("orders", Encoding.UTF8.GetBytes("message " + i));
-            world.Do(1, publish).Reply.Refusal.ShouldBe(Refusal.None);
+            cluster.Do(1, publish).Reply.Refusal.ShouldBe(Refusal.None);
             if (i == 5)
             {
-                world.Do(1, Ask.Pop("orders", "a key"));
+                cluster.Do(1, Ask.Pop("orders", "a key"));
             }
         }
 
-        world.Settle();
-        world.Pass(50);
-        return world;
+        cluster.Settle();
+        cluster.Pass(50);
+        return cluster;
     }
 
     /// <summary>
     /// Creates a cluster with a hundred waiting messages of 10 kB. One node may have missed them.
     /// </summary>
-    private static World WithLargeMessages(int seed, int nodes, uint? away = null, int snapshotLogBytes = 100_000)
+    private static TestCluster WithLargeMessages(int seed, int nodes, uint? away = null, int snapshotLogBytes = 100_000)
     {
-        var world = new World(
+        var cluster = new TestCluster(
             seed, nodes,
             options => options with { SnapshotLogBytes = snapshotLogBytes, Raft = options.Raft with { TailBytes = 0 } });
-        world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
+        cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
         if (away is { } node)
         {
-            world.Settle();
-            world[node].Kill();
+            cluster.Settle();
+            cluster[node].Kill();
         }
 
         for (int i = 0; i < 100; i++)
         {
-            world.Do(1, Ask.Publish("orders", new byte[10_000])).Reply.Refusal.ShouldBe(Refusal.None);
+            cluster.Do(1, Ask.Publish("orders", new byte[10_000])).Reply.Refusal.ShouldBe(Refusal.None);
         }
 
-        return world;
+        return cluster;
     }
 
     /// <summary>
     /// Pops all messages. Pops that arrive together share a page of the log, so that many fit into
     /// the reserve of a full disk.
     /// </summary>
-    private static void PopLargeMessages(World world, int count = 100, int atOnce = 1, bool withKeys = false)
+    private static void PopLargeMessages(TestCluster cluster, int count = 100, int atOnce = 1, bool withKeys = false)
     {
         foreach (int[] keys in Enumerable.Range(0, count).Chunk(atOnce))
         {
             PendingOperation[] pops =
             [
-                .. keys.Select(key => world.Submit(1, Ask.Pop("orders", withKeys ? $"key {key}" : ""))),
+                .. keys.Select(key => cluster.Submit(1, Ask.Pop("orders", withKeys ? $"key {key}" : ""))),
             ];
-            world.Until(() => Array.TrueForAll(pops, pop => pop.HasEnded));
+            cluster.Until(() => Array.TrueForAll(pops, pop => pop.HasEnded));
             pops.ShouldAllBe(pop => pop.Result.Body().Length == 10_000);
         }
     }
@@ -555,14 +555,14 @@ public sealed class Snapshots
         }
     }
 
-    private static void Restart(World world, WorldNode node)
+    private static void Restart(TestCluster cluster, TestNode node)
     {
         node.Kill();
         node.Start();
-        world.Running.Count().ShouldBe(3);
+        cluster.Running.Count().ShouldBe(3);
     }
 
-    private static string[] SnapshotsOf(WorldNode node) =>
+    private static string[] SnapshotsOf(TestNode node) =>
         [.. node.Disk.List().Where(name => name.EndsWith(SnapshotEnding, StringComparison.Ordinal))];
 
     private static ulong IndexOf(string snapshot) =>

@@ -8,52 +8,52 @@ public sealed class Stops
     [Fact]
     public void Two_stopping_nodes_do_not_hand_leadership_to_each_other()
     {
-        var world = new World(seed: 41, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode[] followers = [.. world.Running.Where(node => node != leader)];
+        var cluster = new TestCluster(seed: 41, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode[] followers = [.. cluster.Running.Where(node => node != leader)];
         Term before = leader.Replica.Core.CurrentTerm;
-        world.Pass(10);
+        cluster.Pass(10);
 
         followers[0].Handle(new StopInput(HandOver: true));
         leader.Handle(new StopInput(HandOver: true));
-        world.Pass(100);
+        cluster.Pass(100);
 
-        world.Leader.ShouldBe(followers[1]);
+        cluster.Leader.ShouldBe(followers[1]);
         followers[1].Replica.Core.CurrentTerm.ShouldBe(before.Next, "one election is enough");
     }
 
     [Fact]
     public void A_stopping_leader_does_not_wait_if_all_others_are_stopping()
     {
-        var world = new World(seed: 42, nodes: 3);
-        WorldNode leader = world.StartAndElect();
+        var cluster = new TestCluster(seed: 42, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
         Term before = leader.Replica.Core.CurrentTerm;
-        world.Pass(10);
+        cluster.Pass(10);
 
-        foreach (WorldNode node in world.Running)
+        foreach (TestNode node in cluster.Running)
         {
             node.Handle(new StopInput(HandOver: true));
         }
 
-        world.Pass(5);
+        cluster.Pass(5);
 
         leader.Replica.IsHandingOver.ShouldBeFalse("there is nobody to wait for");
-        world.Running.ShouldAllBe(node => node.Replica.Core.CurrentTerm == before);
+        cluster.Running.ShouldAllBe(node => node.Replica.Core.CurrentTerm == before);
     }
 
     [Fact]
     public void A_stopping_node_leads_if_only_it_has_the_whole_log()
     {
-        var world = new World(seed: 43, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode[] followers = [.. world.Running.Where(node => node != leader)];
-        world.Pass(10);
-        world.Cut(leader.Id, followers[1].Id);
-        world.Do(leader.Id, Ask.Create("orders")).Outcome.ShouldBe(Requests.RequestOutcome.Replied);
+        var cluster = new TestCluster(seed: 43, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode[] followers = [.. cluster.Running.Where(node => node != leader)];
+        cluster.Pass(10);
+        cluster.Cut(leader.Id, followers[1].Id);
+        cluster.Do(leader.Id, Ask.Create("orders")).Outcome.ShouldBe(Requests.RequestOutcome.Replied);
 
         followers[0].Handle(new StopInput(HandOver: true));
         leader.Kill();
 
-        world.Until(() => followers[1].Replica.Machine.QueueCount == 1, atMostTicks: 500);
+        cluster.Until(() => followers[1].Replica.Machine.QueueCount == 1, atMostTicks: 500);
     }
 }

@@ -18,15 +18,15 @@ public sealed class Storms
     [MemberData(nameof(Seeds))]
     public void Nothing_acknowledged_is_lost_and_nothing_is_handed_out_twice(int seed)
     {
-        var world = new World(seed, nodes: seed % 3 == 0 ? 5 : 3);
-        world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
-        var storm = new Storm(world);
+        var cluster = new TestCluster(seed, nodes: seed % 3 == 0 ? 5 : 3);
+        cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
+        var storm = new Storm(cluster);
 
         for (int tick = 0; tick < Ticks; tick++)
         {
             storm.Blow();
-            world.Pass();
+            cluster.Pass();
             storm.CollectAnswers();
             storm.CheckStates();
         }
@@ -35,7 +35,7 @@ public sealed class Storms
         storm.Account();
     }
 
-    private sealed class Storm(World world)
+    private sealed class Storm(TestCluster cluster)
     {
         private readonly List<(PendingOperation Request, string? Published)> _open = [];
         private readonly HashSet<string> _acknowledged = [];
@@ -48,33 +48,33 @@ public sealed class Storms
 
         public void Blow()
         {
-            Random random = world.Random;
-            world.Loss = random.Next(400) == 0 ? random.NextDouble() * 0.3 : random.Next(200) == 0 ? 0 : world.Loss;
-            int nodes = world.Nodes.Count();
-            int down = nodes - world.Running.Count();
+            Random random = cluster.Random;
+            cluster.Loss = random.Next(400) == 0 ? random.NextDouble() * 0.3 : random.Next(200) == 0 ? 0 : cluster.Loss;
+            int nodes = cluster.Nodes.Count();
+            int down = nodes - cluster.Running.Count();
             if (random.Next(150) == 0 && down < (nodes - 1) / 2)
             {
-                Any(world.Running).Kill();
+                Any(cluster.Running).Kill();
             }
 
             if (random.Next(60) == 0 && down > 0)
             {
-                Any(world.Nodes.Where(node => !node.IsRunning)).Start();
+                Any(cluster.Nodes.Where(node => !node.IsRunning)).Start();
             }
 
             if (random.Next(300) == 0)
             {
-                world.Isolate(Any(world.Nodes).Id);
+                cluster.Isolate(Any(cluster.Nodes).Id);
             }
 
             if (random.Next(120) == 0)
             {
-                world.Heal();
+                cluster.Heal();
             }
 
             if (random.Next(50) == 0)
             {
-                Any(world.Nodes).DiskIsHeld = random.Next(3) == 0;
+                Any(cluster.Nodes).DiskIsHeld = random.Next(3) == 0;
             }
 
             if (random.Next(3) == 0)
@@ -86,7 +86,7 @@ public sealed class Storms
         public void CollectAnswers()
         {
             _open.RemoveAll(Collected);
-            foreach (WorldNode node in world.Nodes.Where(node => !node.IsRunning))
+            foreach (TestNode node in cluster.Nodes.Where(node => !node.IsRunning))
             {
                 // The clients of a killed node get no answer, so their outcomes are unknown.
                 _open.RemoveAll(open => (uint)open.Request.Owner! == node.Id && Abandon(open));
@@ -95,7 +95,7 @@ public sealed class Storms
 
         public void CheckStates()
         {
-            foreach (WorldNode node in world.Running)
+            foreach (TestNode node in cluster.Running)
             {
                 ulong applied = node.Replica.AppliedIndex.Value;
                 ulong hash = node.Replica.Machine.StateHash;
@@ -108,21 +108,21 @@ public sealed class Storms
 
         public void Calm()
         {
-            world.Heal();
-            world.Loss = 0;
-            foreach (WorldNode node in world.Nodes)
+            cluster.Heal();
+            cluster.Loss = 0;
+            foreach (TestNode node in cluster.Nodes)
             {
                 node.DiskIsHeld = false;
             }
 
-            world.StartAll();
-            world.Settle();
-            world.Until(() => world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
-            world.Until(() => _open.TrueForAll(open => open.Request.HasEnded));
+            cluster.StartAll();
+            cluster.Settle();
+            cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+            cluster.Until(() => _open.TrueForAll(open => open.Request.HasEnded));
             CollectAnswers();
             while (true)
             {
-                OperationResult popped = world.Do(1, Ask.Pop("orders"));
+                OperationResult popped = cluster.Do(1, Ask.Pop("orders"));
                 popped.Outcome.ShouldBe(RequestOutcome.Replied);
                 if (popped.Messages.Count == 0)
                 {
@@ -153,16 +153,16 @@ public sealed class Storms
 
         private void SendRequest(Random random)
         {
-            if (!world.Running.Any())
+            if (!cluster.Running.Any())
             {
                 return;
             }
 
-            uint node = Any(world.Running).Id;
+            uint node = Any(cluster.Running).Id;
             bool pops = random.Next(3) == 0;
             string key = random.Next(2) == 0 ? "key-" + random.Next() : "";
             string body = "message-" + _sent;
-            PendingOperation request = world.Submit(
+            PendingOperation request = cluster.Submit(
                 node,
                 pops
                     ? Ask.Pop("orders", key)
@@ -220,10 +220,10 @@ public sealed class Storms
             return true;
         }
 
-        private WorldNode Any(IEnumerable<WorldNode> nodes)
+        private TestNode Any(IEnumerable<TestNode> nodes)
         {
-            WorldNode[] all = [.. nodes];
-            return all[world.Random.Next(all.Length)];
+            TestNode[] all = [.. nodes];
+            return all[cluster.Random.Next(all.Length)];
         }
     }
 }

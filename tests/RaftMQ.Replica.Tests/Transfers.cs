@@ -29,19 +29,19 @@ public sealed class Transfers
     [InlineData(10, 1)]
     public void A_follower_that_was_away_receives_state_and_message_bodies_in_pieces(int seed, int pieceBytes)
     {
-        World world = WithOneBehind(seed, pieceBytes);
-        world.Heal();
+        TestCluster cluster = WithOneBehind(seed, pieceBytes);
+        cluster.Heal();
 
-        world.Until(() => world[Behind].Replica.AppliedIndex == world.Leader!.Replica.AppliedIndex, atMostTicks: 10_000);
+        cluster.Until(() => cluster[Behind].Replica.AppliedIndex == cluster.Leader!.Replica.AppliedIndex, atMostTicks: 10_000);
 
-        world[Behind].Reports.OfType<SnapshotInstalled>().ShouldNotBeEmpty();
-        world[Behind].Replica.Machine.StateHash.ShouldBe(world.Leader!.Replica.Machine.StateHash);
-        world[Behind].Kill();
-        world[Behind].Start();
-        world.Until(() => world[Behind].Replica.AppliedIndex == world.Leader!.Replica.AppliedIndex);
+        cluster[Behind].Reports.OfType<SnapshotInstalled>().ShouldNotBeEmpty();
+        cluster[Behind].Replica.Machine.StateHash.ShouldBe(cluster.Leader!.Replica.Machine.StateHash);
+        cluster[Behind].Kill();
+        cluster[Behind].Start();
+        cluster.Until(() => cluster[Behind].Replica.AppliedIndex == cluster.Leader!.Replica.AppliedIndex);
         for (int i = 50; i < 300; i++)
         {
-            world.Do(Behind, Ask.Pop("orders")).Text().ShouldBe("message " + i);
+            cluster.Do(Behind, Ask.Pop("orders")).Text().ShouldBe("message " + i);
         }
     }
 
@@ -52,55 +52,55 @@ public sealed class Transfers
     [Fact]
     public void A_snapshot_of_another_cluster_is_not_installed()
     {
-        World other = WithOneBehind(seed: 5, pieceBytes: 1024 * 1024);
+        TestCluster other = WithOneBehind(seed: 5, pieceBytes: 1024 * 1024);
         InstallSnapshot whole = other.SentDuring(() =>
         {
             other.Heal();
             other.Until(() => other[Behind].Replica.AppliedIndex == other.Leader!.Replica.AppliedIndex, atMostTicks: 10_000);
         }).OfType<RaftPeerMessage>().Select(message => message.Message).OfType<InstallSnapshot>().First(
             install => install is { IsLast: true, Offset: 0 });
-        var world = new World(seed: 6, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode follower = world.Running.First(node => node != leader);
+        var cluster = new TestCluster(seed: 6, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode follower = cluster.Running.First(node => node != leader);
 
         follower.Handle(new PeerMessageInput(leader.Replica.Identity.Cluster, new RaftPeerMessage(
             whole with { From = leader.Replica.Identity.Server, To = follower.Replica.Identity.Server, Term = new Term(9) })));
-        world.Pass(10);
+        cluster.Pass(10);
 
         follower.Reports.ShouldContain(report => report is SnapshotNotStored && report.ToString().Contains("another cluster"));
         follower.Kill();
         follower.Start();
-        world.Until(() => follower.Replica.IsCaughtUp);
+        cluster.Until(() => follower.Replica.IsCaughtUp);
     }
 
     [Fact]
     public void The_leader_answers_requests_while_it_sends_a_snapshot()
     {
-        World world = WithOneBehind(seed: 4, pieceBytes: 3);
-        world.Heal();
-        int before = world[Behind].Reports.Count;
+        TestCluster cluster = WithOneBehind(seed: 4, pieceBytes: 3);
+        cluster.Heal();
+        int before = cluster[Behind].Reports.Count;
         for (int i = 300; i < 340; i++)
         {
-            Publish(world, 1, "message " + i);
+            Publish(cluster, 1, "message " + i);
         }
 
-        world[Behind].Reports.Skip(before).OfType<SnapshotInstalled>()
+        cluster[Behind].Reports.Skip(before).OfType<SnapshotInstalled>()
             .ShouldBeEmpty("40 messages are faster than a snapshot in thousands of pieces");
-        world.Until(() => world[Behind].Replica.AppliedIndex == world.Leader!.Replica.AppliedIndex, atMostTicks: 20_000);
+        cluster.Until(() => cluster[Behind].Replica.AppliedIndex == cluster.Leader!.Replica.AppliedIndex, atMostTicks: 20_000);
     }
 
     [Fact]
     public void A_follower_refuses_requests_while_it_receives_a_snapshot()
     {
-        World world = WithOneBehind(seed: 9, pieceBytes: 3);
-        world.Heal();
-        world.Until(() => world[Behind].Replica.Core.IsCatchingUpBySnapshot, atMostTicks: 10_000);
+        TestCluster cluster = WithOneBehind(seed: 9, pieceBytes: 3);
+        cluster.Heal();
+        cluster.Until(() => cluster[Behind].Replica.Core.IsCatchingUpBySnapshot, atMostTicks: 10_000);
 
-        world.Do(Behind, Ask.Publish("orders", "refused"u8)).Outcome.ShouldBe(RequestOutcome.NotReady);
-        world[Behind].AskQueues().Result.Outcome.ShouldBe(RequestOutcome.NotReady);
+        cluster.Do(Behind, Ask.Publish("orders", "refused"u8)).Outcome.ShouldBe(RequestOutcome.NotReady);
+        cluster[Behind].AskQueues().Result.Outcome.ShouldBe(RequestOutcome.NotReady);
 
-        world.Until(() => world[Behind].Replica.AppliedIndex == world.Leader!.Replica.AppliedIndex, atMostTicks: 20_000);
-        world.Do(Behind, Ask.Publish("orders", "accepted"u8)).Reply.Refusal.ShouldBe(Refusal.None);
+        cluster.Until(() => cluster[Behind].Replica.AppliedIndex == cluster.Leader!.Replica.AppliedIndex, atMostTicks: 20_000);
+        cluster.Do(Behind, Ask.Publish("orders", "accepted"u8)).Reply.Refusal.ShouldBe(Refusal.None);
     }
 
     /// <summary>
@@ -111,35 +111,35 @@ public sealed class Transfers
     public void Only_requests_without_a_key_that_a_received_snapshot_contains_have_an_unknown_outcome()
     {
         PendingOperation? contained = null, containedWithKey = null, later = null;
-        World world = WithOneBehind(seed: 5, pieceBytes: 1024 * 1024, before: world =>
+        TestCluster cluster = WithOneBehind(seed: 5, pieceBytes: 1024 * 1024, before: cluster =>
         {
             // Only this server receives the entry before its links are cut.
-            foreach (WorldNode other in world.Nodes.Where(node => node.Id != Behind))
+            foreach (TestNode other in cluster.Nodes.Where(node => node.Id != Behind))
             {
                 other.DiskIsHeld = true;
             }
 
-            LogIndex last = world.Leader!.Replica.Core.Log.Last.Index;
-            contained = world.Submit(Behind, Ask.Publish("orders", "once"u8));
-            containedWithKey = world.Submit(Behind, Ask.Publish("orders", "once"u8, "a key"));
-            world.Until(() => world[Behind].Replica.Core.Log.Last.Index > last);
-            world.Settle();
-            world.Loss = 1;
-            later = world.Submit(Behind, Ask.Publish("orders", "once"u8));
-            world.Settle();
-            world.Loss = 0;
+            LogIndex last = cluster.Leader!.Replica.Core.Log.Last.Index;
+            contained = cluster.Submit(Behind, Ask.Publish("orders", "once"u8));
+            containedWithKey = cluster.Submit(Behind, Ask.Publish("orders", "once"u8, "a key"));
+            cluster.Until(() => cluster[Behind].Replica.Core.Log.Last.Index > last);
+            cluster.Settle();
+            cluster.Loss = 1;
+            later = cluster.Submit(Behind, Ask.Publish("orders", "once"u8));
+            cluster.Settle();
+            cluster.Loss = 0;
         });
-        long before = world.Leader!.Replica.Machine.MessageCount;
+        long before = cluster.Leader!.Replica.Machine.MessageCount;
         (contained!.HasEnded, containedWithKey!.HasEnded, later!.HasEnded).ShouldBe((false, false, false));
 
-        world.Heal();
-        world.Until(() => world[Behind].Reports.OfType<SnapshotInstalled>().Any());
+        cluster.Heal();
+        cluster.Until(() => cluster[Behind].Reports.OfType<SnapshotInstalled>().Any());
         contained.Result.Outcome.ShouldBe(RequestOutcome.OutcomeUnknown);
-        world.Until(() => containedWithKey.HasEnded && later.HasEnded);
+        cluster.Until(() => containedWithKey.HasEnded && later.HasEnded);
 
         containedWithKey.Result.Reply.IsDuplicate.ShouldBeTrue();
         later.Result.IsDone().ShouldBeTrue();
-        world.Leader!.Replica.Machine.MessageCount.ShouldBe(before + 1);
+        cluster.Leader!.Replica.Machine.MessageCount.ShouldBe(before + 1);
     }
 
     /// <summary>
@@ -150,26 +150,26 @@ public sealed class Transfers
     public void A_request_that_a_received_snapshot_may_contain_is_never_reported_as_not_done()
     {
         PendingOperation? request = null;
-        World world = WithOneBehind(seed: 5, pieceBytes: 1024 * 1024, before: world =>
+        TestCluster cluster = WithOneBehind(seed: 5, pieceBytes: 1024 * 1024, before: cluster =>
         {
-            foreach (WorldNode other in world.Nodes.Where(node => node.Id != Behind))
+            foreach (TestNode other in cluster.Nodes.Where(node => node.Id != Behind))
             {
                 other.DiskIsHeld = true;
             }
 
-            LogIndex last = world.Leader!.Replica.Core.Log.Last.Index;
-            request = world.Submit(Behind, Ask.Publish("orders", "once"u8, "a key"));
-            world.Until(() => world[Behind].Replica.Core.Log.Last.Index > last);
-            world.Settle();
+            LogIndex last = cluster.Leader!.Replica.Core.Log.Last.Index;
+            request = cluster.Submit(Behind, Ask.Publish("orders", "once"u8, "a key"));
+            cluster.Until(() => cluster[Behind].Replica.Core.Log.Last.Index > last);
+            cluster.Settle();
         });
-        WorldNode behind = world[Behind];
-        world.Until(() => world.Leader!.Replica.Machine.LastRunOf(Behind)!.Value.HasEnded);
+        TestNode behind = cluster[Behind];
+        cluster.Until(() => cluster.Leader!.Replica.Machine.LastRunOf(Behind)!.Value.HasEnded);
         behind.DiskIsHeld = true;
-        world.Heal();
-        world.Until(() => behind.Replica.Core.IsCatchingUpBySnapshot);
-        world.Isolate(Behind);
+        cluster.Heal();
+        cluster.Until(() => behind.Replica.Core.IsCatchingUpBySnapshot);
+        cluster.Isolate(Behind);
         behind.DiskIsHeld = false;
-        world.Until(() => request!.HasEnded, atMostTicks: 20_000);
+        cluster.Until(() => request!.HasEnded, atMostTicks: 20_000);
 
         behind.Reports.OfType<SnapshotInstalled>().ShouldNotBeEmpty();
         request!.Result.Outcome.ShouldBe(RequestOutcome.OutcomeUnknown);
@@ -179,8 +179,8 @@ public sealed class Transfers
     [Fact]
     public void A_snapshot_that_cannot_be_received_is_reported_once_a_minute()
     {
-        var world = new World(seed: 11, nodes: 1);
-        WorldNode node = world.StartAndElect();
+        var cluster = new TestCluster(seed: 11, nodes: 1);
+        TestNode node = cluster.StartAndElect();
         var snapshot = new LogPosition(new LogIndex(7), new Term(1));
         var piece = new SnapshotPiece(default, default, snapshot, 0, default, IsLast: false);
         var failed = new SnapshotPieceFailedInput(piece, "No space left on device");
@@ -188,7 +188,7 @@ public sealed class Transfers
         for (int second = 0; second < 150; second++)
         {
             node.Handle(failed);
-            world.Pass(100);
+            cluster.Pass(100);
         }
 
         node.Reports.Count.ShouldBe(3);
@@ -209,7 +209,7 @@ public sealed class Transfers
 
         SnapshotPiece piece = WholeSnapshot(leaderDisk, snapshot, lacking, from);
         var files = new SimulatedDisk(5);
-        using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), WorldNode.WalOptions, () => ++id, null);
+        using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), TestNode.WalOptions, () => ++id, null);
         var inputs = new List<ReplicaInput>();
         using var disk = new DiskWorkers(files, to);
 
@@ -307,7 +307,7 @@ public sealed class Transfers
             SnapshotPiece piece = WholeSnapshot(bad, valid.Last, from.Restored.Live, from);
             var inputs = new List<ReplicaInput>();
             var files = new SimulatedDisk(5);
-            using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), WorldNode.WalOptions, () => ++id, null);
+            using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), TestNode.WalOptions, () => ++id, null);
             using var disk = new DiskWorkers(files, to);
 
             disk.Do([new SnapshotPieceWrite(piece)], inputs);
@@ -337,7 +337,7 @@ public sealed class Transfers
         SnapshotPiece whole = WholeSnapshot(raised, valid.Last, from.Restored.Live, from);
         SnapshotPiece first = whole with { Data = whole.Data[..512], IsLast = false };
         var files = new SimulatedDisk(5);
-        using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), WorldNode.WalOptions, () => ++id, null);
+        using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), TestNode.WalOptions, () => ++id, null);
         using var disk = new DiskWorkers(files, to);
 
         Should.Throw<Storage.StorageRefusedException>(() => disk.Do([new SnapshotPieceWrite(first)], [])).Message
@@ -366,12 +366,12 @@ public sealed class Transfers
         using DiskWorkers disk = FullDiskFor(out SnapshotPiece piece, out SimulatedDisk files, out ReplicaFolder to);
         LogPosition snapshot = piece.Snapshot;
         var inputs = new List<ReplicaInput>();
-        byte[] payload = new byte[WorldNode.WalOptions.MaxPayloadBytes];
+        byte[] payload = new byte[TestNode.WalOptions.MaxPayloadBytes];
         LogEntry large = new(new LogIndex(1), new Term(1), EntryKind.Command, new LogTime(1), payload);
         LogEntry[] larges = [.. Enumerable.Range(1, 40).Select(index => large with { Index = new LogIndex((ulong)index) })];
         disk.Do([new PersistBatch(1, new WalBatch(null, null, larges), null)], inputs);
         inputs.ShouldBeEmpty("there is no space for them");
-        files.CapacityBytes = files.UsedBytes + (4 * WorldNode.WalOptions.SegmentBytes);
+        files.CapacityBytes = files.UsedBytes + (4 * TestNode.WalOptions.SegmentBytes);
         var state = new HardState(new Term(3), new ServerId(new NodeId(2), 2));
 
         disk.Do([new SnapshotPieceWrite(piece), new PersistBatch(2, new WalBatch(state, null, []), null)], inputs);
@@ -391,28 +391,28 @@ public sealed class Transfers
     [Fact]
     public void The_received_part_of_an_interrupted_snapshot_is_deleted()
     {
-        World world = WithOneBehind(seed: 8, pieceBytes: 3);
-        world.Heal();
-        WorldNode follower = world[Behind];
-        world.Until(
+        TestCluster cluster = WithOneBehind(seed: 8, pieceBytes: 3);
+        cluster.Heal();
+        TestNode follower = cluster[Behind];
+        cluster.Until(
             () => follower.Replica.Core.IsReceivingSnapshot && follower.Disk.List().Any(IsOfInstall),
             atMostTicks: 10_000);
 
-        world.Isolate(Behind);
+        cluster.Isolate(Behind);
 
-        world.Until(
+        cluster.Until(
             () => !follower.Replica.Core.IsReceivingSnapshot && !follower.Disk.List().Any(IsOfInstall),
             atMostTicks: 20_000);
-        world.Heal();
-        world.Until(() => world[Behind].Replica.AppliedIndex == world.Leader!.Replica.AppliedIndex, atMostTicks: 20_000);
+        cluster.Heal();
+        cluster.Until(() => cluster[Behind].Replica.AppliedIndex == cluster.Leader!.Replica.AppliedIndex, atMostTicks: 20_000);
     }
 
     private static ReplicaFolder FolderOfALeader(int seed, Func<ulong> drawId, out SimulatedDisk disk)
     {
-        WorldNode leader = WithOneBehind(seed, pieceBytes: 1024 * 1024).Leader!;
+        TestNode leader = WithOneBehind(seed, pieceBytes: 1024 * 1024).Leader!;
         leader.Kill();
         disk = leader.Disk;
-        return ReplicaFolder.Open(disk, new NodeId(leader.Id), WorldNode.WalOptions, drawId, null);
+        return ReplicaFolder.Open(disk, new NodeId(leader.Id), TestNode.WalOptions, drawId, null);
     }
 
     /// <summary>
@@ -433,7 +433,7 @@ public sealed class Transfers
     private static ReplicaFolder OpenFolder(SimulatedDisk files)
     {
         ulong id = 177;
-        return ReplicaFolder.Open(files, new NodeId(9), WorldNode.WalOptions, () => ++id, null);
+        return ReplicaFolder.Open(files, new NodeId(9), TestNode.WalOptions, () => ++id, null);
     }
 
     private static bool IsOfInstall(string name) => name.StartsWith("install", StringComparison.Ordinal);
@@ -446,59 +446,59 @@ public sealed class Transfers
         return new SnapshotPiece(new ServerId(new NodeId(1), 1), new Term(1), snapshot, 0, data, IsLast: true);
     }
 
-    private static void Publish(World world, uint node, string message)
+    private static void Publish(TestCluster cluster, uint node, string message)
     {
         QueueRequest publish = Ask.Publish("orders", Encoding.UTF8.GetBytes(message));
-        world.Do(node, publish).Reply.Refusal.ShouldBe(Refusal.None);
+        cluster.Do(node, publish).Reply.Refusal.ShouldBe(Refusal.None);
     }
 
     /// <summary>
     /// Creates three replicas. The third misses 300 messages, of which 50 are popped, and their log
     /// entries are deleted on the others.
     /// </summary>
-    private static World WithOneBehind(int seed, int pieceBytes, Action<World>? before = null)
+    private static TestCluster WithOneBehind(int seed, int pieceBytes, Action<TestCluster>? before = null)
     {
-        var world = new World(
+        var cluster = new TestCluster(
             seed, nodes: 3, options => options with
             {
                 SnapshotLogBytes = 2_000,
                 RequestTimeoutMilliseconds = 60_000,
                 Raft = options.Raft with { TailBytes = 0, MaxSnapshotPieceBytes = pieceBytes },
             });
-        world.StartAndElect();
-        world.Until(() => world.Leader!.Id != Behind || HandsOver(world));
-        world.Do(Behind, Ask.Create("orders"));
-        before?.Invoke(world);
-        world.Isolate(Behind);
-        foreach (WorldNode node in world.Nodes)
+        cluster.StartAndElect();
+        cluster.Until(() => cluster.Leader!.Id != Behind || HandsOver(cluster));
+        cluster.Do(Behind, Ask.Create("orders"));
+        before?.Invoke(cluster);
+        cluster.Isolate(Behind);
+        foreach (TestNode node in cluster.Nodes)
         {
             node.DiskIsHeld = false;
         }
 
-        world.Until(() => world.Leader is { Id: not Behind, Replica.Core.HasCommittedInOwnTerm: true });
-        uint leader = world.Leader!.Id;
+        cluster.Until(() => cluster.Leader is { Id: not Behind, Replica.Core.HasCommittedInOwnTerm: true });
+        uint leader = cluster.Leader!.Id;
         for (int i = 0; i < 300; i++)
         {
-            Publish(world, leader, "message " + i);
+            Publish(cluster, leader, "message " + i);
             if (i % 6 == 5)
             {
-                world.Do(leader, Ask.Pop("orders")).Messages.ShouldHaveSingleItem();
+                cluster.Do(leader, Ask.Pop("orders")).Messages.ShouldHaveSingleItem();
             }
 
             if (i == 150)
             {
-                world.PassSnapshotPatience();
+                cluster.PassSnapshotPatience();
             }
         }
 
-        world.Pass(20);
-        world[Behind].Replica.AppliedIndex.ShouldBeLessThan(world.Leader!.Replica.Core.Log.Base.Index);
-        return world;
+        cluster.Pass(20);
+        cluster[Behind].Replica.AppliedIndex.ShouldBeLessThan(cluster.Leader!.Replica.Core.Log.Base.Index);
+        return cluster;
     }
 
-    private static bool HandsOver(World world)
+    private static bool HandsOver(TestCluster cluster)
     {
-        world.Leader!.Replica.Core.TransferLeadership(null);
+        cluster.Leader!.Replica.Core.TransferLeadership(null);
         return false;
     }
 }

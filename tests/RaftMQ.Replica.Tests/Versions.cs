@@ -23,22 +23,22 @@ public sealed class Versions
     [InlineData(3)]
     public void A_leader_raises_the_version_as_soon_as_the_last_member_understands_it_and_not_before(int seed)
     {
-        World world = WithNewer(seed, nodes: 3, [1, 2]);
-        world.StartAndElect();
-        world.Pass(300);
-        AllAreAt(world, 1);
+        TestCluster cluster = WithNewer(seed, nodes: 3, [1, 2]);
+        cluster.StartAndElect();
+        cluster.Pass(300);
+        AllAreAt(cluster, 1);
 
-        world[3].Kill();
-        world.Until(() => world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
-        world.Pass(300);
-        AllAreAt(world, 1);
+        cluster[3].Kill();
+        cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+        cluster.Pass(300);
+        AllAreAt(cluster, 1);
 
-        world[3].Understands = Newer;
-        world[3].Start();
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
-        world.Running.ShouldAllBe(node => node.Reports.Contains(new VersionChanged(2)));
-        world.Running.Sum(node => node.Reports.OfType<VersionRaiseProposed>().Count()).ShouldBe(1);
-        world.Do(1, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
+        cluster[3].Understands = Newer;
+        cluster[3].Start();
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
+        cluster.Running.ShouldAllBe(node => node.Reports.Contains(new VersionChanged(2)));
+        cluster.Running.Sum(node => node.Reports.OfType<VersionRaiseProposed>().Count()).ShouldBe(1);
+        cluster.Do(1, Ask.Create("orders")).Reply.Refusal.ShouldBe(Refusal.None);
     }
 
     [Theory]
@@ -46,40 +46,40 @@ public sealed class Versions
     [InlineData(2)]
     public void An_uncommitted_version_raise_is_reverted_and_repeated_by_the_next_leader(int seed)
     {
-        World world = WithNewer(seed, nodes: 3, [1, 2]);
-        world.StartAndElect();
+        TestCluster cluster = WithNewer(seed, nodes: 3, [1, 2]);
+        cluster.StartAndElect();
         uint last = 3;
-        world[last].Kill();
-        world.Until(() => world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
-        WorldNode old = world.Leader!;
-        world.Loss = 1;
-        world[last].Understands = Newer;
-        world[last].Start();
-        world.Until(() => old.Replica.VersionInForce == 2, atMostTicks: 10);
+        cluster[last].Kill();
+        cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+        TestNode old = cluster.Leader!;
+        cluster.Loss = 1;
+        cluster[last].Understands = Newer;
+        cluster[last].Start();
+        cluster.Until(() => old.Replica.VersionInForce == 2, atMostTicks: 10);
         old.Replica.ClusterVersion.ShouldBe(1, "it is not committed");
 
         old.Kill();
-        world.Loss = 0;
-        world.Until(() => world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
-        world.Pass(300);
-        world.Running.ShouldAllBe(node => node.Replica.VersionInForce == 1, "one member is not there, and has said nothing");
+        cluster.Loss = 0;
+        cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+        cluster.Pass(300);
+        cluster.Running.ShouldAllBe(node => node.Replica.VersionInForce == 1, "one member is not there, and has said nothing");
 
         old.Start();
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
     }
 
     [Fact]
     public void A_new_cluster_starts_at_the_oldest_version_and_is_then_raised()
     {
-        World world = WithNewer(seed: 1, nodes: 1, [1]);
-        world[1].Understands = new ClusterVersions(2, 4);
-        world[1].Start();
+        TestCluster cluster = WithNewer(seed: 1, nodes: 1, [1]);
+        cluster[1].Understands = new ClusterVersions(2, 4);
+        cluster[1].Start();
 
-        world.Until(() => world[1].Replica.ClusterVersion == 4);
+        cluster.Until(() => cluster[1].Replica.ClusterVersion == 4);
 
         BootstrapEntry
             .Decode(
-                world[1].Replica.Core.Log.TryGet(BootstrapEntry.Position.Index, out LogEntry bootstrap)
+                cluster[1].Replica.Core.Log.TryGet(BootstrapEntry.Position.Index, out LogEntry bootstrap)
                     ? bootstrap.Payload
                     : default)
             .Members.Version.ShouldBe(2);
@@ -88,37 +88,37 @@ public sealed class Versions
     [Fact]
     public void A_learner_that_has_never_connected_prevents_a_version_raise()
     {
-        World world = WithNewer(seed: 4, nodes: 4, [1, 2], initialMembers: 3);
+        TestCluster cluster = WithNewer(seed: 4, nodes: 4, [1, 2], initialMembers: 3);
         for (uint id = 1; id <= 3; id++)
         {
-            world[id].Start();
+            cluster[id].Start();
         }
 
-        world.Until(() => world.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
-        world.Change(new MemberAddition(World.MemberOf(4)));
-        world[3].Kill();
-        world[3].Understands = Newer;
-        world[3].Start();
-        world.Pass(300);
-        AllAreAt(world, 1);
+        cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster[3].Kill();
+        cluster[3].Understands = Newer;
+        cluster[3].Start();
+        cluster.Pass(300);
+        AllAreAt(cluster, 1);
 
-        world[4].Understands = Newer;
-        world[4].Start();
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2) && world.Votes(1, 2, 3, 4));
+        cluster[4].Understands = Newer;
+        cluster[4].Start();
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2) && cluster.Votes(1, 2, 3, 4));
     }
 
     [Fact]
     public void A_node_whose_program_is_known_to_be_too_old_is_not_added()
     {
-        World world = WithNewer(seed: 5, nodes: 3, [1, 2, 3]);
-        world.StartAndElect();
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
-        WorldNode leader = world.Leader!;
+        TestCluster cluster = WithNewer(seed: 5, nodes: 3, [1, 2, 3]);
+        cluster.StartAndElect();
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
+        TestNode leader = cluster.Leader!;
         leader.Handle(new StrangerInput(new NodeId(4), Older));
 
-        PendingChange asked = leader.Change(new MemberAddition(World.MemberOf(4)));
-        PendingChange replaced = leader.Change(new MemberReplacement(new NodeId(leader.Id == 1 ? 2u : 1u), World.MemberOf(4)));
-        world.Until(() => asked.HasEnded && replaced.HasEnded);
+        PendingChange asked = leader.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        PendingChange replaced = leader.Change(new MemberReplacement(new NodeId(leader.Id == 1 ? 2u : 1u), TestCluster.MemberOf(4)));
+        cluster.Until(() => asked.HasEnded && replaced.HasEnded);
 
         asked.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
         asked.Reason.ShouldBe(
@@ -126,112 +126,112 @@ public sealed class Versions
         replaced.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
 
         leader.Handle(new StrangerInput(new NodeId(4), Newer));
-        asked = leader.Change(new MemberAddition(World.MemberOf(4)));
-        world.Until(() => asked.HasEnded);
+        asked = leader.Change(new MemberAddition(TestCluster.MemberOf(4)));
+        cluster.Until(() => asked.HasEnded);
         asked.Result.Outcome.ShouldBe(ChangeOutcome.Done);
     }
 
     [Fact]
     public void The_version_of_an_unknown_node_is_forgotten_after_half_a_minute()
     {
-        World world = WithNewer(seed: 12, nodes: 3, [1, 2, 3]);
-        world.StartAndElect();
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
-        world.Leader!.Handle(new StrangerInput(new NodeId(4), Older));
+        TestCluster cluster = WithNewer(seed: 12, nodes: 3, [1, 2, 3]);
+        cluster.StartAndElect();
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
+        cluster.Leader!.Handle(new StrangerInput(new NodeId(4), Older));
 
-        world.Pass(3_100);
+        cluster.Pass(3_100);
 
-        world.Change(new MemberAddition(World.MemberOf(4)));
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(4)));
     }
 
     [Fact]
     public void A_folder_of_a_version_that_the_program_does_not_understand_is_refused_in_one_line()
     {
-        World world = WithNewer(seed: 6, nodes: 3, [1, 2, 3]);
-        world.StartAndElect();
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
-        world[3].Kill();
+        TestCluster cluster = WithNewer(seed: 6, nodes: 3, [1, 2, 3]);
+        cluster.StartAndElect();
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
+        cluster[3].Kill();
 
-        world[3].Understands = Older;
+        cluster[3].Understands = Older;
 
         Should
-            .Throw<StorageRefusedException>(world[3].Start)
+            .Throw<StorageRefusedException>(cluster[3].Start)
             .Message.ShouldEndWith(
                 "the cluster is at version 2, and this program understands version 1: run a newer raftmq on this node");
-        world[3].Understands = Newer;
-        world[3].Start();
-        world.Until(() => world[3].Replica.ClusterVersion == 2);
+        cluster[3].Understands = Newer;
+        cluster[3].Start();
+        cluster.Until(() => cluster[3].Replica.ClusterVersion == 2);
     }
 
     [Fact]
     public void A_snapshot_of_an_unsupported_version_is_refused_before_its_state_is_read()
     {
-        var world = new World(7, nodes: 1, options => options with { SnapshotLogBytes = 2_000 });
-        world[1].Understands = Newer;
-        world[1].Start();
-        world.Until(() => world[1].IsRunning && world[1].Replica.ClusterVersion == 2);
-        world.Do(1, Ask.Create("orders"));
-        while (!world[1].Disk.List().Any(name => name.EndsWith(".snapshot", StringComparison.Ordinal)))
+        var cluster = new TestCluster(7, nodes: 1, options => options with { SnapshotLogBytes = 2_000 });
+        cluster[1].Understands = Newer;
+        cluster[1].Start();
+        cluster.Until(() => cluster[1].IsRunning && cluster[1].Replica.ClusterVersion == 2);
+        cluster.Do(1, Ask.Create("orders"));
+        while (!cluster[1].Disk.List().Any(name => name.EndsWith(".snapshot", StringComparison.Ordinal)))
         {
-            world.Do(1, Ask.Publish("orders", new byte[100]));
+            cluster.Do(1, Ask.Publish("orders", new byte[100]));
         }
 
-        world[1].Kill();
-        world[1].Understands = Older;
+        cluster[1].Kill();
+        cluster[1].Understands = Older;
 
-        Should.Throw<StorageRefusedException>(world[1].Start).Message.ShouldStartWith("the snapshot up to entry");
+        Should.Throw<StorageRefusedException>(cluster[1].Start).Message.ShouldStartWith("the snapshot up to entry");
     }
 
     [Fact]
     public void A_downgraded_node_ends_without_storing_a_version_raise()
     {
-        World world = WithNewer(seed: 8, nodes: 3, [1, 2]);
-        WorldNode leader = world.StartAndElect();
-        WorldNode wentBack = world[3];
-        world.Until(() => leader.Id != 3 || HandsOver(world));
-        leader = world.Leader!;
+        TestCluster cluster = WithNewer(seed: 8, nodes: 3, [1, 2]);
+        TestNode leader = cluster.StartAndElect();
+        TestNode wentBack = cluster[3];
+        cluster.Until(() => leader.Id != 3 || HandsOver(cluster));
+        leader = cluster.Leader!;
 
         // The leader still believes that the node runs the newer program.
         leader.Handle(new LinkUpInput(wentBack.Replica.Identity.Server, Newer));
-        world.Until(() => !wentBack.IsRunning);
+        cluster.Until(() => !wentBack.IsRunning);
 
         wentBack.RefusedVersion.ShouldBe(2);
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
         wentBack.Understands = Newer;
         wentBack.Start();
         wentBack.Replica.VersionInForce.ShouldBe(1, "it has not stored the new version");
-        world.Until(() => wentBack.Replica.ClusterVersion == 2);
+        cluster.Until(() => wentBack.Replica.ClusterVersion == 2);
     }
 
     [Fact]
     public void An_uninitialised_node_refuses_a_first_entry_of_an_unsupported_version()
     {
-        var world = new World(11, nodes: 2, initialMembers: 1);
-        world[1].Understands = new ClusterVersions(2, 2);
-        world[1].Start();
-        world.Until(() => world.Leader is not null);
-        world.Change(new MemberAddition(World.MemberOf(2)));
+        var cluster = new TestCluster(11, nodes: 2, initialMembers: 1);
+        cluster[1].Understands = new ClusterVersions(2, 2);
+        cluster[1].Start();
+        cluster.Until(() => cluster.Leader is not null);
+        cluster.Change(new MemberAddition(TestCluster.MemberOf(2)));
 
-        world[2].Understands = Older;
-        world[2].Start();
-        world.Until(() => !world[2].IsRunning);
+        cluster[2].Understands = Older;
+        cluster[2].Start();
+        cluster.Until(() => !cluster[2].IsRunning);
 
-        world[2].RefusedVersion.ShouldBe(2);
+        cluster[2].RefusedVersion.ShouldBe(2);
         ReplicaFolder
-            .Open(world[2].Disk, new NodeId(2), WorldNode.WalOptions, world.DrawId, null, understands: Older)
+            .Open(cluster[2].Disk, new NodeId(2), TestNode.WalOptions, cluster.DrawId, null, understands: Older)
             .Identity.Cluster.IsSet.ShouldBeFalse();
     }
 
     [Fact]
     public void A_newer_version_ends_a_node_only_if_its_leader_sends_it()
     {
-        World world = WithNewer(seed: 9, nodes: 3, []);
-        WorldNode deposed = world.StartAndElect();
-        world.Until(() => world.Leader != deposed || HandsOver(world));
-        world.Until(() => world.Running.All(node => node.Replica.Core.Leader?.Node.Value == world.Leader?.Id));
-        world.Pass(10);
-        WorldNode leader = world.Leader!;
-        WorldNode follower = world.Running.Single(node => node != leader && node != deposed);
+        TestCluster cluster = WithNewer(seed: 9, nodes: 3, []);
+        TestNode deposed = cluster.StartAndElect();
+        cluster.Until(() => cluster.Leader != deposed || HandsOver(cluster));
+        cluster.Until(() => cluster.Running.All(node => node.Replica.Core.Leader?.Node.Value == cluster.Leader?.Id));
+        cluster.Pass(10);
+        TestNode leader = cluster.Leader!;
+        TestNode follower = cluster.Running.Single(node => node != leader && node != deposed);
         RaftCore core = follower.Replica.Core;
         byte[] raised = core.Membership!.WithVersion(2).Encode();
         byte[] inUnknownFormat = [9, 2, 0, 1];
@@ -243,12 +243,12 @@ public sealed class Versions
         Receive(follower, leader, core.CurrentTerm, last with { Term = core.CurrentTerm.Next }, raised);
 
         follower.Replica.WrongMessages.ShouldBe(2);
-        world.Pass();
+        cluster.Pass();
         follower.IsRunning.ShouldBeTrue();
         follower.Replica.VersionInForce.ShouldBe(1);
 
         Receive(follower, leader, core.CurrentTerm, last, inUnknownFormat);
-        world.Pass();
+        cluster.Pass();
         follower.IsRunning.ShouldBeFalse();
         follower.RefusedVersion.ShouldBe(2);
     }
@@ -256,30 +256,30 @@ public sealed class Versions
     [Fact]
     public void A_recovery_keeps_the_cluster_version_and_is_refused_by_an_older_program()
     {
-        World world = WithNewer(seed: 10, nodes: 3, [1, 2, 3]);
-        world.StartAndElect();
-        world.Until(() => world.Running.All(node => node.Replica.ClusterVersion == 2));
-        world[1].Kill();
+        TestCluster cluster = WithNewer(seed: 10, nodes: 3, [1, 2, 3]);
+        cluster.StartAndElect();
+        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
+        cluster[1].Kill();
         ulong id = 1_000;
         using ReplicaFolder left = ReplicaFolder.Open(
-            world[1].Disk,
+            cluster[1].Disk,
             new NodeId(1),
-            WorldNode.WalOptions,
+            TestNode.WalOptions,
             () => ++id,
             null,
             understands: Newer);
         ReadOnlyMemory<byte>[] pieces = [.. MinorityRecovery.Read(left, null)!.Pieces];
-        Member member = World.MemberOf(7);
+        Member member = TestCluster.MemberOf(7);
 
         var files = new SimulatedDisk(1);
         Should
             .Throw<StorageRefusedException>(() =>
-                BackupRestore.Fill(files, pieces, member, WorldNode.WalOptions, () => ++id, Older))
+                BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, Older))
             .Message.ShouldBe(
                 "the backup: the cluster is at version 2, and this program understands version 1: run a newer raftmq on this node");
         files.List().ShouldBeEmpty();
 
-        RestoredState state = BackupRestore.Fill(files, pieces, member, WorldNode.WalOptions, () => ++id, Newer).State;
+        RestoredState state = BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, Newer).State;
         BootstrapEntry.Decode(state.Metadata.Configurations.ShouldHaveSingleItem().Payload).Members.Version.ShouldBe(2);
     }
 
@@ -289,29 +289,29 @@ public sealed class Versions
     [Fact]
     public void A_recovery_comes_in_few_pieces_however_many_messages_there_are()
     {
-        var world = new World(seed: 11, nodes: 1);
-        world.StartAndElect();
-        world.Do(1, Ask.Create("orders"));
+        var cluster = new TestCluster(seed: 11, nodes: 1);
+        cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("orders"));
         for (int i = 0; i < 500; i++)
         {
-            world.Submit(1, Ask.Publish("orders", new byte[100]));
+            cluster.Submit(1, Ask.Publish("orders", new byte[100]));
         }
 
-        world.Until(() => world[1].Replica.Machine.MessageCount == 500);
-        world[1].Kill();
+        cluster.Until(() => cluster[1].Replica.Machine.MessageCount == 500);
+        cluster[1].Kill();
         ulong id = 1_000;
-        using ReplicaFolder left = ReplicaFolder.Open(world[1].Disk, new NodeId(1), WorldNode.WalOptions, () => ++id, null);
+        using ReplicaFolder left = ReplicaFolder.Open(cluster[1].Disk, new NodeId(1), TestNode.WalOptions, () => ++id, null);
 
         ReadOnlyMemory<byte>[] pieces = [.. MinorityRecovery.Read(left, null)!.Pieces];
 
         pieces.Length.ShouldBe(1);
         BackupRestore
-            .Fill(new SimulatedDisk(1), pieces, World.MemberOf(7), WorldNode.WalOptions, () => ++id)
+            .Fill(new SimulatedDisk(1), pieces, TestCluster.MemberOf(7), TestNode.WalOptions, () => ++id)
             .State.Machine.MessageCount.ShouldBe(500);
     }
 
     /// <summary>A node receives a configuration that follows an entry.</summary>
-    private static void Receive(WorldNode node, WorldNode from, Term term, LogPosition previous, byte[] configuration)
+    private static void Receive(TestNode node, TestNode from, Term term, LogPosition previous, byte[] configuration)
     {
         LogTime time = node.Replica.Core.Log.LastTime;
         var entry = new LogEntry(previous.Index.Next, previous.Term, EntryKind.Membership, time, configuration);
@@ -320,23 +320,23 @@ public sealed class Versions
         node.Handle(new PeerMessageInput(node.Replica.Identity.Cluster, new Peers.RaftPeerMessage(append)));
     }
 
-    private static World WithNewer(int seed, int nodes, uint[] newer, int? initialMembers = null)
+    private static TestCluster WithNewer(int seed, int nodes, uint[] newer, int? initialMembers = null)
     {
-        var world = new World(seed, nodes, initialMembers: initialMembers);
+        var cluster = new TestCluster(seed, nodes, initialMembers: initialMembers);
         foreach (uint id in newer)
         {
-            world[id].Understands = Newer;
+            cluster[id].Understands = Newer;
         }
 
-        return world;
+        return cluster;
     }
 
-    private static void AllAreAt(World world, int version) =>
-        world.Running.ShouldAllBe(node => node.Replica.ClusterVersion == version && node.Replica.VersionInForce == version);
+    private static void AllAreAt(TestCluster cluster, int version) =>
+        cluster.Running.ShouldAllBe(node => node.Replica.ClusterVersion == version && node.Replica.VersionInForce == version);
 
-    private static bool HandsOver(World world)
+    private static bool HandsOver(TestCluster cluster)
     {
-        world.Leader?.Change(new LeadershipTransfer(null));
+        cluster.Leader?.Change(new LeadershipTransfer(null));
         return false;
     }
 }

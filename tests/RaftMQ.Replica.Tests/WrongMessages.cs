@@ -20,11 +20,11 @@ public sealed class WrongMessages
         for (int seed = 1; seed <= Seeds; seed++)
         {
             bool sendsSnapshots = seed % 2 == 0;
-            var world = new World(seed, nodes: 3, options => sendsSnapshots
+            var cluster = new TestCluster(seed, nodes: 3, options => sendsSnapshots
                 ? options with { SnapshotLogBytes = 500, Raft = options.Raft with { TailBytes = 0, MaxSnapshotPieceBytes = 200 } }
                 : options);
-            world.StartAndElect();
-            world.Submit(1, Ask.Create("orders"));
+            cluster.StartAndElect();
+            cluster.Submit(1, Ask.Create("orders"));
             var changes = new Changes(new Random(seed));
             string last = "none";
             try
@@ -33,19 +33,19 @@ public sealed class WrongMessages
                 {
                     if (sendsSnapshots && step is 20 or 40)
                     {
-                        WorldNode empty = world[(uint)(1 + (step / 20))];
+                        TestNode empty = cluster[(uint)(1 + (step / 20))];
                         empty.Kill();
                         empty.Wipe();
                         empty.Start();
                     }
 
-                    List<PeerMessage> sent = world.SentDuring(() => Work(world, step));
+                    List<PeerMessage> sent = cluster.SentDuring(() => Work(cluster, step));
                     for (int i = 0; i < 5 && sent.Count > 0; i++)
                     {
-                        PeerMessage message = world.Random.Next(20) == 0 ? RareMessage(world)
-                            : sent[world.Random.Next(sent.Count)];
+                        PeerMessage message = cluster.Random.Next(20) == 0 ? RareMessage(cluster)
+                            : sent[cluster.Random.Next(sent.Count)];
                         var wrong = (PeerMessage)changes.To(message);
-                        WorldNode node = world[wrong.To.Node.Value];
+                        TestNode node = cluster[wrong.To.Node.Value];
                         if (!StatesNewerVersion(wrong))
                         {
                             last = $"{wrong}, made from {message}";
@@ -54,16 +54,16 @@ public sealed class WrongMessages
                         }
                     }
 
-                    world.Settle();
+                    cluster.Settle();
                 }
 
-                dropped += world.Running.Sum(node => node.Replica.WrongMessages);
-                foreach (WorldNode node in world.Nodes)
+                dropped += cluster.Running.Sum(node => node.Replica.WrongMessages);
+                foreach (TestNode node in cluster.Nodes)
                 {
                     last = "a restart";
                     node.Kill();
                     node.Start();
-                    world.Pass(20);
+                    cluster.Pass(20);
                 }
             }
             catch (Exception e) when (e is not ShouldAssertException)
@@ -71,7 +71,7 @@ public sealed class WrongMessages
                 throw new InvalidOperationException($"seed {seed}, after {last}", e);
             }
 
-            world.Running.Count().ShouldBe(3);
+            cluster.Running.Count().ShouldBe(3);
         }
 
         dropped.ShouldBeGreaterThan(Seeds, "many of the messages are invalid");
@@ -81,9 +81,9 @@ public sealed class WrongMessages
     [Fact]
     public void An_invalid_message_is_dropped_and_reported()
     {
-        var world = new World(seed: 24, nodes: 3);
-        WorldNode leader = world.StartAndElect();
-        WorldNode follower = world.Follower;
+        var cluster = new TestCluster(seed: 24, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode follower = cluster.Follower;
         LogPosition before = follower.Replica.Core.Log.Last;
         var entry = new LogEntry(before.Index.Next, before.Term, EntryKind.Membership, new LogTime(long.MaxValue),
             new byte[] { 1 });
@@ -93,7 +93,7 @@ public sealed class WrongMessages
             new RaftPeerMessage(new AppendEntries(
                 leader.Replica.Identity.Server, follower.Replica.Identity.Server, leader.Replica.Core.CurrentTerm, before,
                     new[] { entry }, LogIndex.Zero, 0, 200))));
-        world.Pass(5);
+        cluster.Pass(5);
 
         follower.Replica.Core.Log.Last.ShouldBe(before);
         InvalidMessageDropped dropped = follower.Reports.OfType<InvalidMessageDropped>().ShouldHaveSingleItem();
@@ -101,22 +101,22 @@ public sealed class WrongMessages
         dropped.Reason.ShouldContain("cannot be read");
     }
 
-    private static void Work(World world, int step)
+    private static void Work(TestCluster cluster, int step)
     {
         uint node = (uint)(1 + (step % 3));
-        world.Submit(node, step % 4 == 0 ? Ask.Pop("orders")
+        cluster.Submit(node, step % 4 == 0 ? Ask.Pop("orders")
             : Ask.Publish("orders", "m"u8, step % 5 == 0 ? $"k{step}" : ""));
-        world[node].AskQueues();
-        world.Pass(1 + (step % 5));
+        cluster[node].AskQueues();
+        cluster.Pass(1 + (step % 5));
     }
 
     /// <summary>A kind of message that a normal run rarely sends.</summary>
-    private static PeerMessage RareMessage(World world)
+    private static PeerMessage RareMessage(TestCluster cluster)
     {
-        (ServerId from, ServerId to) = (world[1].Replica.Identity.Server,
-            world[(uint)world.Random.Next(2, 4)].Replica.Identity.Server);
-        RaftCore core = world[1].Replica.Core;
-        return world.Random.Next(5) switch
+        (ServerId from, ServerId to) = (cluster[1].Replica.Identity.Server,
+            cluster[(uint)cluster.Random.Next(2, 4)].Replica.Identity.Server);
+        RaftCore core = cluster[1].Replica.Core;
+        return cluster.Random.Next(5) switch
         {
             0 => new RaftPeerMessage(new TimeoutNow(from, to, core.CurrentTerm)),
             1 => new RaftPeerMessage(new TransferRefusal(from, to, core.CurrentTerm)),

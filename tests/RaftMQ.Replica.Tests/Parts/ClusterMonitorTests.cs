@@ -33,7 +33,7 @@ public sealed class ClusterMonitorTests
     {
         _monitor.Update();
         _node.Reports.Clear();
-        _node.Context.Core.ProposeMembership(default, _node.Context.Core.Membership!.WithLearner(World.MemberOf(2)));
+        _node.Context.Core.ProposeMembership(default, _node.Context.Core.Membership!.WithLearner(TestCluster.MemberOf(2)));
         _monitor.Update();
         _node.Reports.ShouldBeEmpty();
 

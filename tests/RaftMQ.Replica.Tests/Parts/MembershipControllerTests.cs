@@ -91,7 +91,7 @@ public sealed class MembershipControllerTests
 
     private PendingChange Add(NodeId node)
     {
-        var change = new PendingChange(new MemberAddition(World.MemberOf(node.Value)));
+        var change = new PendingChange(new MemberAddition(TestCluster.MemberOf(node.Value)));
         _controller.Start(change);
         return change;
     }

@@ -20,7 +20,7 @@ namespace RaftMQ.Replica.Tests.Parts;
 internal sealed class SingleNode : IReplicaPorts
 {
     private static readonly ServerId _self = new(new NodeId(1), 1);
-    private static readonly Member _member = World.MemberOf(1) with { Incarnation = _self.Incarnation };
+    private static readonly Member _member = TestCluster.MemberOf(1) with { Incarnation = _self.Incarnation };
     private static readonly ClusterId _cluster = new(7);
 
     private readonly RunEntries _entries = new();

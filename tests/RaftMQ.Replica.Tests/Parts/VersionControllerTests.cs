@@ -12,7 +12,7 @@ namespace RaftMQ.Replica.Tests.Parts;
 /// <summary>When the cluster's version rises, and which nodes it keeps out.</summary>
 public sealed class VersionControllerTests
 {
-    private static readonly MemberAddition Addition = new(World.MemberOf(2));
+    private static readonly MemberAddition Addition = new(TestCluster.MemberOf(2));
 
     private readonly SingleNode _node = new(SingleNode.Options with { Understands = new ClusterVersions(1, 3) });
     private readonly VersionController _version;
@@ -37,7 +37,7 @@ public sealed class VersionControllerTests
     [Fact]
     public void A_member_that_is_not_connected_keeps_the_version_from_rising()
     {
-        _node.Context.Core.ProposeMembership(default, _node.Context.Core.Membership!.WithLearner(World.MemberOf(2)));
+        _node.Context.Core.ProposeMembership(default, _node.Context.Core.Membership!.WithLearner(TestCluster.MemberOf(2)));
         _node.Commit();
 
         _version.OnTick();

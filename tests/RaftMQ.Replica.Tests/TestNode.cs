@@ -16,7 +16,7 @@ namespace RaftMQ.Replica.Tests;
 /// One node of the test cluster. It has a log and a replica while it runs. Its disk survives
 /// restarts.
 /// </summary>
-internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : IReplicaPorts
+internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions options) : IReplicaPorts
 {
     private readonly HashSet<uint> _links = [];
     private readonly Queue<IReadOnlyList<TakenMessage>> _popped = new();
@@ -57,7 +57,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
     /// <summary>How far its wall clock is ahead of those of the others.</summary>
     public long WallAheadMs { get; set; }
 
-    public TickInput Clocks => new(world.NowMs, 1_700_000_000_000 + world.NowMs + WallAheadMs);
+    public TickInput Clocks => new(cluster.NowMs, 1_700_000_000_000 + cluster.NowMs + WallAheadMs);
 
     /// <summary>While held, the disk completes nothing.</summary>
     public bool DiskIsHeld { get; set; }
@@ -79,7 +79,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
         RefusedVersion = null;
         IFileSystem files = DiskBudgetBytes is { } budget ? new BudgetedFileSystem(Disk, budget, WalOptions.ReserveBytes) : Disk;
         ReplicaFolder folder = ReplicaFolder.Open(
-            files, new NodeId(Id), WalOptions, world.DrawId, null, understands: Understands);
+            files, new NodeId(Id), WalOptions, cluster.DrawId, null, understands: Understands);
         _identity = folder.Identity;
         _log = folder.Log;
         _disk = new DiskWorkers(files, folder);
@@ -88,8 +88,8 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
             options with
             {
                 Understands = Understands,
-                Seed = world.DrawId(),
-                FreshCluster = new ClusterId(new UInt128(world.DrawId(), world.DrawId()))
+                Seed = cluster.DrawId(),
+                FreshCluster = new ClusterId(new UInt128(cluster.DrawId(), cluster.DrawId()))
             }, _identity, folder.Recovered,
             folder.Restored, Clocks, this);
         _dirty = true;
@@ -106,7 +106,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
         _links.Clear();
         _popped.Clear();
         Disk.Crash();
-        foreach (WorldNode other in world.Running.Where(_ => isNoticed))
+        foreach (TestNode other in cluster.Running.Where(_ => isNoticed))
         {
             other.LoseLink(this);
             other.Handle(new ProcessEndedInput(_identity.Server));
@@ -115,7 +115,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
 
     public void Wipe()
     {
-        Disk = new SimulatedDisk(world.DrawId());
+        Disk = new SimulatedDisk(cluster.DrawId());
     }
 
     /// <summary>Sets the folder aside, as a real node does after damage.</summary>
@@ -124,7 +124,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
     /// <summary>Puts another disk in, for instance one that was taken out before.</summary>
     public void UseDisk(SimulatedDisk disk) => Disk = disk;
 
-    public void LoseLink(WorldNode peer)
+    public void LoseLink(TestNode peer)
     {
         if (_links.Remove(peer.Id) && IsRunning)
         {
@@ -134,9 +134,9 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
 
     public void UpdateLinks()
     {
-        foreach (WorldNode other in world.Nodes.Where(other => other.Id != Id))
+        foreach (TestNode other in cluster.Nodes.Where(other => other.Id != Id))
         {
-            bool canLink = world.IsLinked(Id, other.Id);
+            bool canLink = cluster.IsLinked(Id, other.Id);
             bool sameCluster = canLink && (!other._identity.Cluster.IsSet || !_identity.Cluster.IsSet
                 || other._identity.Cluster == _identity.Cluster);
             if (canLink && !_links.Contains(other.Id))
@@ -268,7 +268,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
     {
         _log!.Dispose();
         DataFolder.Discard(Disk);
-        foreach (WorldNode other in world.Running.Where(other => other.Id != Id))
+        foreach (TestNode other in cluster.Running.Where(other => other.Id != Id))
         {
             other.LoseLink(this);
         }
@@ -284,7 +284,7 @@ internal sealed class WorldNode(World world, uint id, ReplicaOptions options) : 
             return false;
         }
 
-        world.Send(message, _replica is null ? _identity.Cluster : _replica.Identity.Cluster);
+        cluster.Send(message, _replica is null ? _identity.Cluster : _replica.Identity.Cluster);
         return true;
     }
 

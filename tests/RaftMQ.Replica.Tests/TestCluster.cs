@@ -8,9 +8,9 @@ namespace RaftMQ.Replica.Tests;
 /// A few replicas in one thread, with simulated disks and links. Time passes in ticks of ten
 /// milliseconds, and only when a test asks for it.
 /// </summary>
-internal sealed class World
+internal sealed class TestCluster
 {
-    private readonly SortedDictionary<uint, WorldNode> _nodes = [];
+    private readonly SortedDictionary<uint, TestNode> _nodes = [];
     private readonly HashSet<(uint, uint)> _cut = [];
     private readonly Queue<(PeerMessage Message, ClusterId Cluster)> _onTheWay = new();
     private readonly List<PeerMessage> _sent = [];
@@ -21,7 +21,7 @@ internal sealed class World
     /// Creates the nodes. The first <paramref name="initialMembers"/> create the cluster. The
     /// others know these members, but are unknown to them.
     /// </summary>
-    public World(int seed, int nodes, Func<ReplicaOptions, ReplicaOptions>? configure = null, int? initialMembers = null)
+    public TestCluster(int seed, int nodes, Func<ReplicaOptions, ReplicaOptions>? configure = null, int? initialMembers = null)
     {
         _random = new Random(seed);
         Member[] members = [.. Enumerable.Range(1, initialMembers ?? nodes).Select(id => MemberOf((uint)id))];
@@ -32,9 +32,9 @@ internal sealed class World
                 Members = members,
                 Seed = 0,
                 FreshCluster = ClusterId.None,
-                MaxBatchBytes = WorldNode.WalOptions.MaxPayloadBytes,
+                MaxBatchBytes = TestNode.WalOptions.MaxPayloadBytes,
             };
-            _nodes.Add(id, new WorldNode(this, id, configure?.Invoke(options) ?? options));
+            _nodes.Add(id, new TestNode(this, id, configure?.Invoke(options) ?? options));
         }
     }
 
@@ -47,30 +47,30 @@ internal sealed class World
     /// <summary>The share of messages that are lost although their link is up.</summary>
     public double Loss { get; set; }
 
-    public IEnumerable<WorldNode> Nodes => _nodes.Values;
+    public IEnumerable<TestNode> Nodes => _nodes.Values;
 
-    public IEnumerable<WorldNode> Running => _nodes.Values.Where(node => node.IsRunning);
+    public IEnumerable<TestNode> Running => _nodes.Values.Where(node => node.IsRunning);
 
-    public WorldNode this[uint id] => _nodes[id];
+    public TestNode this[uint id] => _nodes[id];
 
-    public WorldNode? Leader => Running.Where(node => node.Replica.Core.Role == Role.Leader)
+    public TestNode? Leader => Running.Where(node => node.Replica.Core.Role == Role.Leader)
         .MaxBy(node => node.Replica.Core.CurrentTerm.Value);
 
     /// <summary>A node that runs and does not lead.</summary>
-    public WorldNode Follower => Running.First(node => node != Leader);
+    public TestNode Follower => Running.First(node => node != Leader);
 
     public ulong DrawId() => ++_lastId + ((ulong)_random.Next() << 20);
 
     public void StartAll()
     {
-        foreach (WorldNode node in Nodes.Where(node => !node.IsRunning))
+        foreach (TestNode node in Nodes.Where(node => !node.IsRunning))
         {
             node.Start();
         }
     }
 
     /// <summary>Starts the nodes and lets time pass until one leads.</summary>
-    public WorldNode StartAndElect()
+    public TestNode StartAndElect()
     {
         StartAll();
         Until(() => Leader is { Replica.Core.HasCommittedInOwnTerm: true } && Running.All(node => node.Replica.IsMember));
@@ -84,7 +84,7 @@ internal sealed class World
 
     public void Isolate(uint id)
     {
-        foreach (WorldNode other in Nodes.Where(node => node.Id != id))
+        foreach (TestNode other in Nodes.Where(node => node.Id != id))
         {
             Cut(id, other.Id);
         }
@@ -118,7 +118,7 @@ internal sealed class World
         for (int i = 0; i < ticks; i++)
         {
             NowMs += 10;
-            foreach (WorldNode node in Running.ToArray())
+            foreach (TestNode node in Running.ToArray())
             {
                 node.UpdateLinks();
                 node.Handle(node.Clocks);
@@ -165,7 +165,7 @@ internal sealed class World
     public bool Step()
     {
         bool moved = false;
-        foreach (WorldNode node in Running.ToArray())
+        foreach (TestNode node in Running.ToArray())
         {
             moved |= node.EndTurn();
         }
