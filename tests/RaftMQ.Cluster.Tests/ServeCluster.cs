@@ -180,10 +180,10 @@ internal sealed class ServeCluster : IDisposable
     /// that are not initial members ask the first one.</param>
     public void WriteConfiguration(int id, int nodeId, string? data = null, int? joinsAt = null, params int[] members)
     {
-        bool isFounder = joinsAt is null && id <= _initialMembers;
+        bool isInitialMember = joinsAt is null && id <= _initialMembers;
         Machine own = _machines[id - 1];
         IEnumerable<Node> known = members.Length > 0 ? members.Select(member => this[member])
-            : Nodes.Where(node => isFounder ? node.Id <= _initialMembers : node.Id == id);
+            : Nodes.Where(node => isInitialMember ? node.Id <= _initialMembers : node.Id == id);
         var named = known.Select(node => new
         {
             id = node.Id,
@@ -200,7 +200,7 @@ internal sealed class ServeCluster : IDisposable
             ["repair"] = _repair,
             ["budgets"] = _budgets,
         };
-        if (!isFounder)
+        if (!isInitialMember)
         {
             configuration["join"] = this[joinsAt ?? 1].Url.ToString();
         }

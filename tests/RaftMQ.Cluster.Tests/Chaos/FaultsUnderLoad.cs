@@ -78,13 +78,13 @@ public sealed class FaultsUnderLoad : IDisposable
         testBed.HasSingleFault = episode.PlannedFaults.Count == 1;
         long from = Stopwatch.GetTimestamp();
         int[] followers = [.. testBed.Others(before.Leader)];
-        Random[] chances =
+        Random[] randomSources =
             [.. episode.PlannedFaults.Select(
                 (_, i) => new Random(unchecked((31 * ((31 * ChaosSettings.Seed) + _episodes.Count)) + i)))];
         string[] seen = await Task.WhenAll(
             episode.PlannedFaults.Select(
                 (plannedFault, i) =>
-                    ApplyAsync(testBed, plannedFault, Chosen(plannedFault.Target, before.Leader, followers), chances[i])));
+                    ApplyAsync(testBed, plannedFault, Chosen(plannedFault.Target, before.Leader, followers), randomSources[i])));
         long to = Stopwatch.GetTimestamp();
         Recovery well = await Recovery.AwaitAsync(testBed, to);
         await testBed.Accounting.Failures.UntilAnsweredAsync();
