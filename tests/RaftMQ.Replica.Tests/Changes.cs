@@ -71,7 +71,7 @@ public sealed class Changes
         cluster.Votes(1, 2, 3).ShouldBeFalse("a learner is a member");
         cluster.Leader!.Replica.Core.Membership!.Voters.Count.ShouldBe(3, "the newcomer is not even there");
         Refusal(cluster, new MemberAddition(TestCluster.MemberOf(4)))
-            .ShouldBe($"node 4 is already replacing node {leaves}; remove node 4 first, or wait");
+            .ShouldBe(new AlreadyReplacing(new NodeId(4), new NodeId(leaves)));
 
         cluster[4].Start();
         cluster.Until(() =>
@@ -91,12 +91,12 @@ public sealed class Changes
         uint leaves = cluster.Running.First(node => node != cluster.Leader).Id;
         cluster.Change(new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(4)));
         Refusal(cluster, new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(5)))
-            .ShouldBe($"node 4 is already replacing node {leaves}; remove that one first");
+            .ShouldBe(new AlreadyBeingReplaced(new NodeId(leaves), new NodeId(4)));
         Refusal(cluster, new MemberReplacement(new NodeId(leaves), TestCluster.MemberOf(4) with { PeerAddress = "elsewhere:1" }))
-            .ShouldBe(AlreadyAt(4, peer: "elsewhere:1"));
+            .ShouldBe(AlreadyAt(cluster, 4, peer: "elsewhere:1"));
         uint stays = cluster.Leader!.Id;
         Refusal(cluster, new MemberReplacement(new NodeId(stays), TestCluster.MemberOf(4)))
-            .ShouldBe($"node 4 is a member already and does not replace node {stays}; remove node 4 first, and ask again");
+            .ShouldBe(new MemberDoesNotReplace(new NodeId(4), new NodeId(stays), IsLearner: true));
         cluster.Change(new MemberRemoval(new NodeId(leaves)));
         cluster.Until(() => cluster.Leader?.Replica.Core.Membership is { IsJoint: false, Voters.Count: 2 });
         cluster.Leader!.Replica.Core.Membership!.Find(new NodeId(4))!.Replaces.ShouldBe(default);
@@ -122,22 +122,23 @@ public sealed class Changes
         LogIndex last = cluster.Leader!.Replica.Core.Log.Last.Index;
         Refusal(cluster, new MemberAddition(TestCluster.MemberOf(1))).ShouldBeNull();
         Refusal(cluster, new MemberAddition(TestCluster.MemberOf(1) with { PeerAddress = "elsewhere:1" }))
-            .ShouldBe(AlreadyAt(1, peer: "elsewhere:1"));
+            .ShouldBe(AlreadyAt(cluster, 1, peer: "elsewhere:1"));
         Refusal(cluster, new MemberAddition(TestCluster.MemberOf(4) with { ClientAddress = "PEER2:1" }))
-            .ShouldBe("node 2 is a member at peer2:1 for peers and client2:1 for clients; choose other addresses");
+            .ShouldBe(new AddressInUse(new NodeId(2), "peer2:1", "client2:1"));
         Refusal(cluster, new MemberMove(new NodeId(1), "peer3:1", "client1:1"))
-            .ShouldBe("node 3 is a member at peer3:1 for peers and client3:1 for clients; choose other addresses");
+            .ShouldBe(new AddressInUse(new NodeId(3), "peer3:1", "client3:1"));
         Refusal(cluster, new MemberRemoval(new NodeId(9))).ShouldBeNull();
         Refusal(cluster, new MemberReplacement(new NodeId(9), TestCluster.MemberOf(4)))
-            .ShouldBe("node 9 is not a voter of this cluster; see raftmq cluster status");
-        Refusal(cluster, new MemberReplacement(new NodeId(1), TestCluster.MemberOf(1)))!.ShouldStartWith("node 1 cannot replace itself");
+            .ShouldBe(new NotAVoter(new NodeId(9)));
+        Refusal(cluster, new MemberReplacement(new NodeId(1), TestCluster.MemberOf(1)))
+            .ShouldBe(new SelfReplacement(new NodeId(1)));
         Refusal(cluster, new MemberReplacement(new NodeId(1), TestCluster.MemberOf(2))).ShouldBe(
-            "node 2 is a member already and does not replace node 1; to only remove node 1: raftmq cluster remove 1");
+            new MemberDoesNotReplace(new NodeId(2), new NodeId(1), IsLearner: false));
         Refusal(cluster, new MemberReplacement(new NodeId(9), TestCluster.MemberOf(2))).ShouldBeNull("nothing has to change");
         Refusal(cluster, new MemberReplacement(new NodeId(9), TestCluster.MemberOf(2) with { ClientAddress = "elsewhere:1" }))
-            .ShouldBe(AlreadyAt(2, client: "elsewhere:1"));
+            .ShouldBe(AlreadyAt(cluster, 2, client: "elsewhere:1"));
         Refusal(cluster, new MemberMove(new NodeId(9), "a:1", "b:1"))
-            .ShouldBe("node 9 is not a member of this cluster; see raftmq cluster status");
+            .ShouldBe(new NotAMember(new NodeId(9)));
         Refusal(cluster, new MemberMove(new NodeId(1), "peer1:1", "client1:1")).ShouldBeNull();
         cluster.Leader!.Replica.Core.Log.Last.Index.ShouldBe(last, "nothing was written");
 
@@ -174,8 +175,8 @@ public sealed class Changes
         cluster.Until(() => cluster.Leader!.Replica.Core.Peers.Any(peer => !cluster.Leader.Replica.Core.IsActive(peer)));
         PendingChange asked = cluster.Leader!.Change(new MemberRemoval(new NodeId(followers[1].Id)));
         cluster.Until(() => asked.HasEnded);
-        (asked.Result.Outcome, asked.Reason).ShouldBe(
-            (ChangeOutcome.TooFewVoters, "of the 2 future voters, fewer than a majority answer at the moment"));
+        asked.Result.Outcome.ShouldBe(ChangeOutcome.TooFewVoters);
+        asked.Reason.ShouldBe(new MajorityUnreachable(Voters: 2));
         Refusal(cluster, new MemberRemoval(new NodeId(followers[0].Id))).ShouldBeNull();
         cluster.Until(() => cluster.Votes([.. new[] { cluster.Leader!.Id, followers[1].Id }.Order()]));
     }
@@ -186,7 +187,7 @@ public sealed class Changes
         var cluster = new TestCluster(seed: 9, nodes: 1);
         cluster.StartAndElect();
         Refusal(cluster, new MemberRemoval(new NodeId(1)))
-            .ShouldBe("node 1 is the last voter: without it nobody could decide anything; add another node first");
+            .ShouldBe(new LastVoter(new NodeId(1)));
     }
 
     [Fact]
@@ -195,8 +196,7 @@ public sealed class Changes
         var cluster = new TestCluster(seed: 10, nodes: 9);
         cluster.StartAndElect();
         Refusal(cluster, new MemberAddition(TestCluster.MemberOf(10)))
-            .ShouldBe(
-                "there are 9 other members already, and a cluster has at most 9; remove one first: raftmq cluster remove");
+            .ShouldBe(new TooManyMembers(Others: 9));
         Refusal(cluster, new MemberReplacement(new NodeId(1), TestCluster.MemberOf(10))).ShouldBeNull();
     }
 
@@ -433,7 +433,7 @@ public sealed class Changes
             .ShouldBe((ChangeOutcome.Done, new NodeId(successor), successor));
         Refusal(cluster, new LeadershipTransfer(new NodeId(successor))).ShouldBeNull();
         Refusal(cluster, new LeadershipTransfer(new NodeId(9)))
-            .ShouldBe("node 9 is not a voter of this cluster; see raftmq cluster status");
+            .ShouldBe(new NotAVoter(new NodeId(9)));
         Refusal(cluster, new LeadershipTransfer(null)).ShouldBeNull();
         cluster.Leader!.Id.ShouldNotBe(successor);
 
@@ -441,9 +441,7 @@ public sealed class Changes
         dead.Kill();
         cluster.Until(() => cluster.Leader!.Replica.Core.Peers.Any(peer => !cluster.Leader.Replica.Core.IsActive(peer)));
         Refusal(cluster, new LeadershipTransfer(new NodeId(dead.Id)))
-            .ShouldBe(
-                $"node {dead.Id} does not answer at the moment, or is far behind; see raftmq cluster status; ask again "
-                    + "when it has caught up");
+            .ShouldBe(new TransferTargetNotReady(new NodeId(dead.Id)));
     }
 
     private static TestCluster StartThreeOf(int seed, int nodes)
@@ -458,11 +456,12 @@ public sealed class Changes
         return cluster;
     }
 
-    private static string AlreadyAt(uint id, string? client = null, string? peer = null) =>
-        $"node {id} is a member already, at peer{id}:1 for peers and client{id}:1 for clients; to reach it elsewhere: "
-        + $"raftmq cluster move {id} --client {client ?? $"client{id}:1"} --peer {peer ?? $"peer{id}:1"}";
+    private static MemberHasOtherAddresses AlreadyAt(TestCluster cluster, uint id, string? client = null, string? peer = null) =>
+        new(
+            cluster.Leader!.Replica.Core.Membership!.Find(new NodeId(id))!,
+            new Member(new NodeId(id), 0, peer ?? $"peer{id}:1", client ?? $"client{id}:1"));
 
-    private static string? Refusal(TestCluster cluster, ClusterChange change)
+    private static ChangeRefusal? Refusal(TestCluster cluster, ClusterChange change)
     {
         PendingChange asked = cluster.Leader!.Change(change);
         cluster.Until(() => asked.HasEnded);

@@ -121,8 +121,7 @@ public sealed class Versions
         cluster.Until(() => asked.HasEnded && replaced.HasEnded);
 
         asked.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
-        asked.Reason.ShouldBe(
-            "node 4 understands version 1, and the cluster is at version 2: run a raftmq on it that supports this version");
+        asked.Reason.ShouldBe(new VersionNotSupported(new NodeId(4), Older, Version: 2));
         replaced.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
 
         leader.Handle(new StrangerInput(new NodeId(4), Newer));

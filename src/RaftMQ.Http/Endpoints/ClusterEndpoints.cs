@@ -122,9 +122,9 @@ internal sealed class ClusterEndpoints(HttpService service)
         Problem? problem = result.Outcome switch
         {
             ChangeOutcome.Done => null,
-            ChangeOutcome.Refused => Problem.Of(Reason.ChangeRefused, result.Reason!),
+            ChangeOutcome.Refused => Problem.Of(Reason.ChangeRefused, ChangeRefusalText.Describe(result.Reason!)),
             ChangeOutcome.Busy => new Problem(Reason.ChangeUnderWay),
-            ChangeOutcome.TooFewVoters => Problem.Of(Reason.TooFewVoters, result.Reason!),
+            ChangeOutcome.TooFewVoters => Problem.Of(Reason.TooFewVoters, ChangeRefusalText.Describe(result.Reason!)),
             ChangeOutcome.NotLeader => Outcomes.NoLeader(service.Queues.Status),
             _ => new Problem(Reason.OutcomeUnknown),
         };

@@ -33,9 +33,7 @@ internal sealed class LeadershipTransfers(ReplicaContext context)
         }
 
         // There is only one attempt, because the leader accepts no proposals during a transfer.
-        change.Reason = change.HasBegun
-            ? "no node took over within an election timeout, and this node still leads; ask again, or name another node"
-            : Validate(transfer);
+        change.Reason = change.HasBegun ? new TransferTimedOut() : Validate(transfer);
         change.HasBegun |= change.Reason is null && context.Core.TransferLeadership(transfer.To);
         return change.Reason is null && change.HasBegun ? null : ChangeOutcome.Refused;
     }
@@ -48,7 +46,7 @@ internal sealed class LeadershipTransfers(ReplicaContext context)
     }
 
     /// <summary>Returns why leadership cannot be transferred now, or null.</summary>
-    private string? Validate(LeadershipTransfer transfer)
+    private ChangeRefusal? Validate(LeadershipTransfer transfer)
     {
         ServerId[] successors = [.. context.Core.Membership!.NewVoters
             .Where(voter => voter.Node != context.Identity.Server.Node && (transfer.To is null || voter.Node == transfer.To))];
@@ -56,12 +54,9 @@ internal sealed class LeadershipTransfers(ReplicaContext context)
             context.Core.Peers.Any(peer => peer.Server == successor && context.Core.CanLeadNow(peer)));
         return (successors.Length, isReady, transfer.To) switch
         {
-            (0, _, { } node) => $"node {node} is not a voter of this cluster; see raftmq cluster status",
-            (0, _, null) => "there is no other voter; add a node first: raftmq cluster add",
-            (_, false, { } node) => $"node {node} does not answer at the moment, or is far behind; "
-                + "see raftmq cluster status; ask again when it has caught up",
-            (_, false, null) => "no other voter answers at the moment, or all are far behind; "
-                + "see raftmq cluster status; ask again when one has caught up",
+            (0, _, { } node) => new NotAVoter(node),
+            (0, _, null) => new NoOtherVoter(),
+            (_, false, _) => new TransferTargetNotReady(transfer.To),
             _ => null,
         };
     }

@@ -135,8 +135,7 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
         if (!context.Core.HearsMajorityOf(target))
         {
             // They may answer again in a moment.
-            change.Reason = $"of the {target.NewVoters.Count} future voters, "
-                + "fewer than a majority answer at the moment";
+            change.Reason = new MajorityUnreachable(target.NewVoters.Count);
             return null;
         }
 

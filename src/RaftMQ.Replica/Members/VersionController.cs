@@ -82,7 +82,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     /// Returns why the new node of a change does not support the cluster's version, or null. Null
     /// also if the node has not tried to connect lately.
     /// </summary>
-    public string? Validate(MembershipChange change)
+    public ChangeRefusal? Validate(MembershipChange change)
     {
         NodeId? newcomer = change switch
         {
@@ -93,8 +93,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
         return newcomer is { } node && context.Core.Membership!.Find(node) is null
             && _strangers.TryGetValue(node, out Stranger stranger)
             && stranger.UntilMs > context.NowMs && !stranger.Understands.Include(InForce)
-            ? $"node {node} understands {stranger.Understands}, and the cluster is at version {InForce}: "
-                + "run a raftmq on it that supports this version"
+            ? new VersionNotSupported(node, stranger.Understands, InForce)
             : null;
     }
 

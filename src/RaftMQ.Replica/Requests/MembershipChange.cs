@@ -13,42 +13,32 @@ public abstract record MembershipChange : ClusterChange
     /// <param name="now">The current configuration, committed and not joint.</param>
     /// <returns>The configuration to propose. Null without a reason if nothing has to change; null
     /// with a reason if the change is refused.</returns>
-    internal abstract (Membership? Target, string? Reason) FirstStep(Membership now);
+    internal abstract (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now);
 
-    private protected static (Membership?, string?) Refuse(string reason) => (null, reason);
+    private protected static (Membership?, ChangeRefusal?) Refuse(ChangeRefusal reason) => (null, reason);
 
     /// <summary>Two nodes must not have the same address.</summary>
-    private protected static string? ValidateUniqueAddresses(
+    private protected static ChangeRefusal? ValidateUniqueAddresses(
         Membership now, NodeId node, string peerAddress, string clientAddress)
     {
         string[] own = [peerAddress, clientAddress];
         Member? other = now.Members.FirstOrDefault(member => member.Node != node
             && (own.Contains(member.PeerAddress, StringComparer.OrdinalIgnoreCase)
                 || own.Contains(member.ClientAddress, StringComparer.OrdinalIgnoreCase)));
-        return other is null
-            ? null
-            : $"node {other.Node} is a member at {other.PeerAddress} for peers and {other.ClientAddress} for clients; "
-                + "choose other addresses";
+        return other is null ? null : new AddressInUse(other.Node, other.PeerAddress, other.ClientAddress);
     }
 
     /// <summary>A node that is a member already must not be added with other addresses.</summary>
-    private protected static string? ValidateSameAddresses(Member member, Member newcomer)
+    private protected static ChangeRefusal? ValidateSameAddresses(Member member, Member newcomer)
     {
         bool isSame = (member.PeerAddress, member.ClientAddress) == (newcomer.PeerAddress, newcomer.ClientAddress);
-        return isSame
-            ? null
-            : $"node {member.Node} is a member already, at {member.PeerAddress} for peers "
-                + $"and {member.ClientAddress} for clients; to reach it elsewhere: "
-                + $"raftmq cluster move {member.Node} --client {newcomer.ClientAddress} --peer {newcomer.PeerAddress}";
+        return isSame ? null : new MemberHasOtherAddresses(member, newcomer);
     }
 
-    private protected static string? ValidateSize(Membership now, NodeId leaves)
+    private protected static ChangeRefusal? ValidateSize(Membership now, NodeId leaves)
     {
         int others = now.Members.Count(member => member.Node != leaves);
-        return others < Membership.MaxVoters
-            ? null
-            : $"there are {others} other members already, and a cluster has at most {Membership.MaxVoters}; "
-                + "remove one first: raftmq cluster remove";
+        return others < Membership.MaxVoters ? null : new TooManyMembers(others);
     }
 }
 
@@ -59,21 +49,19 @@ public sealed record MemberAddition(Member Newcomer) : MembershipChange
     /// <inheritdoc/>
     public override string ToString() => $"add node {Newcomer.Node}";
 
-    internal override (Membership? Target, string? Reason) FirstStep(Membership now)
+    internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now)
     {
         if (now.Find(Newcomer.Node) is { } member)
         {
             if (member.Replaces != default)
             {
-                return Refuse(
-                    $"node {member.Node} is already replacing node {member.Replaces}; "
-                    + $"remove node {member.Node} first, or wait");
+                return Refuse(new AlreadyReplacing(member.Node, member.Replaces));
             }
 
             return ValidateSameAddresses(member, Newcomer) is { } elsewhere ? Refuse(elsewhere) : default;
         }
 
-        string? problem = ValidateSize(now, default)
+        ChangeRefusal? problem = ValidateSize(now, default)
             ?? ValidateUniqueAddresses(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
         return problem is null ? (now.WithLearner(Newcomer), null) : Refuse(problem);
     }
@@ -86,12 +74,11 @@ public sealed record MemberRemoval(NodeId Node) : MembershipChange
     /// <inheritdoc/>
     public override string ToString() => $"remove node {Node}";
 
-    internal override (Membership? Target, string? Reason) FirstStep(Membership now) => now.Find(Node) switch
+    internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now) => now.Find(Node) switch
     {
         null => default,
         { Suffrage: Suffrage.Learner } => (now.WithoutLearner(Node), null),
-        _ when now.Voters.Count == 1 => Refuse(
-            $"node {Node} is the last voter: without it nobody could decide anything; add another node first"),
+        _ when now.Voters.Count == 1 => Refuse(new LastVoter(Node)),
         _ => (now.Joint([], [Node]), null),
     };
 }
@@ -107,13 +94,11 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
     /// <inheritdoc/>
     public override string ToString() => $"replace node {Leaves} by node {Newcomer.Node}";
 
-    internal override (Membership? Target, string? Reason) FirstStep(Membership now)
+    internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now)
     {
         if (Leaves == Newcomer.Node)
         {
-            return Refuse(
-                $"node {Leaves} cannot replace itself; a node whose disk was lost joins again when it starts "
-                + "with an empty folder");
+            return Refuse(new SelfReplacement(Leaves));
         }
 
         Member? leaving = now.Find(Leaves);
@@ -121,26 +106,20 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
         {
             // If the old node is no longer a member, the replacement is complete.
             bool isRepeated = leaving is null || member.Replaces == Leaves;
-            return (isRepeated ? ValidateSameAddresses(member, Newcomer) : AlreadyMemberText(member)) is { } wrong
-                ? Refuse(wrong)
-                : default;
+            ChangeRefusal? wrong = isRepeated
+                ? ValidateSameAddresses(member, Newcomer)
+                : new MemberDoesNotReplace(member.Node, Leaves, IsLearner: member.Suffrage == Suffrage.Learner);
+            return wrong is null ? default : Refuse(wrong);
         }
 
         Member? rival = now.Members.FirstOrDefault(other => other.Replaces == Leaves);
-        string? problem = leaving is not { Suffrage: Suffrage.Voter }
-            ? $"node {Leaves} is not a voter of this cluster; see raftmq cluster status"
-            : rival is not null ? $"node {rival.Node} is already replacing node {Leaves}; remove that one first"
+        ChangeRefusal? problem = leaving is not { Suffrage: Suffrage.Voter }
+            ? new NotAVoter(Leaves)
+            : rival is not null ? new AlreadyBeingReplaced(Leaves, rival.Node)
             : ValidateSize(now, Leaves)
                 ?? ValidateUniqueAddresses(now, Newcomer.Node, Newcomer.PeerAddress, Newcomer.ClientAddress);
         return problem is null ? (now.WithLearner(Newcomer with { Replaces = Leaves }), null) : Refuse(problem);
     }
-
-    /// <summary>The new node is a member already, and does not replace the old one.</summary>
-    private string AlreadyMemberText(Member member) =>
-        $"node {member.Node} is a member already and does not replace node {Leaves}; "
-        + (member.Suffrage == Suffrage.Learner
-            ? $"remove node {member.Node} first, and ask again"
-            : $"to only remove node {Leaves}: raftmq cluster remove {Leaves}");
 }
 
 /// <summary>Changes the addresses of a node.</summary>
@@ -152,9 +131,9 @@ public sealed record MemberMove(NodeId Node, string PeerAddress, string ClientAd
     /// <inheritdoc/>
     public override string ToString() => $"move node {Node} to {PeerAddress} for peers and {ClientAddress} for clients";
 
-    internal override (Membership? Target, string? Reason) FirstStep(Membership now) => now.Find(Node) switch
+    internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now) => now.Find(Node) switch
     {
-        null => Refuse($"node {Node} is not a member of this cluster; see raftmq cluster status"),
+        null => Refuse(new NotAMember(Node)),
         var member when (member.PeerAddress, member.ClientAddress) == (PeerAddress, ClientAddress) => default,
         _ when ValidateUniqueAddresses(now, Node, PeerAddress, ClientAddress) is { } problem => Refuse(problem),
         _ => (now.WithAddresses(Node, PeerAddress, ClientAddress), null),

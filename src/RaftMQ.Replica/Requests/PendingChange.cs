@@ -34,10 +34,9 @@ public enum ChangeOutcome
 
 /// <summary>The result of a change of the cluster.</summary>
 /// <param name="Outcome">How it ended.</param>
-/// <param name="Reason">Why it was refused, or what it waited for, as a sentence without its full
-/// stop; otherwise null.</param>
+/// <param name="Reason">Why it was refused, or what it waited for; otherwise null.</param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
-public readonly record struct ChangeResult(ChangeOutcome Outcome, string? Reason, NodeId? Leader);
+public readonly record struct ChangeResult(ChangeOutcome Outcome, ChangeRefusal? Reason, NodeId? Leader);
 
 /// <summary>Changes the members of the cluster, or its leader. Only the leader does that.</summary>
 /// <param name="change">The change.</param>
@@ -55,7 +54,7 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
     public override bool HasEnded => _result is not null;
 
     /// <summary>Why the change was not possible until now.</summary>
-    internal string? Reason { get; set; }
+    internal ChangeRefusal? Reason { get; set; }
 
     /// <summary>Where the step is in the log, once it is proposed.</summary>
     internal LogPosition? Position { get; set; }

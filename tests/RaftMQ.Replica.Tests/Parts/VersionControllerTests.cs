@@ -52,7 +52,7 @@ public sealed class VersionControllerTests
         _node.Commit();
         _version.OnStranger(new StrangerInput(new NodeId(2), new ClusterVersions(1, 2)));
 
-        _version.Validate(Addition).ShouldNotBeNull().ShouldContain("node 2 understands versions 1 to 2");
+        _version.Validate(Addition).ShouldBe(new VersionNotSupported(new NodeId(2), new ClusterVersions(1, 2), Version: 3));
         _node.Pass(30_000);
         _version.Validate(Addition).ShouldBeNull();
     }

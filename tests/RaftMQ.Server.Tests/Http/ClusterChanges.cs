@@ -1,4 +1,5 @@
 using System.Text.Json;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Replica.Requests;
@@ -119,9 +120,9 @@ public sealed class ClusterChanges
         await using Service service = await Service.StartAsync();
         (ChangeResult End, int Status, string? Reason)[] ends =
         [
-            (new ChangeResult(ChangeOutcome.Refused, "node 4 is the last voter", null), 409, "change-refused"),
+            (new ChangeResult(ChangeOutcome.Refused, new LastVoter(new NodeId(4)), null), 409, "change-refused"),
             (new ChangeResult(ChangeOutcome.Busy, null, null), 503, "change-under-way"),
-            (new ChangeResult(ChangeOutcome.TooFewVoters, "of the 2 future voters", null), 503, "too-few-voters"),
+            (new ChangeResult(ChangeOutcome.TooFewVoters, new MajorityUnreachable(2), null), 503, "too-few-voters"),
             (new ChangeResult(ChangeOutcome.OutcomeUnknown, null, null), 504, "outcome-unknown"),
             (new ChangeResult(ChangeOutcome.NotLeader, null, null), 503, "no-leader"),
             (new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(1)), 503, "no-leader"),
@@ -131,7 +132,7 @@ public sealed class ClusterChanges
             service.Node.ChangeEnds = end;
             Reply reply = await service.Send(HttpMethod.Delete, Path, cancellation: TestContext.Current.CancellationToken);
             (reply.Status, reply.Reason).ShouldBe((status, reason));
-            reply.Body.ShouldContain(end.Reason ?? "");
+            reply.Body.ShouldContain(end.Reason is { } refusal ? ChangeRefusalText.Describe(refusal) : "");
         }
 
         service.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(2));
