@@ -37,7 +37,6 @@ public sealed partial class QueueReplica
     private readonly PeerDirectory _peers;
     private readonly PeerLinks _links;
     private readonly Bootstrap _bootstrap;
-    private readonly SetAsideFiles _setAside;
     private readonly OutputPersister _persister;
     private readonly VersionController _version;
     private readonly MembershipController _membership;
@@ -81,7 +80,6 @@ public sealed partial class QueueReplica
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
         _reports = new StatusReports(_context, _capacity, _requests.Operations);
         _bootstrap = new Bootstrap(_context, _peers, recovered);
-        _setAside = new SetAsideFiles(_context);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, _peers, _snapshots);
         _membership = new MembershipController(_context, _peers, _version);
@@ -168,7 +166,7 @@ public sealed partial class QueueReplica
                 _version.OnStranger(stranger);
                 break;
             case AsideRemovedInput removed:
-                _setAside.OnRemoved(removed);
+                _bootstrap.SetAside.OnRemoved(removed);
                 break;
             case DiskSpaceInput space:
                 _capacity.OnDiskSpace(space);
@@ -266,7 +264,7 @@ public sealed partial class QueueReplica
         _membership.OnTick();
         _version.OnTick();
         _peers.OnTick();
-        _setAside.OnTick(IsMember);
+        _bootstrap.SetAside.OnTick(IsMember);
         _links.OnTick();
         _capacity.OnTick();
         _persister.OnTick();

@@ -41,6 +41,7 @@ internal sealed class Bootstrap
         (_context, _peers, _startedMs) = (context, peers, context.NowMs);
         _sender = new FirstEntrySender(context, peers);
         _abandonment = new ClusterAbandonment(context, peers);
+        SetAside = new SetAsideFiles(context);
         if (recovered.Configurations.Count > 0 && recovered.Configurations[0].Kind == EntryKind.Bootstrap)
         {
             _firstEntry = recovered.Configurations[0];
@@ -49,6 +50,9 @@ internal sealed class Bootstrap
             Invariant.Require(_first.Cluster == context.Identity.Cluster, "the log and the identity belong to the same cluster");
         }
     }
+
+    /// <summary>The files of a damaged folder, kept until this node has caught up.</summary>
+    public SetAsideFiles SetAside { get; }
 
     /// <summary>
     /// Whether a crash could still remove the first entry. Until it is durable, this node sends
