@@ -14,12 +14,12 @@ public static class NodeLimitText
         NodeLimit.Requests => $"{limit.Value} requests (budgets.maxRequests)",
         NodeLimit.RequestBytes => $"{limit.Value} bytes of requests (budgets.maxRequestBytes)",
         NodeLimit.Backups => $"{limit.Value} backup is read at a time",
-        NodeLimit.Disk => "the disk of this node, or of the leader, has no room but its reserve",
-        NodeLimit.DiskBudget => $"the folder of this node, or of the leader, may take {limit.Value} bytes (budgets.diskBytes)",
+        NodeLimit.Disk => "the disk of this node, or of the leader, has only its reserve left",
+        NodeLimit.DiskBudget =>
+            $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
         NodeLimit.MemoryBudget => $"{limit.Value} bytes (budgets.memoryBytes)",
         NodeLimit.NodesWithRoom =>
-            $"{limit.Value} nodes must have room for it on disk and in memory (budgets.diskBytes, budgets.memoryBytes), and "
-                + "fewer have",
+            $"fewer than {limit.Value} nodes have space for it on disk and in memory (budgets.diskBytes, budgets.memoryBytes)",
         NodeLimit.PoppedBytes =>
             $"{limit.Value} bytes of messages over {BodyBudget.SmallBytes} bytes are on their way to clients",
         _ => null,

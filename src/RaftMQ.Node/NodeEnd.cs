@@ -12,7 +12,7 @@ public enum NodeEndReason
     /// </summary>
     DataRefused,
 
-    /// <summary>The disk failed; what it holds is safe to recover from by starting again.</summary>
+    /// <summary>The disk failed. A restart recovers the data that is durable.</summary>
     DiskFailed,
 
     /// <summary>A defect: an invariant did not hold.</summary>

@@ -279,8 +279,8 @@ public sealed partial class QueueReplica
     }
 
     /// <summary>
-    /// Nothing that waits for the disk leaves any more, and clients are told to go elsewhere
-    /// (docs/decisions/0004).
+    /// The data folder is an older copy (docs/decisions/0004). Drops the messages that wait for the
+    /// disk, and ends all requests, so that clients try another node.
     /// </summary>
     private void OnOlderCopy(OlderCopy evidence)
     {

@@ -1,8 +1,7 @@
 namespace RaftMQ.Storage;
 
 /// <summary>
-/// A write or sync failed. It is no longer known what is durable, so the process ends (design,
-/// storage rule 4).
+/// A write or sync failed. It is no longer known what is durable, so the process ends.
 /// </summary>
 public sealed class StorageFailedException(string message, Exception? cause = null) : Exception(message, cause);
 

@@ -58,7 +58,7 @@ internal sealed class BatchClient
         _mayHaveMoreToSend = true;
     }
 
-    /// <summary>Sends what waits.</summary>
+    /// <summary>Sends the waiting requests to the leader.</summary>
     public void Update()
     {
         _mayHaveMoreToSend = false;

@@ -90,7 +90,7 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         WaitingBytes += request.Encoded.Length;
     }
 
-    /// <summary>Sends what waits, as far as the limits allow.</summary>
+    /// <summary>Sends the waiting requests in batches, as far as the limits allow.</summary>
     public void Send(long nowMs)
     {
         while (_run != 0 && HasSpaceForNext() && TryPack(out SentBatch<TRequest>? batch))
