@@ -4,7 +4,9 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests;
 
-/// <summary>The decoder of frames gets valid frames with errors in them, and random bytes.</summary>
+/// <summary>
+/// The decoder of frames gets valid frames with errors in them, and random bytes.
+/// </summary>
 public sealed class ChangedFrames
 {
     private const int MaxFrameBytes = 4_096;

@@ -52,11 +52,12 @@ public sealed class Features
         await using IConnection connection = await cluster.ConnectAsync();
         await using IChannel channel = await connection.CreateChannelAsync();
         await channel.QueueDeclareAsync("dead", durable: true, exclusive: false, autoDelete: false);
-        await channel.QueueDeclareAsync("work", durable: true, exclusive: false, autoDelete: false, new Dictionary<string, object?>
+        var deadLettering = new Dictionary<string, object?>
         {
             ["x-dead-letter-exchange"] = "",
             ["x-dead-letter-routing-key"] = "dead",
-        });
+        };
+        await channel.QueueDeclareAsync("work", durable: true, exclusive: false, autoDelete: false, deadLettering);
         await channel.BasicPublishAsync("", "work", "1"u8.ToArray());
         BasicGetResult got = await GetAsync(channel, "work");
         await channel.BasicRejectAsync(got.DeliveryTag, requeue: false);

@@ -35,8 +35,10 @@ internal static class RawClient
         frames.EndFrame();
     }
 
-    /// <summary>Sends bytes, and returns the last method of the server. If it closes something, the reason
-    /// follows.</summary>
+    /// <summary>
+    /// Sends bytes, and returns the last method of the server. If it closes something, the reason
+    /// follows.
+    /// </summary>
     public static async Task<string> SendAsync(AmqpCluster cluster, byte[] bytes)
     {
         using var client = new TcpClient();

@@ -30,7 +30,8 @@ internal sealed class DevRun : IDisposable
     {
         bool isCluster = arguments is ["dev", ['-', ..], ..] && !arguments.Contains("--amqp-port");
         RaftMqProcess process = RaftMqProcess.Start(
-            isCluster ? [.. arguments, "--amqp-port", Text(ConsecutivePorts(5)), "--management-port", Text(ConsecutivePorts(5))] : arguments);
+            isCluster ? [.. arguments, "--amqp-port", Text(ConsecutivePorts(5)), "--management-port", Text(ConsecutivePorts(5))]
+                : arguments);
         _started.Add(process);
         return process;
     }

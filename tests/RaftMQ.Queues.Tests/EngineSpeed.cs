@@ -45,8 +45,8 @@ public sealed class EngineSpeed(ITestOutputHelper output)
             Send([take]);
             settles.Add(AcceptAll());
         });
-        output.WriteLine(
-            $"{(GC.GetTotalMemory(forceFullCollection: true) - before - settles.Sum(settle => settle.Length + 32L)) / (double)Messages:F1} bytes a held message");
+        long heldBytes = GC.GetTotalMemory(forceFullCollection: true) - before - settles.Sum(settle => settle.Length + 32L);
+        output.WriteLine($"{heldBytes / (double)Messages:F1} bytes a held message");
 
         int next = 0;
         Measure("settle", Messages, () => Send([settles[next++]]));
@@ -137,7 +137,8 @@ public sealed class EngineSpeed(ITestOutputHelper output)
 
         _engine.MessageCount.ShouldBe(0);
         long bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
-        output.WriteLine($"{bytes / 1e6:F0} MB for {_engine.RequestKeyCount:#,0} keys, {bytes / (double)_engine.RequestKeyCount:F1} bytes each");
+        output.WriteLine($"{bytes / 1e6:F0} MB for {_engine.RequestKeyCount:#,0} keys, "
+            + $"{bytes / (double)_engine.RequestKeyCount:F1} bytes each");
     }
 
     [Theory(Explicit = true)]

@@ -101,7 +101,8 @@ public sealed class Routing
     public void A_message_that_matches_no_binding_goes_to_the_alternate_exchange()
     {
         Exchange("rest", ExchangeType.Fanout);
-        Do(new DeclareExchange(0, Utf8Text.Of("x"), new ExchangeSettings(ExchangeType.Direct) { Alternate = Utf8Text.Of("rest") }));
+        Do(new DeclareExchange(
+            0, Utf8Text.Of("x"), new ExchangeSettings(ExchangeType.Direct) { Alternate = Utf8Text.Of("rest") }));
         Bind("x", "a", "red");
         Bind("rest", "b", "");
 

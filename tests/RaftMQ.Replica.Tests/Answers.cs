@@ -284,7 +284,8 @@ public sealed class Answers
         cluster.Pass();
         cluster.Loss = 0;
 
-        cluster.Until(() => cluster.Running.Any(node => node != leader && node.Replica.Core.Role == Role.Leader), atMostTicks: 200);
+        cluster.Until(
+            () => cluster.Running.Any(node => node != leader && node.Replica.Core.Role == Role.Leader), atMostTicks: 200);
 
         leader.Replica.IsHandingOver.ShouldBeFalse();
     }

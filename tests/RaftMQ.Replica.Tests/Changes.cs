@@ -224,7 +224,8 @@ public sealed class Changes
         passedOn.Result.Outcome.ShouldBe(
             RequestOutcome.OutcomeUnknown,
             "a removed node cannot learn the outcome, and does not wait for it");
-        cluster.Until(() => cluster.Running.All(node => node.Id == leaves || !node.Replica.Peers.ContainsKey(new NodeId(leaves))));
+        cluster.Until(
+            () => cluster.Running.All(node => node.Id == leaves || !node.Replica.Peers.ContainsKey(new NodeId(leaves))));
     }
 
     [Fact]

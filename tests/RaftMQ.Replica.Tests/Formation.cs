@@ -124,7 +124,8 @@ public sealed class Formation
         cluster.StartAndElect();
         cluster[3].Kill();
         cluster[3].Wipe();
-        using (WriteAheadLog log = ReplicaFolder.Open(cluster[3].Disk, new NodeId(3), TestNode.WalOptions, cluster.DrawId, null).Log)
+        using (WriteAheadLog log =
+            ReplicaFolder.Open(cluster[3].Disk, new NodeId(3), TestNode.WalOptions, cluster.DrawId, null).Log)
         {
             log.Append(new WalBatch(new HardState(new Term(26), null), null, []));
             log.Sync();
@@ -471,7 +472,8 @@ public sealed class Formation
         cluster[1].Start();
         cluster[2].Start();
         cluster.Until(() =>
-            cluster.Leader is not null && cluster.Running.All(node => node.Replica.IsMember && node.Replica.Identity.Cluster != old));
+            cluster.Leader is not null
+            && cluster.Running.All(node => node.Replica.IsMember && node.Replica.Identity.Cluster != old));
 
         cluster[3].Reports.OfType<ClusterAbandoned>().ShouldHaveSingleItem().Lost.ShouldNotBeNull();
         cluster.Do(3, CreateOrders).Reply.Refusal.ShouldBe(Refusal.None);
@@ -494,11 +496,13 @@ public sealed class Formation
         cluster[follower].Start();
         cluster.Until(() => cluster[follower].Replica.Core.OlderCopy is not null);
 
-        cluster[follower].Reports.OfType<OlderCopyDetected>().ShouldHaveSingleItem().Evidence.ConfirmedIndex.ShouldBe(acknowledged);
+        cluster[follower].Reports.OfType<OlderCopyDetected>().ShouldHaveSingleItem()
+            .Evidence.ConfirmedIndex.ShouldBe(acknowledged);
         cluster.Do(leader, Ask.Pop("orders")).Messages.ShouldHaveSingleItem();
         cluster.Do(follower, Ask.Pop("orders")).Outcome.ShouldBe(RequestOutcome.NoLeader);
         cluster[follower].Replica.IsMember.ShouldBeFalse();
-        cluster.Until(() => cluster[leader].Replica.Core.Peers.Any(peer => peer.Server.Node.Value == follower && peer.HasOlderCopy));
+        cluster.Until(
+            () => cluster[leader].Replica.Core.Peers.Any(peer => peer.Server.Node.Value == follower && peer.HasOlderCopy));
     }
 
     [Fact]

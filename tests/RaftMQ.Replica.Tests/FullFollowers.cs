@@ -70,7 +70,8 @@ public sealed class FullFollowers
         leader.SnapshotsAsked.ShouldBeLessThanOrEqualTo(before + 1);
     }
 
-    private static (TestCluster Cluster, TestNode Follower) WithFollowerAheadOfItsDisk(bool restarts, int segmentsBetweenSnapshots = 4)
+    private static (TestCluster Cluster, TestNode Follower) WithFollowerAheadOfItsDisk(
+        bool restarts, int segmentsBetweenSnapshots = 4)
     {
         int segmentBytes = TestNode.WalOptions.SegmentBytes;
         var cluster = new TestCluster(

@@ -35,7 +35,8 @@ public sealed class StalledDisks
     [Fact]
     public void A_leader_with_a_stalled_disk_hands_over_although_nothing_can_be_committed()
     {
-        var cluster = new TestCluster(seed: 57, nodes: 3, options => options with { Raft = options.Raft with { TailBytes = 256 } });
+        var cluster = new TestCluster(
+            seed: 57, nodes: 3, options => options with { Raft = options.Raft with { TailBytes = 256 } });
         TestNode former = cluster.StartAndElect();
         cluster.Do(former.Id, Ask.Create("orders"));
         TestNode[] others = [.. cluster.Nodes.Where(node => node != former)];

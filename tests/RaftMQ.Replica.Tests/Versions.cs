@@ -117,7 +117,8 @@ public sealed class Versions
         leader.Handle(new StrangerInput(new NodeId(4), Older));
 
         PendingChange asked = leader.Change(new MemberAddition(TestCluster.MemberOf(4)));
-        PendingChange replaced = leader.Change(new MemberReplacement(new NodeId(leader.Id == 1 ? 2u : 1u), TestCluster.MemberOf(4)));
+        PendingChange replaced = leader.Change(
+            new MemberReplacement(new NodeId(leader.Id == 1 ? 2u : 1u), TestCluster.MemberOf(4)));
         cluster.Until(() => asked.HasEnded && replaced.HasEnded);
 
         asked.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
@@ -275,7 +276,8 @@ public sealed class Versions
             .Throw<StorageRefusedException>(() =>
                 BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, Older))
             .Message.ShouldBe(
-                "the backup: the cluster is at version 2, and this program understands version 1: run a newer raftmq on this node");
+                "the backup: the cluster is at version 2, and this program understands version 1: "
+                + "run a newer raftmq on this node");
         files.List().ShouldBeEmpty();
 
         RestoredState state = BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, Newer).State;

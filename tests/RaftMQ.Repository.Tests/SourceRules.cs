@@ -21,8 +21,7 @@ public sealed partial class SourceRules
 
     [Fact]
     public void Comments_end_at_column_100_and_code_at_column_130() =>
-        Repository
-            .Sources("src")
+        Repository.Sources("src").Concat(Repository.Sources("tests")).Concat(Repository.Sources("bench"))
             .SelectMany(path => Repository.Lines(path).Select((line, i) => (Path: path, Line: i + 1, Text: line)))
             .Where(line => line.Text.Length > (IsComment(line.Text) ? LongestCommentLine : LongestCodeLine))
             .ShouldBeEmpty();

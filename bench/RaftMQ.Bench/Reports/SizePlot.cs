@@ -30,9 +30,8 @@ internal static class SizePlot
         double seconds = Math.Max(1, samples.Count > 0 ? samples[^1].Seconds : 1);
         double bytes = 1.1 * Math.Max(series.HighestFrom(0), aimBytes);
         var svg = new StringBuilder();
-        svg.AppendLine(
-            Invariant(
-                $"""<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {Width} {Height}" font-family="sans-serif" font-size="12">"""));
+        svg.Append(Invariant($"""<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {Width} {Height}" """));
+        svg.AppendLine("""font-family="sans-serif" font-size="12">""");
         svg.AppendLine("""<rect width="100%" height="100%" fill="white"/>""");
         svg.AppendLine(Invariant($"""<text x="{Left}" y="18">{title}</text>"""));
         for (int tick = 0; tick <= Ticks; tick++)
@@ -41,12 +40,10 @@ internal static class SizePlot
         }
 
         double aim = Y(aimBytes, bytes);
-        svg.AppendLine(
-            Invariant(
-                $"""<line x1="{Left}" y1="{aim:0.0}" x2="{Width - Right}" y2="{aim:0.0}" stroke="#888" stroke-dasharray="6 4"/>"""));
-        svg.AppendLine(
-            Invariant(
-                $"""<text x="{Width - Right}" y="{aim - 4:0.0}" text-anchor="end" fill="#666">aim: {aimBytes / Megabyte:0} MB</text>"""));
+        svg.Append(Invariant($"""<line x1="{Left}" y1="{aim:0.0}" x2="{Width - Right}" y2="{aim:0.0}" """));
+        svg.AppendLine("""stroke="#888" stroke-dasharray="6 4"/>""");
+        svg.Append(Invariant($"""<text x="{Width - Right}" y="{aim - 4:0.0}" text-anchor="end" fill="#666">"""));
+        svg.AppendLine(Invariant($"aim: {aimBytes / Megabyte:0} MB</text>"));
         for (int node = 0; samples.Count > 0 && node < samples[0].Bytes.Count; node++)
         {
             string colour = Colours[node % Colours.Length];
@@ -54,9 +51,8 @@ internal static class SizePlot
                 ' ',
                 samples.Select(sample => Invariant($"{X(sample.Seconds, seconds):0.0},{Y(sample.Bytes[node], bytes):0.0}")));
             svg.AppendLine(Invariant($"""<polyline points="{points}" fill="none" stroke="{colour}"/>"""));
-            svg.AppendLine(
-                Invariant(
-                    $"""<text x="{Width - Right - (70 * (samples[0].Bytes.Count - node - 1))}" y="18" text-anchor="end" fill="{colour}">node {node + 1}</text>"""));
+            int labelX = Width - Right - (70 * (samples[0].Bytes.Count - node - 1));
+            svg.AppendLine(Invariant($"""<text x="{labelX}" y="18" text-anchor="end" fill="{colour}">node {node + 1}</text>"""));
         }
 
         return svg.AppendLine("</svg>").ToString();

@@ -256,7 +256,8 @@ internal sealed class ScenarioCluster
             RequestVoteResponse vote =>
                 $"{(vote.PreVote ? "pre-vote" : "vote")} {(vote.Granted ? "granted" : "refused")} term {vote.Term}",
             AppendEntries append => $"AppendEntries term {append.Term} after {append.Previous} "
-                + $"{(append.Entries.Length == 0 ? "none" : string.Join(" ", append.Entries.ToArray().Select(entry => entry.Position)))} commit {append.LeaderCommit}",
+                + (append.Entries.IsEmpty ? "none" : string.Join(" ", append.Entries.ToArray().Select(entry => entry.Position)))
+                + $" commit {append.LeaderCommit}",
             AppendEntriesResponse { Success: true } response => $"matchIndex {response.MatchIndex} term {response.Term}",
             AppendEntriesResponse response => $"rejected term {response.Term} conflict {response.Conflict}",
             InstallSnapshot install => $"InstallSnapshot term {install.Term} {install.Snapshot} at {install.Offset}"

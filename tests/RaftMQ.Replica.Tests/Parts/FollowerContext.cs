@@ -21,7 +21,10 @@ internal sealed class FollowerContext : IReplicaPorts
     public static readonly ServerId Leader = new(new NodeId(2), 2);
 
     private static readonly Member[] Members =
-        [TestCluster.MemberOf(1) with { Incarnation = Self.Incarnation }, TestCluster.MemberOf(2) with { Incarnation = Leader.Incarnation }];
+    [
+        TestCluster.MemberOf(1) with { Incarnation = Self.Incarnation },
+        TestCluster.MemberOf(2) with { Incarnation = Leader.Incarnation },
+    ];
 
     /// <summary>A node whose log holds the first entry of the cluster and some commands.</summary>
     /// <param name="commands">The commands, in entries from index 2 on.</param>

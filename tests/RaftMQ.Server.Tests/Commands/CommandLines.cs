@@ -34,8 +34,10 @@ public sealed class CommandLines
     [InlineData("serve", "--config")]
     [InlineData("serve --config", "--config")]
     [InlineData("serve --confg x", "`raftmq serve` does not know \"--confg\"; the nearest known name is \"--config\"")]
-    [InlineData("publish jobs --priorty 5", "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
-    [InlineData("publish jobs --priorty", "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
+    [InlineData("publish jobs --priorty 5",
+        "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
+    [InlineData("publish jobs --priorty",
+        "`raftmq publish` does not know \"--priorty\"; the nearest known name is \"--priority\"")]
     [InlineData("serve --config a --log-format xml", "--log-format is text or json, not \"xml\"")]
     [InlineData("serve --config @missing.json", "@missing.json: there is no such file")]
     [InlineData("classroom", "CONFIG")]

@@ -5,7 +5,9 @@ public sealed class ExchangeCommands
 {
     private const string Bindings = "/v1/exchanges/orders/bindings";
     private const string All =
-        """{"bindings":[{"id":6,"exchange":"orders","queue":"jobs","routingKey":"b"},{"id":7,"exchange":"orders","queue":"jobs","routingKey":"a.*"},{"id":8,"exchange":"orders","toExchange":"jobs","match":"any","headers":{"n":1}}]}""";
+        """{"bindings":[{"id":6,"exchange":"orders","queue":"jobs","routingKey":"b"},{"id":7"""
+        + ""","exchange":"orders","queue":"jobs","routingKey":"a.*"},{"id":8"""
+        + ""","exchange":"orders","toExchange":"jobs","match":"any","headers":{"n":1}}]}""";
 
     [Fact]
     public async Task An_exchange_is_shown_with_its_bindings()

@@ -37,9 +37,11 @@ public sealed class Explanations
     [Theory]
     [InlineData("""{"held":1,"settings":{"maxMessages":1}}""", null)]
     [InlineData("""{"delayed":1,"settings":{"maxMessages":1,"overflow":"reject"}}""",
-        "the queue is full, and new messages are refused; receive some, or raise the limit: raftmq queue set jobs --max-messages N")]
+        "the queue is full, and new messages are refused; receive some, or raise the limit: "
+        + "raftmq queue set jobs --max-messages N")]
     [InlineData("""{"delayed":1,"bytes":9,"settings":{"maxBytes":9,"overflow":"drop-oldest"}}""",
-        "the queue is full, and each new message removes the oldest one; to raise the limit: raftmq queue set jobs --max-bytes N")]
+        "the queue is full, and each new message removes the oldest one; to raise the limit: "
+        + "raftmq queue set jobs --max-bytes N")]
     public void A_full_queue_is_reported(string info, string? finding) =>
         QueueExplanation.Of(FactsOf(info)).Skip(1).ShouldBe(finding is null ? [] : [finding]);
 

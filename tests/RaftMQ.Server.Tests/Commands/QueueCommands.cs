@@ -7,7 +7,8 @@ namespace RaftMQ.Server.Tests.Commands;
 public sealed class QueueCommands
 {
     private const string Jobs =
-        """{"queue":"jobs","ready":3,"held":1,"delayed":0,"parked":2,"bytes":63,"published":9,"accepted":3,"expired":0,"dropped":0,"consumers":0,"policy":null,"settings":{"maxFailures":5,"maxMessages":null}}""";
+        """{"queue":"jobs","ready":3,"held":1,"delayed":0,"parked":2,"bytes":63,"published":9,"accepted":3,"expired":0"""
+        + ""","dropped":0,"consumers":0,"policy":null,"settings":{"maxFailures":5,"maxMessages":null}}""";
 
     [Fact]
     public async Task Settings_are_options_with_the_names_of_the_API()
@@ -32,7 +33,8 @@ public sealed class QueueCommands
     {
         using FakeApi api = new FakeApi().On(
             "PATCH /v1/queues/jobs",
-            """{"title":"The queue does not exist","status":404,"code":"no-such-queue","detail":"Create it with PUT /v1/queues/a%20b.","queue":"a b"}""", 404);
+            """{"title":"The queue does not exist","status":404,"code":"no-such-queue","detail":"Create it with PUT """
+            + """/v1/queues/a%20b.","queue":"a b"}""", 404);
 
         (await api.RunAsync("queue", "set", "jobs", "--max-failures", "5"))
             .ShouldBe((6, "", "raftmq: the queue does not exist; create it with raftmq queue create a b\n"));

@@ -23,7 +23,9 @@ public sealed class VirtualHostCommands
             .On("GET /v1/queues?limit=1000&vhost=a%2Fb", """{"queues":[],"next":null}""")
             .On(
                 "PUT /v1/queues/jobs?vhost=a%2Fb",
-                """{"title":"The queue exists with other settings","status":409,"code":"settings-differ","detail":"Change them with PATCH /v1/queues/jobs?vhost=a%2Fb.","queue":"jobs"}""", 409);
+                """{"title":"The queue exists with other settings","status":409"""
+                + ""","code":"settings-differ","detail":"Change them with PATCH """
+                + """/v1/queues/jobs?vhost=a%2Fb.","queue":"jobs"}""", 409);
 
         (await api.RunAsync("queue", "list", "--vhost", "a/b")).ShouldBe((0, "", ""));
         (await api.RunAsync("queue", "create", "jobs", "--vhost", "a/b")).ShouldBe(

@@ -45,7 +45,8 @@ public sealed class OpenApi : IAsyncLifetime
     public async Task It_has_every_field_and_parameter_of_a_request()
     {
         int compared = 0;
-        foreach ((string method, string path, JsonElement operation) in Operations().Where(each => each.Path.StartsWith("/v1/queues", StringComparison.Ordinal)))
+        foreach ((string method, string path, JsonElement operation)
+            in Operations().Where(each => each.Path.StartsWith("/v1/queues", StringComparison.Ordinal)))
         {
             string target = path.Replace("{queue}", "jobs", StringComparison.Ordinal);
             JsonElement[] parameters =
@@ -173,7 +174,8 @@ public sealed class OpenApi : IAsyncLifetime
         JsonElement schema = Resolve(body.GetProperty("content").GetProperty("application/json").GetProperty("schema"));
         IEnumerable<JsonElement> schemas =
             schema.TryGetProperty("oneOf", out JsonElement choices) ? choices.EnumerateArray() : [schema];
-        return [.. schemas.SelectMany(each => Resolve(each).GetProperty("properties").EnumerateObject()).Select(field => field.Name)];
+        return [.. schemas.SelectMany(each => Resolve(each).GetProperty("properties").EnumerateObject())
+            .Select(field => field.Name)];
     }
 
     private Task<Reply> SendAsync(string method, string target, string? json) =>

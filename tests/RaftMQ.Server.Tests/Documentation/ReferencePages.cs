@@ -156,6 +156,8 @@ public sealed partial class ReferencePages
     [GeneratedRegex(@"^\| \d+ \|")]
     private static partial Regex ExitCodeRow();
 
-    [GeneratedRegex(@"^\| `((?:nodeId|dataFolder|join|clientListen|peerListen|amqpListen|managementListen|allowInsecure|members\[\]\.\w+|\w+\.\w+))` \|")]
+    [GeneratedRegex(
+        @"^\| `((?:nodeId|dataFolder|join|clientListen|peerListen|amqpListen|managementListen|allowInsecure"
+        + @"|members\[\]\.\w+|\w+\.\w+))` \|")]
     private static partial Regex KeyRow();
 }

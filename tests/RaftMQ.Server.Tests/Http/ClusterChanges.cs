@@ -84,7 +84,8 @@ public sealed class ClusterChanges
     [InlineData("PUT", Path, """{"\ud800": 5}""", 400, "bad-json", "not valid Unicode")]
     [InlineData("PUT", Path, """{"replaces": 0}""", 400, "bad-value", "replaces\\\" must be a whole number from 1 to 4294967295")]
     [InlineData("PUT", Path, """{"replaces": 4294967296}""", 400, "bad-value", "from 1 to 4294967295")]
-    [InlineData("PUT", "/v1/cluster/leader", """{"node": 0}""", 400, "bad-value", "node\\\" must be a whole number from 1 to 4294967295")]
+    [InlineData("PUT", "/v1/cluster/leader", """{"node": 0}""", 400, "bad-value",
+        "node\\\" must be a whole number from 1 to 4294967295")]
     [InlineData("PUT", "/v1/cluster/leader", """{"node": -1}""", 400, "bad-value", "from 1 to 4294967295")]
     [InlineData("PUT", "/v1/cluster/leader", """{"node": "2"}""", 400, "wrong-type", "it must be a number: {\\\"node\\\": 2}")]
     [InlineData("PUT", Path, "null", 400, "wrong-type", "null")]
@@ -98,7 +99,8 @@ public sealed class ClusterChanges
     [InlineData("PUT", "/v1/cluster/leader", Addresses, 400, "unknown-field", "the fields are node")]
     [InlineData("POST", Path, Addresses, 405, "method-not-allowed", "DELETE, OPTIONS, PATCH, PUT")]
     [InlineData("GET", "/v1/cluster/leader", null, 405, "method-not-allowed", "PUT")]
-    [InlineData("DELETE", "/v1/cluster/members/4/5", null, 404, "not-found", "/v1/cluster/members/4/5. GET /v1/openapi.json describes all paths.")]
+    [InlineData("DELETE", "/v1/cluster/members/4/5", null, 404, "not-found",
+        "/v1/cluster/members/4/5. GET /v1/openapi.json describes all paths.")]
     public async Task An_invalid_change_is_refused_with_the_reason_and_does_not_reach_the_node(
         string method,
         string path,
@@ -177,9 +179,14 @@ public sealed class ClusterChanges
             .EnumerateArray()
             .Select(member => member.ToString())
             .ShouldBe([
-                """{"node":1,"client":"127.0.0.1:8081","peer":"127.0.0.1:7001","suffrage":"voter","replaces":null,"matchIndex":null,"newestVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":null,"olderCopy":null}""",
-                """{"node":2,"client":"127.0.0.1:8082","peer":"127.0.0.1:7002","suffrage":"voter","replaces":null,"matchIndex":39,"newestVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true,"olderCopy":true}""",
-                """{"node":4,"client":"10.0.0.4:8080","peer":"10.0.0.4:7001","suffrage":"learner","replaces":2,"matchIndex":17,"newestVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false,"olderCopy":false}""",
+                """{"node":1,"client":"127.0.0.1:8081","peer":"127.0.0.1:7001","suffrage":"voter","replaces":null"""
+                + ""","matchIndex":null,"newestVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":null"""
+                + ""","olderCopy":null}""",
+                """{"node":2,"client":"127.0.0.1:8082","peer":"127.0.0.1:7002","suffrage":"voter","replaces":null"""
+                + ""","matchIndex":39,"newestVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true"""
+                + ""","olderCopy":true}""",
+                """{"node":4,"client":"10.0.0.4:8080","peer":"10.0.0.4:7001","suffrage":"learner","replaces":2,"matchIndex":17"""
+                + ""","newestVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false,"olderCopy":false}""",
             ]);
     }
 }

@@ -40,7 +40,8 @@ public sealed class Exchanges
         await service.Post(News + "/bindings", """{"queue":"a","match":"any","headers":{"size":5,"new":true}}""");
 
         const string Binding =
-            """{"bindings":[{"id":1,"exchange":"news","queue":"a","routingKey":"","headers":{"size":5,"new":true},"match":"any"}]}""";
+            """{"bindings":[{"id":1,"exchange":"news","queue":"a","routingKey":"","headers":{"size":5,"new":true}"""
+            + ""","match":"any"}]}""";
         (await service.Get(News + "/bindings")).ShouldAnswer(200, Binding);
         (await service.Get("/v1/queues/a/bindings")).ShouldAnswer(200, Binding);
         (await DeleteAsync(service, News + "?ifUnused=true")).Reason.ShouldBe("exchange-in-use");
@@ -94,7 +95,8 @@ public sealed class Exchanges
 
         (await service.Get("/v1/exchanges?search=news")).ShouldAnswer(
             200,
-            """{"exchanges":[{"exchange":"news","type":"fanout","alternateExchange":"rest","autoDelete":true,"internal":false}],"next":null}""");
+            """{"exchanges":[{"exchange":"news","type":"fanout","alternateExchange":"rest","autoDelete":true"""
+            + ""","internal":false}],"next":null}""");
         (await service.Get("/v1/exchanges?limit=2")).Json.GetProperty("next").GetString().ShouldBe("amq.fanout");
         (await service.Put("/v1/exchanges/amq.mine", """{"type":"fanout"}""")).Reason.ShouldBe("reserved-exchange");
     }

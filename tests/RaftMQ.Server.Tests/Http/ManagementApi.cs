@@ -93,7 +93,8 @@ public sealed class ManagementApi
         await using Service service = await StartAsync();
         await service.Put(Queue);
         const string Message = """
-            {"properties":{"delivery_mode":2,"headers":{"size":1,"tags":[1,"x"]}},"routing_key":"jobs","payload":"/wE=","payload_encoding":"base64"}
+            {"properties":{"delivery_mode":2,"headers":{"size":1,"tags":[1,"x"]}},
+            "routing_key":"jobs","payload":"/wE=","payload_encoding":"base64"}
             """;
         (await service.Post("/api/exchanges/%2F/amq.default/publish", Message)).ShouldAnswer(200, """{"routed":true}""");
         (await service.Post("/api/exchanges/%2F/amq.default/publish", Message.Replace("jobs", "none", StringComparison.Ordinal)))
@@ -126,7 +127,8 @@ public sealed class ManagementApi
             .ShouldBe("""{"name":"a","message_stats":{"publish":1}}""");
         (await service.Get("/api/queues/%2F?page=2&page_size=1&name=%5Ea&use_regex=true&columns=name")).ShouldAnswer(
             200,
-            """{"filtered_count":2,"item_count":1,"page":2,"page_count":2,"page_size":1,"total_count":3,"items":[{"name":"ab"}]}""");
+            """{"filtered_count":2,"item_count":1,"page":2,"page_count":2,"page_size":1,"total_count":3"""
+            + ""","items":[{"name":"ab"}]}""");
         (await service.Get("/api/queues?page=9")).Status.ShouldBe(400);
     }
 
@@ -136,15 +138,16 @@ public sealed class ManagementApi
         await using Service service = await StartAsync();
         const string Between = "/api/bindings/%2F/e/news/q/jobs";
         await service.Put(Queue);
-        (await service.Put("/api/exchanges/%2F/news", """{"type":"topic","arguments":{"alternate-exchange":"amq.fanout"}}""")).Status
-            .ShouldBe(201);
+        (await service.Put("/api/exchanges/%2F/news", """{"type":"topic","arguments":{"alternate-exchange":"amq.fanout"}}"""))
+            .Status.ShouldBe(201);
         (await service.Put("/api/exchanges/%2F/news", """{"type":"fanout"}""")).Status.ShouldBe(400);
         (await service.Post(Between, """{"routing_key":"a.*"}""")).Header("Location").ShouldBe("jobs/a.%252A");
         await service.Post(Between, """{"routing_key":"b","arguments":{"size":1}}""");
 
         (await service.Get(Between + "/a.%252A")).ShouldAnswer(
             200,
-            """{"source":"news","vhost":"/","destination":"jobs","destination_type":"queue","routing_key":"a.*","arguments":{},"properties_key":"a.%2A"}""");
+            """{"source":"news","vhost":"/","destination":"jobs","destination_type":"queue","routing_key":"a.*","arguments":{}"""
+            + ""","properties_key":"a.%2A"}""");
         (await Delete(service, Between + "/a.%2A")).Status.ShouldBe(204);
         (await service.Get(Between + "?columns=routing_key,arguments")).ShouldAnswer(
             200, """[{"routing_key":"b","arguments":{"size":1}}]""");
@@ -160,7 +163,8 @@ public sealed class ManagementApi
 
         (await service.Put(
             "/api/policies/%2F/unlimited",
-            """{"pattern":"^jobs$","definition":{"delivery-limit":-1,"ha-mode":"all"},"apply-to":"quorum_queues","priority":100}"""))
+            """{"pattern":"^jobs$","definition":{"delivery-limit":-1,"ha-mode":"all"}"""
+            + ""","apply-to":"quorum_queues","priority":100}"""))
             .Status.ShouldBe(201);
 
         JsonElement queue = (await service.Get(Queue)).Json;
@@ -168,8 +172,10 @@ public sealed class ManagementApi
         queue.GetProperty("effective_policy_definition").GetRawText().ShouldBe("""{"delivery-limit":-1}""");
         (await service.Get("/api/policies")).ShouldAnswer(
             200,
-            """[{"vhost":"/","name":"unlimited","pattern":"^jobs$","apply-to":"queues","definition":{"delivery-limit":-1},"priority":100}]""");
-        (await service.Put("/api/policies/%2F/other", """{"pattern":"a","definition":{"federation-upstream":"x"}}""")).Status.ShouldBe(400);
+            """[{"vhost":"/","name":"unlimited","pattern":"^jobs$","apply-to":"queues","definition":{"delivery-limit":-1}"""
+            + ""","priority":100}]""");
+        (await service.Put("/api/policies/%2F/other", """{"pattern":"a","definition":{"federation-upstream":"x"}}"""))
+            .Status.ShouldBe(400);
     }
 
     [Theory]

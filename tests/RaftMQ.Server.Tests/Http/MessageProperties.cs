@@ -12,9 +12,8 @@ public sealed class MessageProperties
     public async Task A_message_comes_back_with_all_that_was_published()
     {
         await using Service service = await StartAsync();
-        const string Properties = """
-            "contentType":"text/csv","headers":{"a":"x","b":-5,"c":1.5,"d":true},"messageId":"m1","correlationId":"c1","replyTo":"r1","type":"t1"
-            """;
+        const string Properties = "\"contentType\":\"text/csv\",\"headers\":{\"a\":\"x\",\"b\":-5,\"c\":1.5,\"d\":true},"
+            + "\"messageId\":\"m1\",\"correlationId\":\"c1\",\"replyTo\":\"r1\",\"type\":\"t1\"";
 
         (await service.Post(Jobs + "/messages", $$"""{"body":"ä",{{Properties}}}""")).Status.ShouldBe(200);
         Reply received = await service.Post(Jobs + "/receive");
@@ -52,7 +51,8 @@ public sealed class MessageProperties
         Reply none = await service.Post(Jobs + "/receive?raw=true");
 
         published.Status.ShouldBe(200);
-        (shown.GetProperty("messageId").GetString(), shown.GetProperty("type").GetString(), shown.GetProperty("bodyBytes").GetInt32())
+        (shown.GetProperty("messageId").GetString(), shown.GetProperty("type").GetString(),
+            shown.GetProperty("bodyBytes").GetInt32())
             .ShouldBe(("m 1", "t", body.Length));
         (message.Status, message.Header("Content-Type"), message.Header("RaftMQ-Header-Shop")).ShouldBe((200, received, "7"));
         message.Header("Content-Length").ShouldBe(body.Length.ToString(null as IFormatProvider));

@@ -36,7 +36,9 @@ public sealed class QueueManagement
         await using Service service = await Service.StartAsync();
         await service.Put(Jobs);
         await service.Post(
-            Jobs + "/messages", """{"messages":[{"body":"parked"},{"body":"held"},{"body":"ready"},{"body":"ready"},{"body":"delayed","delayMs":9}]}""");
+            Jobs + "/messages",
+            """{"messages":[{"body":"parked"},{"body":"held"},{"body":"ready"},{"body":"ready"}"""
+            + """,{"body":"delayed","delayMs":9}]}""");
         string receipt =
             (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
         await service.Post(Jobs + "/settle", $$"""{"outcome":"reject","receipts":["{{receipt}}"]}""");

@@ -34,7 +34,8 @@ public sealed class QueueRequests
         Reply full = await service.Post("/v1/queues/a%20b/messages", """{"body":"m"}""");
 
         full.Body.ShouldBe(
-            """{"type":"urn:raftmq:error:queue-full","title":"The queue is full","status":429,"code":"queue-full","detail":"\"a b\" """
+            """{"type":"urn:raftmq:error:queue-full","title":"The queue is full","status":429"""
+            + ""","code":"queue-full","detail":"\"a b\" """
             + """holds 1 messages, its limit (maxMessages). Consume messages, or raise the limit with PATCH /v1/queues/a%20b."""
             + "\",\"queue\":\"a b\",\"limit\":1,\"setting\":\"maxMessages\"}");
         (full.Header("Content-Type"), full.Header("Cache-Control")).ShouldBe(("application/problem+json", "no-store"));
@@ -50,9 +51,12 @@ public sealed class QueueRequests
         Reply reply = await service.Get("/v1/queues/say%20%22hi%22");
 
         (reply.Status, reply.Body).ShouldBe((200, """{"queue":"say \"hi\"","ready":1,"held":0,"delayed":0,"parked":0"""
-            + ""","bytes":17,"consumers":0,"published":1,"accepted":0,"expired":0,"dropped":0,"deadLettered":0,"policy":null,"settings":{"maxFailures":10,"retryDelayMs":1000"""
+            + ""","bytes":17,"consumers":0,"published":1,"accepted":0,"expired":0,"dropped":0,"deadLettered":0,"policy":null"""
+            + ""","settings":{"maxFailures":10,"retryDelayMs":1000"""
             + ""","retryFactor":2,"maxRetryDelayMs":600000,"timeToLiveMs":null,"maxPriority":0,"expiresUnusedMs":0"""
-            + ""","deduplicationWindowMs":0,"maxMessages":null,"maxBytes":null,"overflow":"reject","singleActiveConsumer":false,"autoDelete":false,"deadLetterQueue":null,"deadLetterExchange":null,"deadLetterRoutingKey":null}}"""));
+            + ""","deduplicationWindowMs":0,"maxMessages":null,"maxBytes":null"""
+            + ""","overflow":"reject","singleActiveConsumer":false,"autoDelete":false,"deadLetterQueue":null"""
+            + ""","deadLetterExchange":null,"deadLetterRoutingKey":null}}"""));
         reply.Header(HeaderNames.Index).ShouldBe("4", "the index of the state that was read");
     }
 

@@ -76,7 +76,8 @@ internal sealed class Service : IAsyncDisposable
     public async Task<string?[]> BodiesOf(string queue)
     {
         Reply received = await Post(queue + "/receive", """{"maxMessages":10}""");
-        return [.. received.Json.GetProperty("messages").EnumerateArray().Select(message => message.GetProperty("body").GetString())];
+        return [.. received.Json.GetProperty("messages").EnumerateArray()
+            .Select(message => message.GetProperty("body").GetString())];
     }
 
     public async Task<Reply> Send(

@@ -58,7 +58,8 @@ public sealed class VirtualHosts
         Reply full = await service.Post("/v1/queues/jobs/messages" + Host, """{"body":"3"}""");
 
         (full.Reason, full.Detail).ShouldBe(("queue-full",
-            "\"jobs\" holds 2 messages, its limit (maxMessages). Consume messages, or raise the limit with PATCH /v1/queues/jobs?vhost=a%2Fb."));
+            "\"jobs\" holds 2 messages, its limit (maxMessages). Consume messages, "
+            + "or raise the limit with PATCH /v1/queues/jobs?vhost=a%2Fb."));
         foreach (string list in new[] { "exchanges/news/bindings", "queues/jobs/bindings", "policies", "exchanges?search=news" })
         {
             string name = list.Split('/', '?')[^1].Replace("search=news", "exchanges", StringComparison.Ordinal);

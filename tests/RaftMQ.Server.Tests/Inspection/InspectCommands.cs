@@ -50,7 +50,8 @@ public sealed class InspectCommands : IDisposable
         output.Split('\n')[..7].ShouldBe([
             "     index    term  kind        time                          bytes  what",
             "         2       1  command     2023-11-14 22:13:20.002Z         28  batch 1 of run 1: declare-queue \"orders\"",
-            "         3       1  command     2023-11-14 22:13:20.003Z         35  batch 2 of run 1: publish \"orders\" with a request key",
+            "         3       1  command     2023-11-14 22:13:20.003Z         35  batch 2 of run 1: "
+            + "publish \"orders\" with a request key",
             "         4       1  command     2023-11-14 22:13:20.004Z         32  batch 3 of run 1: publish \"orders\"",
             "            entries from 4 on are dropped here: replaced by entries of another leader",
             "         4       1  command     2023-11-14 22:13:20.004Z         30  batch 3 of run 1: take \"orders\"",
