@@ -9,6 +9,7 @@ namespace RaftMQ.Http.Fields;
 
 /// <summary>
 /// Where a queue sends messages that it gives up: to a queue, or to an exchange with a routing key.
+/// The three fields are one setting.
 /// </summary>
 internal static class DeadLetterFields
 {
@@ -37,9 +38,13 @@ internal static class DeadLetterFields
             throw Refused(Queue, $"{Queue} conflicts with {(exchange is null ? RoutingKey : Exchange)}", "send one of them");
         }
 
-        if (exchange is null && routingKey is not null)
+        // A null key alone would remove the whole target, and expired messages would be deleted.
+        bool isKeyAlone = !fields.Has(Queue) && !fields.Has(Exchange);
+        if (isKeyAlone || (exchange is null && routingKey is not null))
         {
-            throw Refused(RoutingKey, $"{RoutingKey} needs a {Exchange}", $"send both, or {Queue}");
+            throw Refused(
+                RoutingKey, $"{RoutingKey} needs a {Exchange}, because they are one setting",
+                $"send both, or only {Exchange} to remove the key");
         }
 
         changes.SetDeadLetters(

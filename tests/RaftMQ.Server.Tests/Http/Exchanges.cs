@@ -87,6 +87,21 @@ public sealed class Exchanges
         (await service.Post(path, json)).Body.ShouldContain("PUT /v1/exchanges/typo");
     }
 
+    [Theory]
+    [InlineData("null")]
+    [InlineData("\"other\"")]
+    public async Task A_dead_letter_routing_key_alone_is_refused_and_the_exchange_stays(string key)
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put("/v1/queues/a", """{"deadLetterExchange":"x","deadLetterRoutingKey":"k"}""");
+
+        Reply refused = await service.Patch("/v1/queues/a", $$"""{"deadLetterRoutingKey":{{key}}}""");
+
+        (refused.Status, refused.Reason).ShouldBe((400, "bad-value"));
+        refused.Detail.ShouldContain("only deadLetterExchange to remove the key");
+        (await service.Get("/v1/queues/a")).Body.ShouldContain("\"deadLetterExchange\":\"x\",\"deadLetterRoutingKey\":\"k\"");
+    }
+
     [Fact]
     public async Task Exchanges_are_listed_by_name()
     {

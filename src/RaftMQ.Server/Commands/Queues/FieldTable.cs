@@ -23,9 +23,13 @@ internal static class FieldTable
         Field.Number("maxMessages", "How many messages may wait.", mayBeNone: true),
         Field.Number("maxBytes", "How many bytes the waiting messages may have.", mayBeNone: true),
         Field.Text("overflow", "What a full queue does.", "reject|drop-oldest|dead-letter-oldest"),
-        Field.Text("deadLetterQueue", "The queue for messages that have failed too often.", "QUEUE", mayBeNone: true),
+        Field.Text(
+            "deadLetterQueue", "The queue for messages that have failed too often. The three dead-letter options are one "
+            + "setting: those that you omit are cleared.", "QUEUE", mayBeNone: true),
         Field.Text("deadLetterExchange", "The exchange for these messages, instead of a queue.", "EXCHANGE", mayBeNone: true),
-        Field.Text("deadLetterRoutingKey", "Their routing key. Without it, they keep their own.", "KEY", mayBeNone: true),
+        Field.Text(
+            "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",
+            mayBeNone: true),
         Field.Flag("singleActiveConsumer", "Deliver to one subscribed consumer at a time."),
         Field.Flag("autoDelete", "Delete the queue after its last subscribed consumer."),
     ];
