@@ -45,6 +45,18 @@ public static class HttpLimits
     public const int MaxJsonDepth = 16;
 
     /// <summary>
+    /// The most names, values and brackets in the JSON of a request. Each takes 12 bytes after
+    /// parsing, and about three times as much during it.
+    /// </summary>
+    public const int MaxJsonTokens = 1_000_000;
+
+    /// <summary>
+    /// As <see cref="MaxJsonTokens"/>, for an import of definitions. A cluster at its default
+    /// limits exports about two million.
+    /// </summary>
+    public const int MaxDefinitionTokens = 3_000_000;
+
+    /// <summary>
     /// The largest body that any cluster takes. JSON needs at most twice the bytes of a usual text,
     /// and four bytes for three in Base64.
     /// </summary>

@@ -15,8 +15,6 @@ namespace RaftMQ.Http.Fields;
 /// </summary>
 internal sealed class JsonFields : IFields
 {
-    private static readonly JsonDocumentOptions Strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
-
     /// <summary>AMQP's limit for the names of headers.</summary>
     private const int MaxKeyBytes = 255;
 
@@ -31,17 +29,9 @@ internal sealed class JsonFields : IFields
     /// <param name="known">The names that fields may have.</param>
     /// <exception cref="ProblemException">The body is not a JSON object with these
     /// fields.</exception>
-    public static JsonFields Read(ReadOnlySpan<byte> body, string example, params IReadOnlyList<string> known)
-    {
-        try
-        {
-            return body.IsEmpty ? new JsonFields(example) : Of(JsonElement.Parse(body, Strict), "the body", example, known);
-        }
-        catch (JsonException wrong)
-        {
-            throw JsonErrors.Refused(wrong, example);
-        }
-    }
+    public static JsonFields Read(ReadOnlySpan<byte> body, string example, params IReadOnlyList<string> known) =>
+        body.IsEmpty ? new JsonFields(example)
+            : Of(BoundedJson.Parse(body, example, HttpLimits.MaxJsonTokens), "the body", example, known);
 
     /// <summary>Whether there is a field with this name.</summary>
     public bool Has(string name) => _fields.ContainsKey(name);

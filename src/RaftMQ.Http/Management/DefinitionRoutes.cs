@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Http.Connections;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -107,7 +108,7 @@ internal sealed class DefinitionRoutes(ManagementQueues queues)
     private async Task ImportAsync(HttpContext context)
     {
         string? only = context.Request.RouteValues.ContainsKey("vhost") ? ExactPaths.TextOf(context, "vhost") : null;
-        ManagementFields all = await queues.ReadBodyAsync(context);
+        ManagementFields all = await queues.ReadBodyAsync(context, HttpLimits.MaxDefinitionTokens);
         await ForEachAsync(only is null ? all.List("vhosts") : [], host =>
             queues.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(host.Required("name"))), host.Required("name")));
         var hosts = (await queues.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))

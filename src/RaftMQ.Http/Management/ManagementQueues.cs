@@ -1,4 +1,3 @@
-using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
@@ -20,8 +19,6 @@ namespace RaftMQ.Http.Management;
 internal sealed class ManagementQueues(HttpService service)
 {
     private const string Example = "{}";
-
-    private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
     public HttpService Service => service;
 
@@ -76,17 +73,10 @@ internal sealed class ManagementQueues(HttpService service)
             : await ReadAsync<VirtualHostInfo[]>(context, queues => [.. queues.VirtualHosts()]);
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
-    public async Task<ManagementFields> ReadBodyAsync(HttpContext context)
+    public async Task<ManagementFields> ReadBodyAsync(HttpContext context, int maxTokens = HttpLimits.MaxJsonTokens)
     {
         using RequestBody body = await service.Bodies.ReadAsync(context.Request, HttpLimits.MaxBodyBytes(service.Limits));
-        try
-        {
-            return body.Bytes.IsEmpty ? default : new ManagementFields(JsonElement.Parse(body.Bytes, _strict));
-        }
-        catch (JsonException wrong)
-        {
-            throw JsonErrors.Refused(wrong, Example);
-        }
+        return body.Bytes.IsEmpty ? default : new ManagementFields(BoundedJson.Parse(body.Bytes, Example, maxTokens));
     }
 
     private void Require(in OperationResult result, string queue)

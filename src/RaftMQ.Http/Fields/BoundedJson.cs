@@ -1,0 +1,53 @@
+using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
+
+namespace RaftMQ.Http.Fields;
+
+/// <summary>
+/// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the
+/// tokens are counted first.
+/// </summary>
+internal static class BoundedJson
+{
+    private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+
+    /// <summary>Parses a body.</summary>
+    /// <param name="body">The body.</param>
+    /// <param name="example">A correct body.</param>
+    /// <param name="maxTokens">The most names, values and brackets.</param>
+    /// <exception cref="ProblemException">It is not JSON, or has too many tokens.</exception>
+    public static JsonElement Parse(ReadOnlySpan<byte> body, string example, int maxTokens)
+    {
+        try
+        {
+            // A token has at least one byte.
+            if (body.Length > maxTokens)
+            {
+                RequireFewTokens(body, maxTokens);
+            }
+
+            return JsonElement.Parse(body, _strict);
+        }
+        catch (JsonException wrong)
+        {
+            throw JsonErrors.Refused(wrong, example);
+        }
+    }
+
+    private static void RequireFewTokens(ReadOnlySpan<byte> body, int maxTokens)
+    {
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });
+        for (int tokens = 1; reader.Read(); tokens++)
+        {
+            if (tokens > maxTokens)
+            {
+                Problem problem = Problem.Of(
+                    Reason.BodyTooLarge, $"the body has more than {maxTokens} JSON tokens (names, values and brackets)",
+                    "split it into several requests");
+                throw new ProblemException(problem with { Limit = maxTokens });
+            }
+        }
+    }
+}
