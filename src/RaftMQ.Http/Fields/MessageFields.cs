@@ -72,6 +72,15 @@ internal static class MessageFields
                 .Select(header => KeyValuePair.Create(
                     header.Key[HeaderNames.MessageHeader.Length..], (object?)header.Value.ToString())),
         ];
+        foreach (KeyValuePair<string, object?> header in headers)
+        {
+            int bytes = Encoding.UTF8.GetByteCount(header.Key);
+            if (bytes > MaxTextBytes)
+            {
+                throw Refused("headers", $"the name of a header has {bytes} bytes", $"{MaxTextBytes} are allowed");
+            }
+        }
+
         string? type = request.ContentType;
         RequireShort(ContentType, Encoding.UTF8.GetByteCount(type ?? ""));
         return Read(query, queue, body, type, headers.Length == 0 ? null : FieldTable.Of(headers), maxBytes);

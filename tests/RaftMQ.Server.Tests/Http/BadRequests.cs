@@ -34,6 +34,19 @@ public sealed class BadRequests
     }
 
     [Fact]
+    public async Task A_raw_message_with_a_header_name_that_is_too_long_is_refused()
+    {
+        await using Service service = await Service.StartAsync();
+        byte[] request = RawRequest.Bytes(
+            "POST /v1/queues/a/messages", "m"u8, "Content-Type: image/png", $"RaftMQ-Header-{new string('n', 256)}: 1");
+
+        Reply reply = await RawRequest.SendAsync(service.Address, request);
+
+        (reply.Status, reply.Reason).ShouldBe((400, "bad-value"));
+        reply.Detail.ShouldContain("256 bytes");
+    }
+
+    [Fact]
     public void The_table_has_at_least_sixty_different_requests() =>
         BadRequestTable.All.Select(each => each.Name).Distinct().Count().ShouldBeGreaterThanOrEqualTo(60);
 }
