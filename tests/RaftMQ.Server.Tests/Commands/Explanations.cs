@@ -46,6 +46,28 @@ public sealed class Explanations
         QueueExplanation.Of(FactsOf(info)).Skip(1).ShouldBe(finding is null ? [] : [finding]);
 
     [Fact]
+    public void Receiving_is_not_advised_for_a_queue_with_a_single_active_consumer() =>
+        QueueExplanation.Of(FactsOf("""{"ready":3,"settings":{"singleActiveConsumer":true}}""")).ShouldHaveSingleItem()
+            .ShouldEndWith("subscribe one, or allow other clients: raftmq queue set jobs --single-active-consumer false");
+
+    [Theory]
+    [InlineData("""{"parked":1,"settings":{"deadLetterQueue":"failed"}}""", "missing or full")]
+    [InlineData("""{"parked":1,"settings":{"deadLetterExchange":"failed"}}""", "more than 16 queues")]
+    [InlineData("""{"parked":1,"settings":{"overflow":"dead-letter-oldest"}}""", "no target for dead letters")]
+    public void The_reasons_for_parked_messages_depend_on_the_settings(string info, string reason) =>
+        QueueExplanation.Of(FactsOf(info)).First().ShouldContain(reason);
+
+    [Fact]
+    public async Task A_missing_virtual_host_is_an_error()
+    {
+        using FakeApi api = new FakeApi().On(
+            "GET /v1/queues/jobs?vhost=typo", """{"title":"The virtual host does not exist","code":"no-such-vhost"}""", 404);
+
+        (await api.RunAsync("queue", "explain", "jobs", "--vhost", "typo"))
+            .ShouldBe((6, "", "raftmq: the virtual host does not exist\n"));
+    }
+
+    [Fact]
     public void A_policy_is_named_with_its_settings() =>
         QueueExplanation.Of(FactsOf("""{"ready":1,"policy":"short"}""") with
         {

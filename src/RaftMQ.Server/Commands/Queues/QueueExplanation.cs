@@ -20,7 +20,7 @@ internal static class QueueExplanation
             Ready(facts.Argument, counts),
             Held(facts, counts),
             Delayed(facts, counts),
-            Parked(facts.Argument, counts),
+            Parked(facts.Argument, counts, info),
             counts.All == 0 ? Empty(counts) : null,
             DeadLetters(facts, info),
             Full(facts.Argument, counts),
@@ -36,6 +36,9 @@ internal static class QueueExplanation
     {
         string why = counts switch
         {
+            { Consumers: 0, HasSingleActiveConsumer: true } =>
+                ", and no subscribed consumer; only an AMQP consumer gets them (single-active-consumer); subscribe one, or "
+                + $"allow other clients: raftmq queue set {queue} --single-active-consumer false",
             { Consumers: 0 } => $", and no subscribed consumer; to get one: raftmq receive {queue}",
             { Consumers: > 1, HasSingleActiveConsumer: true } =>
                 $"; only one of {counts.Consumers} consumers gets messages (single-active-consumer), and it has as many as it "
@@ -58,10 +61,21 @@ internal static class QueueExplanation
         return counts.Delayed == 0 ? null : $"{MessageCount.Of(counts.Delayed)} delayed{first}";
     }
 
-    private static string? Parked(string queue, QueueCounts counts) =>
+    private static string? Parked(string queue, QueueCounts counts, JsonElement info) =>
         counts.Parked == 0 ? null
-        : $"{MessageCount.Of(counts.Parked)} parked, because they have failed too often or were rejected; to see them: "
+        : $"{MessageCount.Of(counts.Parked)} parked, because {WhyParked(info)}; to see them: "
             + $"raftmq peek {queue} --state parked; to try again: raftmq queue redrive {queue}";
+
+    /// <summary>The API does not say why, so this names what the settings allow.</summary>
+    private static string WhyParked(JsonElement info) => QueueFacts.DeadLetterTargetOf(info) switch
+    {
+        (not null, _) => "the queue for dead letters was missing or full, or they would have gone round in a cycle",
+        (_, not null) => "the exchange for dead letters was missing, had no route for them, led to a full queue or to more "
+            + "than 16 queues, or they would have gone round in a cycle",
+        _ when QueueFacts.TextOf(info.GetProperty("settings"), "overflow") == "dead-letter-oldest" =>
+            "they have failed too often, were rejected or no longer fitted, and there is no target for dead letters",
+        _ => "they have failed too often or were rejected",
+    };
 
     private static string Empty(QueueCounts counts) => counts switch
     {

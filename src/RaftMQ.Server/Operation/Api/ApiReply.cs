@@ -15,7 +15,7 @@ internal sealed record ApiReply(ReplyKind Kind, JsonElement Json, string Problem
     /// <summary>The code of the error, or null.</summary>
     public string? Code => ErrorText.CodeOf(Json);
 
-    /// <summary>Whether something that the request names does not exist.</summary>
+    /// <summary>Whether something that the path of the request names does not exist.</summary>
     public bool IsMissing { get; private init; }
 
     /// <summary>A list in the body; empty if there is none.</summary>
@@ -49,6 +49,7 @@ internal sealed record ApiReply(ReplyKind Kind, JsonElement Json, string Problem
         string problem = code == Reason.NotFound.Token
             ? $"{node} does not support this command; a newer program may"
             : ErrorText.Of(json) ?? $"{node} answered {(int)status} without a reason; is it the client address of a node?";
-        return new ApiReply(kind, json, problem) { IsMissing = status == HttpStatusCode.NotFound };
+        bool isMissing = status == HttpStatusCode.NotFound && code != Reason.NoSuchVirtualHost.Token;
+        return new ApiReply(kind, json, problem) { IsMissing = isMissing };
     }
 }
