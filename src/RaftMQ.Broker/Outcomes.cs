@@ -23,6 +23,7 @@ public static class Outcomes
         LimitReached limit = result.Limit;
         return result.Outcome switch
         {
+            RequestOutcome.Replied when result.IsLargerThanEntry => LargerThanEntry(result.Reply.Limit),
             RequestOutcome.Replied => ProblemOf(result.Reply, result.Reply.FullQueue ?? queue),
             RequestOutcome.NoLeader => NoLeader(status),
             RequestOutcome.NotLeader => new Problem(Reason.NotLeader),
@@ -49,7 +50,8 @@ public static class Outcomes
             Refusal.NoSuchExchange => Reason.NoSuchExchange,
             _ => null,
         };
-        return reason is null ? ProblemOf(result, exchange, status)
+        bool isTooLargeForCluster = result.Reply is { Refusal: Refusal.MessageTooLarge, Setting: QueueSetting.None };
+        return reason is null ? ProblemOf(result, isTooLargeForCluster ? "" : exchange, status)
             : reason == Reason.NoSuchExchange ? NoSuchExchange(exchange)
             : new Problem(reason, $"\"{exchange}\"");
     }
@@ -67,13 +69,23 @@ public static class Outcomes
     };
 
     /// <summary>The problem of a message that is too large for the cluster.</summary>
+    /// <param name="limit">The most bytes of a body.</param>
+    /// <param name="queue">Its queue; empty if it goes to an exchange.</param>
     public static Problem MessageTooLarge(long limit, QueueName queue) => OfTheCluster(
         Reason.MessageTooLarge,
         EngineLimit.MaxMessageBytes,
         limit,
         $"its body may have {limit} bytes (limits.maxMessageBytes)") with
     {
-        Queue = queue.ToString(),
+        Queue = queue.Utf8.IsEmpty ? null : queue.ToString(),
+        Advice = "send smaller messages, or raise the limit with raftmq cluster limits",
+    };
+
+    private static Problem LargerThanEntry(long limit) => new(
+        Reason.MessageTooLarge, $"all parts of one request together may have {limit} bytes, the size of a log entry")
+    {
+        Limit = limit,
+        Advice = "send fewer or smaller messages in one request",
     };
 
     private static Problem? ProblemOf(in RequestResult reply, string queue) => reply.Refusal switch

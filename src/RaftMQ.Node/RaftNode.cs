@@ -110,6 +110,7 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
             return ValueTask.FromResult(new OperationResult(RequestOutcome.Replied, Status.Leader)
             {
                 Reply = new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = most },
+                IsLargerThanEntry = true,
             });
         }
 

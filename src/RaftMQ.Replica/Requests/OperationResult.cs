@@ -32,4 +32,10 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
 
     /// <summary>The limit of a node that was reached, if that is why it was refused.</summary>
     public LimitReached Limit { get; init; }
+
+    /// <summary>
+    /// Whether the request was refused because it does not fit into one log entry. The reply then
+    /// has the most bytes of a request as its limit.
+    /// </summary>
+    public bool IsLargerThanEntry { get; init; }
 }

@@ -82,6 +82,36 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
+    public async Task A_transaction_that_is_larger_than_a_log_entry_names_no_setting()
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.Prescribed = new OperationResult(RequestOutcome.Replied, null)
+        {
+            Reply = new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = Value },
+            IsLargerThanEntry = true,
+        };
+
+        Reply reply = await service.Post("/v1/transactions", """{"publish":[{"queue":"a","body":"m"}]}""");
+
+        reply.ShouldBeProblem(Reason.MessageTooLarge, $"{Value} bytes, the size of a log entry");
+        reply.Body.ShouldNotContain("maxMessageBytes");
+    }
+
+    [Theory]
+    [InlineData(BadRequestTable.MaxMessageBytes + 1)]
+    [InlineData(1)]
+    public async Task A_message_that_is_too_large_for_an_exchange_names_no_queue(int bytes)
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.Prescribe(new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = Value });
+
+        Reply reply = await service.Post("/v1/exchanges/amq.fanout/messages", $$"""{"body":"{{new string('m', bytes)}}"}""");
+
+        reply.ShouldBeProblem(Reason.MessageTooLarge, "raftmq cluster limits");
+        reply.Body.ShouldNotContain("queue");
+    }
+
+    [Fact]
     public async Task The_refusal_of_a_second_backup_names_the_limit()
     {
         await using Service service = await Service.StartAsync();
