@@ -50,6 +50,24 @@ public sealed class MessageCommands
     }
 
     [Fact]
+    public async Task Lines_cannot_share_a_deduplication_id()
+    {
+        using var api = new FakeApi();
+
+        (await api.RunAsync("publish", "jobs", "--lines", "--deduplication-id", "x")).ShouldBe(
+            (2, "", "raftmq: with --deduplication-id, --lines would store only the first line; omit one of them\n"));
+    }
+
+    [Fact]
+    public async Task A_duplicate_is_reported()
+    {
+        using FakeApi api = new FakeApi().On(Publish, """{"messages":[{"id":"6-19","duplicate":true}]}""");
+
+        (await api.RunAsync("publish", "jobs", "text", "--deduplication-id", "x"))
+            .ShouldBe((0, "duplicate: a message with this deduplication id was published before\n", ""));
+    }
+
+    [Fact]
     public async Task A_failure_in_the_middle_says_where_to_continue()
     {
         string done = $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("""{"id":"1-1"}""", 1_000))}}]}""";

@@ -12,6 +12,8 @@ namespace RaftMQ.Server.Commands.Queues;
 /// <summary><c>raftmq publish</c>: publishes a text, a file, or each line of a file.</summary>
 internal static class PublishCommand
 {
+    private const string DeduplicationId = "deduplicationId";
+
     public static Command Build()
     {
         var target = new PublishTarget();
@@ -29,6 +31,12 @@ internal static class PublishCommand
         return command.Runs(async call =>
         {
             JsonObject properties = fields.Read(call.Arguments);
+            if (source.HasLines(call.Arguments) && properties.ContainsKey(DeduplicationId))
+            {
+                throw new CommandFailedException(
+                    ExitCode.Configuration, "with --deduplication-id, --lines would store only the first line; omit one of them");
+            }
+
             if (call.Get(headers) is { } given)
             {
                 properties["headers"] = given;
@@ -51,7 +59,13 @@ internal static class PublishCommand
             Key = ApiRequest.NewKey(),
         };
         JsonElement answer = (await call.Api.AskAsync(request, call.Cancellation)).Required();
-        call.Print(answer, $"published {answer.GetProperty("messages")[0].GetProperty("id")}");
+        JsonElement message = answer.GetProperty("messages")[0];
+
+        // Without an id, a duplicate means only that this command has repeated its request.
+        bool isDuplicate = properties.ContainsKey(DeduplicationId) && message.GetProperty("duplicate").GetBoolean();
+        string text = isDuplicate ? "duplicate: a message with this deduplication id was published before"
+            : $"published {message.GetProperty("id")}";
+        call.Print(answer, text);
         return ExitCode.Ok.Value;
     }
 
