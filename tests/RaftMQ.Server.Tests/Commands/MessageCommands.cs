@@ -68,6 +68,16 @@ public sealed class MessageCommands
     }
 
     [Fact]
+    public async Task A_long_text_of_control_characters_is_sent_in_Base64()
+    {
+        using FakeApi api = new FakeApi().On(Publish, """{"messages":[{"id":"6-19"}]}""");
+
+        (await RunAsync(api, new string('\0', 3_000), "publish", "jobs")).Code.ShouldBe(0);
+
+        api.Requests.ShouldBe([Publish + $$""" {"bodyBase64":"{{new string('A', 4_000)}}"}"""]);
+    }
+
+    [Fact]
     public async Task A_failure_in_the_middle_says_where_to_continue()
     {
         string done = $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("""{"id":"1-1"}""", 1_000))}}]}""";

@@ -10,6 +10,8 @@ namespace RaftMQ.Server.Operation.Messages;
 /// <param name="properties">Everything but the body.</param>
 internal sealed class MessageEncoder(JsonObject properties)
 {
+    private const int MaxEscapedBytes = 1024;
+
     private readonly ArrayBufferWriter<byte> _json = new();
 
     /// <summary>Encodes one message. Its refusal is the answer to the request.</summary>
@@ -29,6 +31,14 @@ internal sealed class MessageEncoder(JsonObject properties)
         writer.WriteEndObject();
     });
 
+    /// <summary>
+    /// JSON writes a control character as six bytes. Base64 needs four bytes for three, so it is
+    /// used for every long text that has something to escape. The node stores the same bytes.
+    /// </summary>
+    private static bool FitsAsText(ReadOnlySpan<byte> body) =>
+        Utf8.IsValid(body)
+        && (body.Length <= MaxEscapedBytes || ApiJson.Writing.Encoder!.FindFirstCharacterToEncodeUtf8(body) < 0);
+
     private ReadOnlyMemory<byte> Encode(Action<Utf8JsonWriter> write)
     {
         _json.ResetWrittenCount();
@@ -47,7 +57,7 @@ internal sealed class MessageEncoder(JsonObject properties)
             value!.WriteTo(writer);
         }
 
-        if (Utf8.IsValid(body.Span))
+        if (FitsAsText(body.Span))
         {
             writer.WriteString("body", body.Span);
         }
