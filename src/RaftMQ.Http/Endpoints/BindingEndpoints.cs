@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
@@ -108,18 +110,24 @@ internal sealed class BindingEndpoints(HttpService service)
         uint host = VirtualHost.NumberOf(context);
         string text = (string)context.Request.RouteValues["binding"]!;
         bool isNumber = uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number);
-        byte[] key = RequestKey.Read(context.Request);
-        ReadResult<(BindingInfo? Binding, bool IsRepeated)> found = await service.Queues.ReadAsync(
+        byte[] clientKey = RequestKey.Read(context.Request);
+        byte[] key = KeyOfRemoval(clientKey, host, number);
+        ReadResult<(BindingInfo? Binding, bool IsRepeated, bool IsReused)> found = await service.Queues.ReadAsync(
             queues => (
                 queues.Bindings().FirstOrDefault(binding => isNumber && binding.Number == number && binding.VirtualHost == host),
-                queues.HasRequestKey(key)),
+                queues.HasRequestKey(key),
+                queues.HasRequestKey(clientKey)),
             context.RequestAborted);
         if (!_results.TryAccept(context, found))
         {
             return;
         }
 
-        if (found.Value.Binding is { } info)
+        if (found.Value.IsReused && !found.Value.IsRepeated)
+        {
+            ProblemAnswer.Write(context, new Problem(Reason.RequestKeyReused), found.Index);
+        }
+        else if (found.Value.Binding is { } info)
         {
             await RemoveAsync(context, info, key);
         }
@@ -131,6 +139,16 @@ internal sealed class BindingEndpoints(HttpService service)
         {
             ProblemAnswer.Write(context, new Problem(Reason.NoSuchBinding), found.Index);
         }
+    }
+
+    /// <summary>
+    /// A removed binding is unknown, so a repeated request cannot be compared with the first one.
+    /// Instead, the key includes the binding. It is hashed, because its length is limited.
+    /// </summary>
+    private static byte[] KeyOfRemoval(byte[] clientKey, uint host, uint binding)
+    {
+        byte[] combined = [.. clientKey, .. Encoding.ASCII.GetBytes($" binding {host} {binding}")];
+        return clientKey.Length == 0 ? clientKey : SHA256.HashData(combined);
     }
 
     private async Task RemoveAsync(HttpContext context, BindingInfo info, byte[] key)

@@ -66,6 +66,21 @@ public sealed class Exchanges
     }
 
     [Fact]
+    public async Task The_key_of_another_request_does_not_confirm_the_removal_of_a_binding()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put("/v1/queues/jobs");
+        await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""", "publish");
+        await service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"jobs"}""");
+        Task<Reply> Remove(int binding, string key) =>
+            service.Send(HttpMethod.Delete, $"/v1/bindings/{binding}", null, key, TestContext.Current.CancellationToken);
+        (await Remove(1, "removal")).Status.ShouldBe(200);
+
+        (await Remove(999, "publish")).Reason.ShouldBe("request-key-reused");
+        (await Remove(999, "removal")).Reason.ShouldBe("no-such-binding");
+    }
+
+    [Fact]
     public async Task A_refusal_names_the_queue_that_is_full_and_its_limit()
     {
         await using Service service = await Service.StartAsync();
