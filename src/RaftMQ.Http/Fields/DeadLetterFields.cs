@@ -30,8 +30,8 @@ internal static class DeadLetterFields
             return;
         }
 
-        string? queue = TextOf(fields, Queue);
-        string? exchange = TextOf(fields, Exchange);
+        string? queue = NameOf(fields, Queue);
+        string? exchange = NameOf(fields, Exchange);
         string? routingKey = TextOf(fields, RoutingKey);
         if (queue is not null && (exchange ?? routingKey) is not null)
         {
@@ -60,6 +60,14 @@ internal static class DeadLetterFields
         writer.WriteString(Queue, isQueue ? target!.RoutingKey?.ToString() : null);
         writer.WriteString(Exchange, isQueue ? null : target?.Exchange.ToString());
         writer.WriteString(RoutingKey, isQueue ? null : target?.RoutingKey?.ToString());
+    }
+
+    /// <summary>Slashes are allowed, because AMQP clients can create names with them.</summary>
+    private static string? NameOf(JsonFields fields, string name)
+    {
+        string? text = TextOf(fields, name);
+        return text is null || QueueName.Of(text).IsValid ? text
+            : throw Refused(name, $"the {name} has a control character", "use a name without control characters");
     }
 
     private static string? TextOf(JsonFields fields, string name)

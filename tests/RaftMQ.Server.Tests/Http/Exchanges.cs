@@ -117,6 +117,17 @@ public sealed class Exchanges
         (await service.Get("/v1/queues/a")).Body.ShouldContain("\"deadLetterExchange\":\"x\",\"deadLetterRoutingKey\":\"k\"");
     }
 
+    [Theory]
+    [InlineData("""{"deadLetterQueue":"a\n"}""", 400)]
+    [InlineData("""{"deadLetterExchange":"a\n"}""", 400)]
+    [InlineData("""{"deadLetterQueue":"a/b"}""", 201)]
+    public async Task The_target_for_dead_letters_needs_a_name_that_can_exist(string settings, int status)
+    {
+        await using Service service = await Service.StartAsync();
+
+        (await service.Put("/v1/queues/a", settings)).Status.ShouldBe(status);
+    }
+
     [Fact]
     public async Task Exchanges_are_listed_by_name()
     {
