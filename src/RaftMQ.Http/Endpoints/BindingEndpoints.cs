@@ -91,6 +91,9 @@ internal sealed class BindingEndpoints(HttpService service)
         OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
         Problem? problem = result.Reply.Refusal != Refusal.NoSuchExchange ? _results.ProblemOf(result, bind.Target.ToString())
             : bind.ToExchange ? new Problem(Reason.NoSuchExchange, $"\"{exchange}\" or \"{bind.Target}\"")
+            {
+                Advice = "create the missing one with PUT /v1/exchanges/NAME",
+            }
             : Outcomes.NoSuchExchange(exchange);
         if (_results.TryAccept(context, result, problem))
         {

@@ -54,6 +54,15 @@ public sealed class ExchangeCommands
     }
 
     [Fact]
+    public async Task A_match_without_headers_is_refused()
+    {
+        using var api = new FakeApi();
+
+        (await api.RunAsync("bind", "orders", "jobs", "--match", "any"))
+            .ShouldBe((2, "", "raftmq: --match needs --header; see `raftmq bind --help`\n"));
+    }
+
+    [Fact]
     public async Task A_policy_has_the_settings_of_queues()
     {
         using FakeApi api = new FakeApi().On("PUT /v1/policies/short", "{}");

@@ -129,6 +129,15 @@ public sealed class Exchanges
     }
 
     [Fact]
+    public async Task A_refused_binding_between_exchanges_names_both()
+    {
+        await using Service service = await Service.StartAsync();
+
+        (await service.Post("/v1/exchanges/a/bindings", """{"toExchange":"b"}""")).Detail
+            .ShouldBe("\"a\" or \"b\". Create the missing one with PUT /v1/exchanges/NAME.");
+    }
+
+    [Fact]
     public async Task Exchanges_are_listed_by_name()
     {
         await using Service service = await Service.StartAsync();

@@ -36,6 +36,10 @@ internal static class BindCommand
                 binding["match"] = call.Get(match) ?? "all";
                 binding["headers"] = wanted;
             }
+            else if (call.Get(match) is not null)
+            {
+                throw new CommandFailedException(ExitCode.Configuration, "--match needs --header; see `raftmq bind --help`");
+            }
 
             string path = $"{ExchangeCommand.PathOf(call.Get(exchange))}/bindings";
             await (call.Get(remove) ? RemoveAsync(call, path, binding) : AddAsync(call, path, binding));
