@@ -113,6 +113,18 @@ public sealed class QueueCommands
         api.Keys.Distinct().ShouldHaveSingleItem().ShouldNotBeNull();
     }
 
+    [Theory]
+    [InlineData("queue", "..")]
+    [InlineData("exchange", ".")]
+    public async Task A_name_that_would_change_the_path_is_not_sent(string command, string name)
+    {
+        using var api = new FakeApi();
+
+        (await api.RunAsync(command, "delete", name, "--yes")).ShouldBe(
+            (2, "", $"raftmq: the name \"{name}\" is not allowed, because it has a meaning of its own in a path\n"));
+        api.Requests.ShouldBeEmpty();
+    }
+
     [Fact]
     public async Task A_node_without_the_request_is_named()
     {

@@ -16,7 +16,7 @@ internal static class ExchangeCommand
     };
 
     /// <summary>The path of an exchange.</summary>
-    public static string PathOf(string exchange) => $"exchanges/{Uri.EscapeDataString(exchange)}";
+    public static string PathOf(string exchange) => $"exchanges/{ApiCommand.SegmentOf(exchange)}";
 
     private static Command Create()
     {

@@ -15,7 +15,7 @@ internal static class PolicyCommand
     };
 
     /// <summary>The path of a policy.</summary>
-    public static string PathOf(string policy) => $"policies/{Uri.EscapeDataString(policy)}";
+    public static string PathOf(string policy) => $"policies/{ApiCommand.SegmentOf(policy)}";
 
     private static Argument<string> Policy() => new("POLICY") { Description = "Name of the policy." };
 

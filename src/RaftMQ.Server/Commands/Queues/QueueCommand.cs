@@ -23,7 +23,7 @@ internal static class QueueCommand
     };
 
     /// <summary>The path of a queue.</summary>
-    public static string PathOf(string queue) => $"queues/{Uri.EscapeDataString(queue)}";
+    public static string PathOf(string queue) => $"queues/{ApiCommand.SegmentOf(queue)}";
 
     private static Command Create()
     {

@@ -15,7 +15,7 @@ internal static class VirtualHostCommand
 
     private static Argument<string> Host() => new("NAME") { Description = "Name of the virtual host." };
 
-    private static string PathOf(string host) => $"vhosts/{Uri.EscapeDataString(host)}";
+    private static string PathOf(string host) => $"vhosts/{ApiCommand.SegmentOf(host)}";
 
     private static Command Create()
     {
