@@ -117,7 +117,7 @@ internal static class InspectCommand
         string below = Path.Combine(path, "data");
         string advice = Directory.Exists(below) ? $"try {below}" : "DIR is what \"dataFolder\" is in the node's configuration";
         return new CommandFailedException(
-            ExitCode.Configuration, $"{path} is no data folder: it holds neither an identity nor a log; {advice}");
+            ExitCode.Configuration, $"{path} is not a data folder: it holds neither an identity nor a log; {advice}");
     }
 
     private static CommandFailedException Damaged(string path, FolderInspection folder)

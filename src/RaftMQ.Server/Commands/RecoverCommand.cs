@@ -65,7 +65,7 @@ internal static class RecoverCommand
                 ?? throw Refused($"the folder {path} is in use by another process; stop its node first");
             RequireSettled(path, files);
             ServerIdentity old = IdentityFile.Read(files)
-                ?? throw Refused(HasSetAsideFiles(files) ? OnlySetAsideFiles(path) : $"{path} is no data folder of a node");
+                ?? throw Refused(HasSetAsideFiles(files) ? OnlySetAsideFiles(path) : $"{path} is not the data folder of a node");
             using ProgressLine? progress = Console.IsErrorRedirected ? null
                 : new ProgressLine(Console.Error, TimeProvider.System);
             using ReplicaFolder folder = ReplicaFolder.Open(

@@ -73,6 +73,14 @@ public sealed class NewFolders : IDisposable
     }
 
     [Fact]
+    public async Task Recovery_from_an_empty_folder_is_refused()
+    {
+        string empty = Directory.CreateDirectory(Path.Combine(_folder, "empty")).FullName;
+
+        await RefusedAsync(3, $"raftmq: {empty} is not the data folder of a node", "recover", empty, "--data", New);
+    }
+
+    [Fact]
     public async Task Recovery_from_the_folder_of_a_removed_node_requires_an_address()
     {
         _old.LetGo();

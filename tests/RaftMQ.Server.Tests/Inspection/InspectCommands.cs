@@ -134,7 +134,8 @@ public sealed class InspectCommands : IDisposable
         (await NodeFolder.Inspect(missing))
             .ShouldBe((2, "", $"raftmq: there is no folder {missing}; DIR is the data folder of a node\n"));
         (await NodeFolder.Inspect(_folder.Above)).ShouldBe(
-            (2, "", $"raftmq: {_folder.Above} is no data folder: it holds neither an identity nor a log; try {_folder.Path}\n"));
+            (2, "",
+                $"raftmq: {_folder.Above} is not a data folder: it holds neither an identity nor a log; try {_folder.Path}\n"));
         Directory.GetFileSystemEntries(_folder.Above).ShouldBe([_folder.Path]);
     }
 
