@@ -44,11 +44,12 @@ public sealed class OpenApi : IAsyncLifetime
     [Fact]
     public async Task It_has_every_field_and_parameter_of_a_request()
     {
+        string[] groups = ["/v1/queues", "/v1/exchanges", "/v1/bindings", "/v1/policies", "/v1/transactions"];
         int compared = 0;
-        foreach ((string method, string path, JsonElement operation)
-            in Operations().Where(each => each.Path.StartsWith("/v1/queues", StringComparison.Ordinal)))
+        foreach ((string method, string path, JsonElement operation) in Operations()
+            .Where(each => groups.Any(prefix => each.Path.StartsWith(prefix, StringComparison.Ordinal))))
         {
-            string target = path.Replace("{queue}", "jobs", StringComparison.Ordinal);
+            string target = string.Join('/', path.Split('/').Select(part => part.StartsWith('{') ? "1" : part));
             JsonElement[] parameters =
                 [.. Parameters(operation), .. Parameters(_document.GetProperty("paths").GetProperty(path))];
             ShouldName(
@@ -67,7 +68,7 @@ public sealed class OpenApi : IAsyncLifetime
             }
         }
 
-        compared.ShouldBe(5);
+        compared.ShouldBe(10);
     }
 
     [Theory]
