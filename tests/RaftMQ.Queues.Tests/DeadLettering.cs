@@ -194,6 +194,29 @@ public sealed class DeadLettering
         (_engine.BodyOf(delivery.Message), delivery.Origin).ShouldBe(("0", null));
     }
 
+    [Theory]
+    [InlineData(QueueOverflow.Reject)]
+    [InlineData(QueueOverflow.DropOldest)]
+    [InlineData(QueueOverflow.DeadLetterOldest)]
+    public void A_dead_letter_does_not_go_back_to_a_full_queue(QueueOverflow overflow)
+    {
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings
+        {
+            MaxMessages = 1,
+            Overflow = overflow,
+            DeadLetters = DeadLetterTarget.Queue("dead"),
+        });
+        _engine.Publish("work", "old");
+        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        _engine.Publish("work", "new");
+
+        _engine.Do(new RedriveQueue(QueueName.Of("dead")) { ToSource = true }).Count.ShouldBe(0);
+
+        _engine.BodyOf(_engine.Take("work").Single().Message).ShouldBe("new");
+        _engine.BodyOf(_engine.Take("dead").Single().Message).ShouldBe("old");
+    }
+
     [Fact]
     public void A_transaction_replaces_a_message_in_a_full_queue()
     {

@@ -55,7 +55,7 @@ internal sealed class DeadLetters(EngineState state, Router router, Space space,
         }
 
         _targets.Add(source);
-        if (space.Check(_targets, message.Length).Refusal != Refusal.None)
+        if (space.Check(_targets, message.Length, mayDisplace: false).Refusal != Refusal.None)
         {
             return false;
         }

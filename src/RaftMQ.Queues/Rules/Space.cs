@@ -16,11 +16,13 @@ internal sealed class Space(EngineState state)
     /// <param name="queues">The queues that get the message. Without any, no space is
     /// needed.</param>
     /// <param name="bytes">Its length.</param>
-    public RequestResult Check(List<Queue> queues, long bytes)
+    /// <param name="mayDisplace">Whether a full queue that does not reject may give up other
+    /// messages for it.</param>
+    public RequestResult Check(List<Queue> queues, long bytes, bool mayDisplace = true)
     {
         foreach (Queue queue in queues)
         {
-            if (Check(queue, bytes) is { Refusal: not Refusal.None } full)
+            if (Check(queue, bytes, mayDisplace) is { Refusal: not Refusal.None } full)
             {
                 return full with { FullQueue = queue.Name.ToString() };
             }
@@ -53,10 +55,10 @@ internal sealed class Space(EngineState state)
         _plannedInAll = default;
     }
 
-    private RequestResult Check(Queue queue, long bytes)
+    private RequestResult Check(Queue queue, long bytes, bool mayDisplace)
     {
         QueueSettings settings = queue.Settings;
-        bool rejects = settings.Overflow == QueueOverflow.Reject;
+        bool rejects = !mayDisplace || settings.Overflow == QueueOverflow.Reject;
         (long Messages, long Bytes) planned = _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue);
         return bytes > settings.MaxBytes ? Full(Refusal.MessageTooLarge, QueueSetting.MaxBytes, settings.MaxBytes.Value)
             : rejects && queue.Messages.Waiting + planned.Messages >= settings.MaxMessages

@@ -48,7 +48,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         Death death = message.Origin!.Deaths[0];
         ModelQueue? source = engine.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost));
         ModelOrigin? origin = death.Exchange.IsEmpty ? null : new ModelOrigin(death.Exchange, death.RoutingKey);
-        return source is not null && TryMove(queue, message, [source], origin);
+        return source is not null && source.HasSpaceFor(message) && TryMove(queue, message, [source], origin);
     }
 
     /// <summary>

@@ -58,6 +58,14 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     private bool IsOverfull => Settings.Overflow != QueueOverflow.Reject && Ready.Any()
         && (Waiting.Count() > Settings.MaxMessages || Waiting.Sum(message => message.Length) > Settings.MaxBytes);
 
+    /// <summary>Whether it is within its limits if this message waits in it, too.</summary>
+    public bool HasSpaceFor(ModelMessage message)
+    {
+        ModelMessage[] all = [.. Waiting.Where(other => !ReferenceEquals(other, message)), message];
+        return all.Length <= (Settings.MaxMessages ?? long.MaxValue)
+            && all.Sum(each => each.Length) <= (Settings.MaxBytes ?? long.MaxValue);
+    }
+
     public IEnumerable<ModelMessage> HeldBy(ulong holder) => Messages.Where(message => message.Holder == holder);
 
     public ModelMessage? Find(ulong position) => Messages.Find(message => message.Position == position);
