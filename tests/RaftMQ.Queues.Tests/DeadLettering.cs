@@ -217,6 +217,27 @@ public sealed class DeadLettering
         _engine.BodyOf(_engine.Take("dead").Single().Message).ShouldBe("old");
     }
 
+    [Theory]
+    [InlineData(QueueOverflow.DropOldest)]
+    [InlineData(QueueOverflow.DeadLetterOldest)]
+    public void A_redrive_leaves_messages_parked_that_a_full_queue_would_give_up(QueueOverflow overflow)
+    {
+        _engine.Declare("work", new QueueSettings { MaxMessages = 2, Overflow = overflow });
+        for (int i = 0; i < 3; i++)
+        {
+            _engine.Publish("work", $"{i}");
+            _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        }
+
+        _engine.Publish("work", "new");
+
+        _engine.Do(new RedriveQueue(QueueName.Of("work"))).Count.ShouldBe(1);
+
+        _engine.Queue("work").Parked.ShouldBe(2);
+        _engine.Take("work", max: 3);
+        _engine.Delivered().ShouldBe(["0", "new"]);
+    }
+
     [Fact]
     public void A_transaction_replaces_a_message_in_a_full_queue()
     {

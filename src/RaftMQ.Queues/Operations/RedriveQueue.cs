@@ -28,8 +28,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
     public bool ToSource { get; init; }
 
     /// <summary>
-    /// To continue with <see cref="ToSource"/>, <see cref="Results.RequestResult.ContinueFrom"/>.
-    /// Otherwise 0.
+    /// 0 for the first request. To continue, <see cref="Results.RequestResult.ContinueFrom"/>.
     /// </summary>
     public ulong From { get; init; }
 

@@ -63,7 +63,7 @@ public readonly record struct RequestResult
     public ulong ContinueBelow { get; init; }
 
     /// <summary>
-    /// Redrive with ToSource: the position of the next message; its From when it continues.
+    /// Redrive: the position of the next message; its From when it continues.
     /// </summary>
     public ulong ContinueFrom { get; init; }
 }

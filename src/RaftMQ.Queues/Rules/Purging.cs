@@ -46,7 +46,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
                     Number = queue.Number,
                     Count = count,
                     ContinueBelow = below,
-                    ContinueFrom = treatment == Treatment.SendBack ? from : 0,
+                    ContinueFrom = treatment == Treatment.Purge ? 0 : from,
                 };
             }
 
@@ -63,6 +63,12 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
         {
             return queue.Messages.OriginOf(stored.Position, stored.Message) is { Deaths.Count: > 0 }
             && TrySendBack(queue, stored);
+        }
+
+        // It would return as one of the oldest messages, and the queue would give it up at once.
+        if (treatment == Treatment.Redrive && Space.WouldDisplace(queue, stored.Message.Length))
+        {
+            return false;
         }
 
         moves.Detach(queue, stored);

@@ -37,6 +37,11 @@ internal sealed class Space(EngineState state)
             : default;
     }
 
+    /// <summary>Whether one more message of this length makes a queue give one up.</summary>
+    public static bool WouldDisplace(Queue queue, long bytes) => queue.Settings.Overflow != QueueOverflow.Reject
+        && (queue.Messages.Waiting >= queue.Settings.MaxMessages
+            || queue.Messages.WaitingBytes + bytes > queue.Settings.MaxBytes);
+
     /// <summary>Counts a message that a transaction will add to a queue, or remove.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="messages">1 or −1.</param>

@@ -182,13 +182,24 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>
-    /// Makes the first parked messages ready. Returns how many, and whether more are left.
+    /// Looks at the first parked messages from a position on, and makes those ready that the queue
+    /// would keep. Returns how many, and the position of the next message, or 0.
     /// </summary>
-    public (int Count, bool IsMoreLeft) Redrive(ulong below)
+    public (int Count, ulong Next) Redrive(ulong from, ulong below)
     {
-        (ModelMessage[] treated, bool isMoreLeft) = FirstOf(HeldBy(Holder.Parked), below);
-        foreach (ModelMessage message in treated)
+        ModelMessage[] parked =
+        [
+            .. HeldBy(Holder.Parked).Where(each => each.Position >= from && Position.SequenceOf(each.Position) < below),
+        ];
+        int most = engine.Limits.MaxMessagesPerPurge;
+        int count = 0;
+        foreach (ModelMessage message in parked.Take(most))
         {
+            if (Settings.Overflow != QueueOverflow.Reject && !HasSpaceFor(message))
+            {
+                continue;
+            }
+
             if (IsExpired(message))
             {
                 (message.PublishedMs, message.ExpiresMs) = (engine.NowMs, 0);
@@ -196,9 +207,10 @@ internal sealed partial class ModelQueue
 
             message.Failures = 0;
             Hold(message, 0, 0);
+            count++;
         }
 
-        return (treated.Length, isMoreLeft);
+        return (count, parked.Length > most ? parked[most].Position : 0);
     }
 
     /// <summary>

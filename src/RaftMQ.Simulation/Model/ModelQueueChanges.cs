@@ -101,20 +101,16 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         ulong below = redrive.Below == 0 ? queue!.NextSequence : redrive.Below;
         engine.MarkChanged(queue!);
-        if (redrive.ToSource)
+        (int count, ulong next) = redrive.ToSource
+            ? queue!.RedriveToSource(redrive.From, below)
+            : queue!.Redrive(redrive.From, below);
+        return new RequestResult
         {
-            (int returned, ulong next) = queue!.RedriveToSource(redrive.From, below);
-            return new RequestResult
-            {
-                Number = queue.Number,
-                Count = returned,
-                ContinueBelow = next == 0 ? 0 : below,
-                ContinueFrom = next,
-            };
-        }
-
-        (int count, bool isMoreLeft) = queue!.Redrive(below);
-        return new RequestResult { Number = queue.Number, Count = count, ContinueBelow = isMoreLeft ? below : 0 };
+            Number = queue.Number,
+            Count = count,
+            ContinueBelow = next == 0 ? 0 : below,
+            ContinueFrom = next,
+        };
     }
 
     /// <summary>Deletes a queue with all that is in it.</summary>

@@ -65,6 +65,29 @@ public sealed class RareHistories
         _comparison.Engine.FindQueue(QueueName.Of("32"))!.Parked.ShouldBe(1);
     }
 
+    [Fact]
+    public void A_redrive_in_steps_ends_although_messages_stay_parked()
+    {
+        var name = QueueName.Of("work");
+        Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessagesPerPurge, 2)));
+        Do(new DeclareQueue(name, new QueueSettings { MaxMessages = 1, Overflow = QueueOverflow.DropOldest }));
+        for (int i = 0; i < 3; i++)
+        {
+            Do(new Publish(MessageContent.For(name, default)));
+            RejectFrom("work");
+        }
+
+        Do(new Publish(MessageContent.For(name, default)));
+        RequestResult first = Do(new RedriveQueue(name));
+        first.ContinueBelow.ShouldNotBe(0UL);
+
+        RequestResult second = Do(
+            new RedriveQueue(name) { Number = first.Number, Below = first.ContinueBelow, From = first.ContinueFrom });
+
+        second.ShouldBe(new RequestResult { Number = first.Number });
+        _comparison.Engine.FindQueue(name)!.Parked.ShouldBe(3);
+    }
+
     private static SetPolicy Policy(string name) =>
         new(new Policy(0, Utf8Text.Of(name), Utf8Text.Of("none"), 0, new SettingChanges()));
 
