@@ -96,6 +96,61 @@ public sealed class Timing
     }
 
     [Fact]
+    public void A_queue_does_not_expire_while_a_take_holds_a_message()
+    {
+        _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
+        _engine.Publish("a", "1");
+        Delivery taken = _engine.Take("a", leaseMs: 1_000).Single();
+
+        for (int i = 0; i < 6; i++)
+        {
+            _engine.Wait(500);
+            _engine.Settle(taken, SettleOutcome.Extend, delayMs: 1_000).ShouldBe(SettleResult.Done);
+        }
+
+        _engine.Queue("a").Held.ShouldBe(1);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_time_of_an_unused_queue_starts_when_the_hold_of_a_take_ends(bool isAccepted)
+    {
+        _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
+        _engine.Publish("a", "1");
+        Delivery taken = _engine.Take("a", leaseMs: isAccepted ? 30_000 : 1_000).Single();
+
+        _engine.Wait(1_000);
+        if (isAccepted)
+        {
+            _engine.Settle(taken, SettleOutcome.Accept);
+        }
+
+        ShouldExpireAfter(1_500);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_time_of_an_unused_queue_starts_when_its_expiry_changes(bool byPolicy)
+    {
+        _engine.Declare("a");
+        _engine.Wait(10_000);
+        SettingChanges expiry = new SettingChanges().Set(QueueSetting.ExpiresUnusedMs, 1_500);
+
+        if (byPolicy)
+        {
+            _engine.Do(new SetPolicy(new Policy(0, Utf8Text.Of("all"), Utf8Text.Of("*"), 0, expiry)));
+        }
+        else
+        {
+            _engine.Do(new ChangeQueue(QueueName.Of("a"), expiry));
+        }
+
+        ShouldExpireAfter(1_500);
+    }
+
+    [Fact]
     public void An_auto_delete_queue_is_deleted_with_its_last_consumer()
     {
         _engine.Declare("a", new QueueSettings { AutoDelete = true });
@@ -116,5 +171,13 @@ public sealed class Timing
         RequestResult result = _engine.Do(new DeclareQueue(QueueName.Of("a"), new QueueSettings { MaxFailures = 4 }));
 
         result.ShouldBe(new RequestResult { Refusal = Refusal.SettingsDiffer, Setting = QueueSetting.MaxFailures, Limit = 3 });
+    }
+
+    private void ShouldExpireAfter(long milliseconds)
+    {
+        _engine.Wait(milliseconds - 1);
+        _engine.Engine.FindQueue(QueueName.Of("a")).ShouldNotBeNull();
+        _engine.Wait(1);
+        _engine.Engine.FindQueue(QueueName.Of("a")).ShouldBeNull();
     }
 }

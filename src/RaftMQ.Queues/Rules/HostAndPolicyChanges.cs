@@ -98,7 +98,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         {
             if (former?.Fits(queue.Name) == true || policy?.Fits(queue.Name) == true)
             {
-                state.Policies.Apply(queue);
+                state.Policies.ApplyChange(queue, state.NowMs);
                 scope.Change(queue);
             }
         }

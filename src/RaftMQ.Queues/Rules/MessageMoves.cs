@@ -15,8 +15,14 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     public void Detach(Queue queue, in StoredMessage stored)
     {
         queue.Messages.Remove(stored);
-        if (Holder.IsNobody(stored.Holder) || Holder.IsTake(stored.Holder))
+        if (Holder.IsNobody(stored.Holder))
         {
+            return;
+        }
+
+        if (Holder.IsTake(stored.Holder))
+        {
+            queue.UsedAtMs = state.NowMs;
             return;
         }
 

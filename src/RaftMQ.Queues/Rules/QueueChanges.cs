@@ -76,7 +76,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         Queue queue = state.Queues.Find(change.Queue)!;
         queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
         state.Queues.Declare(queue, change.Changes.ApplyTo(queue.Declared));
-        state.Policies.Apply(queue);
+        state.Policies.ApplyChange(queue, state.NowMs);
         scope.Change(queue);
         return new RequestResult { Number = queue.Number };
     }

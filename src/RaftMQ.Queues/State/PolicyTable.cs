@@ -35,6 +35,17 @@ internal sealed class PolicyTable
             : SettingChanges.To(queue.Declared).ApplyTo(queue.Policy.Settings.ApplyTo(QueueSettings.Default));
     }
 
+    /// <summary>
+    /// Sets the settings in force after a change. A new expiry counts from now, or it would delete
+    /// an idle queue at once.
+    /// </summary>
+    public void ApplyChange(Queue queue, long nowMs)
+    {
+        long formerExpiryMs = queue.Settings.ExpiresUnusedMs;
+        Apply(queue);
+        queue.UsedAtMs = queue.Settings.ExpiresUnusedMs == formerExpiryMs ? queue.UsedAtMs : nowMs;
+    }
+
     private static int Compare(Policy one, Policy other) =>
         one.Priority != other.Priority ? other.Priority.CompareTo(one.Priority)
             : one.VirtualHost != other.VirtualHost ? one.VirtualHost.CompareTo(other.VirtualHost)

@@ -32,7 +32,8 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
     public ulong LastServed { get; set; }
 
     /// <summary>
-    /// When it was declared, taken from, or lost a consumer last, in milliseconds of log time.
+    /// When it was used last, in milliseconds of log time: a declaration, a take, the end of a
+    /// consumer or of the hold of a take, or a change of its expiry.
     /// </summary>
     public long UsedAtMs { get; set; }
 
@@ -89,8 +90,9 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
     public bool IsLockedFor(uint run, uint session) => owner != 0 && owner != Holder.Of(run, session);
 
     /// <summary>The log time at which it is deleted if nobody uses it, in milliseconds.</summary>
-    public long UnusedAtMs =>
-        Settings.ExpiresUnusedMs > 0 && Consumers.Count == 0 ? UsedAtMs + Settings.ExpiresUnusedMs : long.MaxValue;
+    public long UnusedAtMs => Settings.ExpiresUnusedMs > 0 && Consumers.Count == 0 && Messages.Held == 0
+        ? UsedAtMs + Settings.ExpiresUnusedMs
+        : long.MaxValue;
 
     /// <summary>The log time at which something is due, in milliseconds.</summary>
     public long NextDeadlineMs

@@ -67,9 +67,14 @@ internal sealed class ModelPolicies(ModelEngine engine)
     /// <summary>All queues whose names fit the former or the new pattern are served.</summary>
     private void Replace(Policy? former, Policy? next)
     {
+        long[] expiries = [.. engine.Queues.Select(queue => queue.Settings.ExpiresUnusedMs)];
         All.RemoveAll(policy => policy == former);
         All.AddRange(next is null ? [] : [next]);
         engine.Queues.FindAll(queue => Fits(former, queue) || Fits(next, queue)).ForEach(engine.MarkChanged);
+        foreach ((ModelQueue each, long expiryMs) in engine.Queues.Zip(expiries))
+        {
+            each.UsedMs = each.Settings.ExpiresUnusedMs == expiryMs ? each.UsedMs : engine.NowMs;
+        }
     }
 
     private static bool Fits(Policy? policy, ModelQueue queue) =>

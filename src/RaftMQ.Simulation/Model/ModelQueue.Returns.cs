@@ -28,6 +28,7 @@ internal sealed partial class ModelQueue
         }
 
         ModelMessage message = Find(receipt.Position)!;
+        UsedMs = Holder.IsTake(message.Holder) && outcome != SettleOutcome.Extend ? engine.NowMs : UsedMs;
         switch (outcome)
         {
             case SettleOutcome.Accept:
@@ -106,12 +107,14 @@ internal sealed partial class ModelQueue
         (message.IsAlone, message.IsRemovedAtDeadline) = (false, false);
     }
 
+    private bool IsInUse => Consumers.Count > 0 || Messages.Exists(message => Holder.IsTake(message.Holder));
+
     /// <summary>The earliest time at which something is due.</summary>
     public long WakeMs => new[]
     {
         Messages.Where(message => message.Holder != 0).Select(message => message.UntilMs).DefaultIfEmpty(long.MaxValue).Min(),
         Ready.FirstOrDefault() is { } first && ExpiryMs(first) < long.MaxValue ? ExpiryMs(first) + 1 : long.MaxValue,
-        Settings.ExpiresUnusedMs > 0 && Consumers.Count == 0 ? UsedMs + Settings.ExpiresUnusedMs : long.MaxValue,
+        Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedMs + Settings.ExpiresUnusedMs : long.MaxValue,
     }.Min();
 
     /// <summary>Does one unit of what is due.</summary>
@@ -137,6 +140,7 @@ internal sealed partial class ModelQueue
 
     private void EndHold(ModelMessage message)
     {
+        UsedMs = Holder.IsTake(message.Holder) ? engine.NowMs : UsedMs;
         switch (message.Holder)
         {
             case Holder.Delayed:

@@ -54,8 +54,10 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             return new RequestResult { Refusal = refusal };
         }
 
-        queue!.Declared = change.Changes.ApplyTo(queue.Declared);
-        queue.UsedMs = change.Changes.IsEmpty ? engine.NowMs : queue.UsedMs;
+        QueueSettings before = queue!.Settings;
+        queue.Declared = change.Changes.ApplyTo(queue.Declared);
+        bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
+        queue.UsedMs = change.Changes.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);
         return new RequestResult { Number = queue.Number };
     }
