@@ -136,6 +136,15 @@ public static class Outcomes
             Queue = queue,
             Advice = "receive it again",
         },
+        Refusal.TooManyReceipts => new Problem(Reason.TransactionTooLarge, $"it may settle {reply.Limit} messages")
+        {
+            Limit = reply.Limit,
+        },
+        Refusal.TooManyRoutedMessages => new Problem(
+            Reason.TransactionTooLarge, $"it may add {reply.Limit} messages to queues, counted once for each queue")
+        {
+            Limit = reply.Limit,
+        },
         Refusal.KeyReused => new Problem(Reason.RequestKeyReused),
         Refusal.TooManyKeys => OfTheCluster(
             Reason.RequestKeysFull, EngineLimit.MaxKeys, reply.Limit, $"{reply.Limit} keys (limits.maxKeys)") with

@@ -155,6 +155,10 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "stale-receipt", 409, "some messages are no longer held under their receipts",
         "receive them again; the results say which ones, and a longer visibilityTimeoutMs gives more time");
 
+    /// <summary>A transaction settles or publishes too many messages.</summary>
+    public static readonly Reason TransactionTooLarge = new(
+        "transaction-too-large", 413, "the transaction is too large; nothing was done", "split it into smaller transactions");
+
     /// <summary>The request key was used for another request.</summary>
     public static readonly Reason RequestKeyReused = new(
         "request-key-reused",
@@ -371,6 +375,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         BadReceipt,
         StaleReceipt,
         PartlyDone,
+        TransactionTooLarge,
         RequestKeyReused,
         RequestKeysFull,
         BadRequestKey,

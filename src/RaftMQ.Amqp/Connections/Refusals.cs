@@ -41,6 +41,9 @@ internal static class Refusals
             ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, which has a single active consumer"),
         Refusal.StaleReceipt => new(
             ReplyCode.PreconditionFailed, "the transaction settles a message that has left its queue; nothing was committed"),
+        Refusal.TooManyRoutedMessages => new(
+            ReplyCode.PreconditionFailed,
+            $"a transaction may add {result.Limit} messages to queues, counted once for each queue; commit earlier"),
         Refusal.ExclusiveConsumer => new(ReplyCode.AccessRefused, $"{what} in exclusive use"),
         Refusal.Reserved => new(ReplyCode.AccessRefused, $"the predefined {what} cannot be changed like this"),
         Refusal.InternalExchange => new(ReplyCode.AccessRefused, $"cannot publish to internal {what}"),

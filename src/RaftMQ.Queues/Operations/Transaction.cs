@@ -13,6 +13,15 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
     /// <summary>The most settles, and the most publishes.</summary>
     public const int MostOperations = 1_000;
 
+    /// <summary>The most receipts of all settles together.</summary>
+    public const int MostReceipts = ReceiptList.MostReceipts;
+
+    /// <summary>
+    /// The most messages that all publishes together route to queues. A message counts once for
+    /// each of its queues.
+    /// </summary>
+    public const int MostRoutedMessages = 100_000;
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Transaction;
 

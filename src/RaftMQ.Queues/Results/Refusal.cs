@@ -137,4 +137,15 @@ public enum Refusal : byte
 
     /// <summary>A receipt of a transaction is no longer valid.</summary>
     StaleReceipt,
+
+    /// <summary>
+    /// A transaction settles too many messages. <see cref="RequestResult.Limit"/> is the limit.
+    /// </summary>
+    TooManyReceipts,
+
+    /// <summary>
+    /// A transaction routes too many messages to queues. <see cref="RequestResult.Limit"/> is the
+    /// limit.
+    /// </summary>
+    TooManyRoutedMessages,
 }

@@ -25,6 +25,9 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// <summary>The queues that get the message of the last <see cref="Check"/>.</summary>
     public IReadOnlyList<Queue> Targets => _targets;
 
+    /// <summary>How many queues it was routed to, including those that know its id.</summary>
+    public int RoutedQueues { get; private set; }
+
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);
@@ -54,6 +57,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             return new RequestResult { Refusal = Refusal.NoSuchExchange };
         }
 
+        RoutedQueues = _targets.Count;
         if (!exchange.IsEmpty && state.Topology.Find(publish.VirtualHost, exchange)!.Settings.IsInternal)
         {
             return new RequestResult { Refusal = Refusal.InternalExchange };

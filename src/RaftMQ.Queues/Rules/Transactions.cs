@@ -37,6 +37,11 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
 
     private RequestResult Check(in Transaction transaction)
     {
+        if (transaction.Settles.Sum(each => each.Receipts.Count) > Transaction.MostReceipts)
+        {
+            return new RequestResult { Refusal = Refusal.TooManyReceipts, Limit = Transaction.MostReceipts };
+        }
+
         int place = 0;
         foreach (Settle settle in transaction.Settles)
         {
@@ -48,11 +53,23 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             place++;
         }
 
+        int routed = 0;
         foreach (Publish publish in transaction.Publishes)
         {
             if (publishing.Check(publish) is { Refusal: not Refusal.None } refused)
             {
                 return refused with { First = place };
+            }
+
+            routed += publishing.RoutedQueues;
+            if (routed > Transaction.MostRoutedMessages)
+            {
+                return new RequestResult
+                {
+                    Refusal = Refusal.TooManyRoutedMessages,
+                    Limit = Transaction.MostRoutedMessages,
+                    First = place,
+                };
             }
 
             foreach (Queue queue in publishing.Targets)

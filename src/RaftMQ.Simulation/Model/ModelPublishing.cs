@@ -158,7 +158,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
     private ModelKey? FindId(ModelQueue queue, Publish publish) =>
         Deduplicates(queue, publish) ? Ids.Find(NameOf(queue, publish), engine.NowMs) : null;
 
-    private ModelQueue[] Route(Publish publish)
+    public ModelQueue[] Route(Publish publish)
     {
         MessageContent content = publish.Content;
         MessageProperties.TryRead(content.Properties, out MessageProperties properties);

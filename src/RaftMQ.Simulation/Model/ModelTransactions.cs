@@ -6,6 +6,9 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>Transactions: all operations are checked first, and then carried out.</summary>
 internal sealed class ModelTransactions(ModelEngine engine)
 {
+    private const int MostReceipts = 10_000;
+    private const int MostRouted = 100_000;
+
     public RequestResult Do(Transaction transaction)
     {
         RequestResult refused = Check(transaction);
@@ -30,6 +33,11 @@ internal sealed class ModelTransactions(ModelEngine engine)
 
     private RequestResult Check(Transaction transaction)
     {
+        if (transaction.Settles.Sum(each => each.Receipts.Count) > MostReceipts)
+        {
+            return new RequestResult { Refusal = Refusal.TooManyReceipts, Limit = MostReceipts };
+        }
+
         var settled = new HashSet<(uint Queue, ulong Position)>();
         var changes = new List<ModelChange>();
         for (int i = 0; i < transaction.Settles.Count; i++)
@@ -51,6 +59,7 @@ internal sealed class ModelTransactions(ModelEngine engine)
             }
         }
 
+        int routed = 0;
         for (int i = 0; i < transaction.Publishes.Count; i++)
         {
             int place = transaction.Settles.Count + i;
@@ -58,6 +67,12 @@ internal sealed class ModelTransactions(ModelEngine engine)
             if (refused.Refusal != Refusal.None)
             {
                 return refused with { First = place };
+            }
+
+            routed += engine.Publishing.Route(transaction.Publishes[i]).Length;
+            if (routed > MostRouted)
+            {
+                return new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = MostRouted, First = place };
             }
         }
 

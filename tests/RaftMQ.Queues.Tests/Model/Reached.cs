@@ -13,8 +13,12 @@ internal sealed class Reached
     public const string KeyCollision = "key collision";
     private const int MessagesOfOnePage = 64;
 
-    /// <summary>A thousand operations lead there; see <see cref="RareHistories"/>.</summary>
-    private static readonly Refusal[] TestedAlone = [Refusal.TooManyVirtualHosts, Refusal.TooManyPolicies];
+    /// <summary>
+    /// A thousand operations lead there; see <see cref="RareHistories"/> and
+    /// <see cref="LargeTransactions"/>.
+    /// </summary>
+    private static readonly Refusal[] TestedAlone =
+        [Refusal.TooManyVirtualHosts, Refusal.TooManyPolicies, Refusal.TooManyReceipts, Refusal.TooManyRoutedMessages];
 
     public ConcurrentDictionary<string, int> Counts { get; } = new();
 
