@@ -86,6 +86,30 @@ public sealed class Changing
     }
 
     [Fact]
+    public void A_queue_under_a_policy_accepts_its_declared_and_its_effective_settings()
+    {
+        DeclareUnderPolicy();
+
+        _engine.Do(new DeclareQueue(Name, QueueSettings.Default)).Refusal.ShouldBe(Refusal.None);
+        _engine.Do(new DeclareQueue(Name, _engine.Queue("a").Settings)).Refusal.ShouldBe(Refusal.None);
+        _engine.Do(new DeclareQueue(Name, new QueueSettings { MaxMessages = 6 })).Refusal.ShouldBe(Refusal.SettingsDiffer);
+
+        _engine.Queue("a").Declared.ShouldBe(QueueSettings.Default);
+    }
+
+    [Fact]
+    public void A_change_does_not_copy_the_values_of_a_policy_into_the_queue()
+    {
+        DeclareUnderPolicy();
+        SettingChanges changes = SettingChanges.To(_engine.Queue("a").Settings).Set(QueueSetting.MaxFailures, 3);
+
+        _engine.Do(new ChangeQueue(Name, changes));
+
+        _engine.Do(new DeletePolicy(0, Utf8Text.Of("all")));
+        _engine.Queue("a").Settings.ShouldBe(new QueueSettings { MaxFailures = 3 });
+    }
+
+    [Fact]
     public void A_declaration_of_a_new_queue_is_refused_if_the_queue_exists()
     {
         var declaration = new DeclareQueue(Name, QueueSettings.Default) { MustBeNew = true };
@@ -95,5 +119,13 @@ public sealed class Changing
         _engine.Do(declaration).ShouldBe(new RequestResult { Refusal = Refusal.QueueExists });
 
         _engine.Do(declaration, "key").ShouldBe(first with { IsDuplicate = true }, "it is the same request");
+    }
+
+    private void DeclareUnderPolicy()
+    {
+        _engine.Declare("a");
+        var settings = new QueueSettings { MaxMessages = 5, DeadLetters = DeadLetterTarget.Queue("dead") };
+        _engine.Do(new SetPolicy(new Policy(0, Utf8Text.Of("all"), Utf8Text.Of("*"), 0, SettingChanges.To(settings))));
+        _engine.Queue("a").Settings.ShouldBe(settings);
     }
 }

@@ -84,6 +84,23 @@ public sealed class SettingChanges
         return _deadLetters.IsSet ? settings with { DeadLetters = _deadLetters.Value } : settings;
     }
 
+    /// <summary>These changes without the values that some settings have already.</summary>
+    internal SettingChanges Except(QueueSettings settings)
+    {
+        var changes = new SettingChanges();
+        foreach ((byte number, long? value) in _values)
+        {
+            if (value != settings[(QueueSetting)number])
+            {
+                changes.Set((QueueSetting)number, value);
+            }
+        }
+
+        return _deadLetters.IsSet && _deadLetters.Value != settings.DeadLetters
+            ? changes.SetDeadLetters(_deadLetters.Value)
+            : changes;
+    }
+
     internal void Write(PayloadWriter writer)
     {
         _values.Write(writer);

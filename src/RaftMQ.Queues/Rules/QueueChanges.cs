@@ -33,7 +33,8 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         QueueSetting different = queue.Declared.FirstDifference(declare.Settings);
-        return different == QueueSetting.None ? default : new RequestResult
+        bool isSame = different == QueueSetting.None || queue.Settings.FirstDifference(declare.Settings) == QueueSetting.None;
+        return isSame ? default : new RequestResult
         {
             Refusal = Refusal.SettingsDiffer,
             Setting = different,
@@ -75,7 +76,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     {
         Queue queue = state.Queues.Find(change.Queue)!;
         queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        state.Queues.Declare(queue, change.Changes.ApplyTo(queue.Declared));
+        state.Queues.Declare(queue, change.Changes.Except(queue.Settings).ApplyTo(queue.Declared));
         state.Policies.ApplyChange(queue, state.NowMs);
         scope.Change(queue);
         return new RequestResult { Number = queue.Number };

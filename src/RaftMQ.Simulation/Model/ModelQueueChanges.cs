@@ -19,7 +19,9 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     {
         ulong owner = engine.SessionOf(declare.Owner);
         ModelQueue? queue = engine.Find(declare.Queue);
-        QueueSetting difference = queue is null ? QueueSetting.None : FirstDifference(queue.Declared, declare.Settings);
+        QueueSetting difference = queue is null || FirstDifference(queue.Settings, declare.Settings) == QueueSetting.None
+            ? QueueSetting.None
+            : FirstDifference(queue.Declared, declare.Settings);
         (Refusal refusal, long limit) =
             !declare.Queue.IsValid ? (Refusal.InvalidName, 0)
             : !engine.Exchanges.HasVirtualHost(declare.Queue.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
@@ -55,7 +57,17 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         QueueSettings before = queue!.Settings;
-        queue.Declared = change.Changes.ApplyTo(queue.Declared);
+        QueueSettings wanted = change.Changes.ApplyTo(before);
+        foreach (QueueSetting setting in Enum.GetValues<QueueSetting>().Skip(1).Where(each => wanted[each] != before[each]))
+        {
+            queue.Declared = queue.Declared.With(setting, wanted[setting]);
+        }
+
+        if (wanted.DeadLetters != before.DeadLetters)
+        {
+            queue.Declared = queue.Declared with { DeadLetters = wanted.DeadLetters };
+        }
+
         bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
         queue.UsedMs = change.Changes.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);
