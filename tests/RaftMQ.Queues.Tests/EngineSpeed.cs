@@ -35,8 +35,7 @@ public sealed class EngineSpeed(ITestOutputHelper output)
         long before = GC.GetTotalMemory(forceFullCollection: true);
 
         Measure("publish", Messages, () => Send(Enumerable.Repeat(publish, RequestsPerBatch)));
-        output.WriteLine(
-            $"{(GC.GetTotalMemory(forceFullCollection: true) - before) / (double)Messages:F1} bytes a ready message");
+        CheckMemory("a ready message", GC.GetTotalMemory(forceFullCollection: true) - before, Messages, goal: 64);
 
         byte[] take = Request.Encode(new Take(Name, RequestsPerBatch, 60_000));
         var settles = new List<byte[]>(Messages / RequestsPerBatch);
@@ -46,7 +45,7 @@ public sealed class EngineSpeed(ITestOutputHelper output)
             settles.Add(AcceptAll());
         });
         long heldBytes = GC.GetTotalMemory(forceFullCollection: true) - before - settles.Sum(settle => settle.Length + 32L);
-        output.WriteLine($"{heldBytes / (double)Messages:F1} bytes a held message");
+        CheckMemory("a held message", heldBytes, Messages, goal: 200);
 
         int next = 0;
         Measure("settle", Messages, () => Send([settles[next++]]));
@@ -137,8 +136,8 @@ public sealed class EngineSpeed(ITestOutputHelper output)
 
         _engine.MessageCount.ShouldBe(0);
         long bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
-        output.WriteLine($"{bytes / 1e6:F0} MB for {_engine.RequestKeyCount:#,0} keys, "
-            + $"{bytes / (double)_engine.RequestKeyCount:F1} bytes each");
+        output.WriteLine($"{bytes / 1e6:F0} MB for {_engine.RequestKeyCount:#,0} keys");
+        CheckMemory("a key", bytes, _engine.RequestKeyCount, goal: 60);
     }
 
     [Theory(Explicit = true)]
@@ -147,26 +146,32 @@ public sealed class EngineSpeed(ITestOutputHelper output)
     public void Publish_to_an_exchange_with_many_bindings(int bindings)
     {
         const int Queues = 10;
+        const int Routes = 20_000;
         Apply(BatchWriter.Alone(new OpenRun(1, 0, 1)));
         for (int i = 0; i < Queues; i++)
         {
             Send([Request.Encode(new DeclareQueue(QueueName.Of($"queue {i}"), QueueSettings.Default))]);
         }
 
-        var exchange = Utf8Text.Of("amq.direct");
-        for (int i = 0; i < bindings; i++)
+        // Both cases use the same number of routes in turn, spread over 2,000 exchanges or over 2.
+        // The router keeps half as many, so each publish is looked up in the index of its exchange.
+        var publishes = new byte[Routes][];
+        for (int i = 0; i < Routes; i++)
         {
-            Send([Request.Encode(new Bind(0, exchange, Utf8Text.Of($"queue {i % Queues}"), Utf8Text.Of($"key {i}")))]);
+            var exchange = Utf8Text.Of($"exchange {i / bindings}");
+            var key = Utf8Text.Of($"key {i}");
+            if (i % bindings == 0)
+            {
+                Send([Request.Encode(new DeclareExchange(0, exchange, new ExchangeSettings(ExchangeType.Direct)))]);
+            }
+
+            Send([Request.Encode(new Bind(0, exchange, Utf8Text.Of($"queue {i % Queues}"), key))]);
+            publishes[i] = Request.Encode(new Publish(new MessageContent(exchange.Bytes, key.Bytes, new byte[100])));
         }
 
-        byte[][] publishes =
-        [
-            .. Enumerable.Range(0, Queues).Select(i => Request.Encode(
-                new Publish(new MessageContent(exchange.Bytes, Utf8Text.Of($"key {i}").Bytes, new byte[100])))),
-        ];
         int next = 0;
         Measure($"publish to a direct exchange with {bindings:#,0} bindings", 500_000, () =>
-            Send(Enumerable.Range(0, RequestsPerBatch).Select(_ => publishes[next++ % Queues])));
+            Send(Enumerable.Range(0, RequestsPerBatch).Select(_ => publishes[next++ % Routes])));
         _engine.MessageCount.ShouldBe(500_000);
     }
 
@@ -175,6 +180,14 @@ public sealed class EngineSpeed(ITestOutputHelper output)
     {
         Receipt[] receipts = [.. _results.Deliveries.Select(delivery => TestEngine.ReceiptOf(delivery))];
         return Request.Encode(new Settle(1, SettleOutcome.Accept, ReceiptList.Of(receipts)));
+    }
+
+    /// <summary>Memory is asserted. Times are only printed: they depend on the machine.</summary>
+    private void CheckMemory(string what, long bytes, int count, double goal)
+    {
+        double each = bytes / (double)count;
+        output.WriteLine($"{each:F1} bytes {what}");
+        each.ShouldBeLessThanOrEqualTo(goal, $"bytes {what}");
     }
 
     /// <summary>
