@@ -32,6 +32,26 @@ public sealed class Routing
     }
 
     [Fact]
+    public void A_publish_to_several_queues_stores_one_body()
+    {
+        _engine.Declare("c");
+        Exchange("x", ExchangeType.Fanout);
+        string[] queues = ["a", "b", "c"];
+        foreach (string queue in queues)
+        {
+            Bind("x", queue, "red");
+        }
+
+        MessageId id = Publish("x", "red").Message;
+
+        foreach (string queue in queues)
+        {
+            Message message = _engine.Engine.Messages(QueueName.Of(queue)).ShouldHaveSingleItem().Message;
+            new MessageId(message.Entry, message.Offset).ShouldBe(id);
+        }
+    }
+
+    [Fact]
     public void A_message_with_two_bindings_to_a_queue_comes_once()
     {
         Exchange("x", ExchangeType.Topic);
