@@ -45,20 +45,21 @@ public sealed class Classroom : IDisposable
     public async Task Followers_refuse_requests_and_name_the_leader()
     {
         await StartAllAsync(3);
-        (Node leader, Answer created) = await AskTheLeaderAsync(node => node.CreateAsync("orders"));
-        created.Status.ShouldBe(HttpStatusCode.Created);
-        Node follower = _nodes.First(node => node != leader);
+        (await AskTheLeaderAsync(node => node.CreateAsync("orders"))).Answer.Status.ShouldBe(HttpStatusCode.Created);
 
-        foreach (Answer refused
-            in new[] { await follower.CreateAsync("t"), await follower.PublishAsync("orders", "m"),
-            await follower.PopAsync("orders"), await follower.TopicsAsync() })
+        (Node leader, Answer[] answers) = await AskAFollowerAsync(async follower =>
+        [
+            await follower.StatusAsync(), await follower.CreateAsync("t"), await follower.PublishAsync("orders", "m"),
+            await follower.PopAsync("orders"), await follower.TopicsAsync(),
+        ]);
+
+        answers[0].Body.ShouldStartWith("""{"role":"Follower","term":""");
+        foreach (Answer refused in answers[1..])
         {
             refused.Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
             refused.Body.ShouldBe("""{"success":false}""");
             refused.Leader.ShouldBe($"{leader.Url.Host}:{leader.Url.Port}");
         }
-
-        (await follower.StatusAsync()).Body.ShouldStartWith("""{"role":"Follower","term":""");
     }
 
     [Fact]
@@ -173,6 +174,24 @@ public sealed class Classroom : IDisposable
             },
             () => $"{answered?.Answer}\n" + string.Join("\n---\n", _processes.Select(process => process?.Output)));
         return answered!.Value;
+    }
+
+    /// <summary>Asks again if there was an election meanwhile, as on a busy machine.</summary>
+    private async Task<(Node Leader, Answer[] Answers)> AskAFollowerAsync(Func<Node, Task<Answer[]>> ask)
+    {
+        (Node Leader, Answer[] Answers) answered = default;
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                Node leader = await LeaderAsync();
+                Node follower = _nodes.First(node => node != leader);
+                Report?[] before = [await leader.ReportAsync(), await follower.ReportAsync()];
+                answered = (leader, await ask(follower));
+                return before is [{ Role: "Leader", Term: var term }, { Role: "Follower", CaughtUp: true } known]
+                    && known.Term == term && await follower.ReportAsync() is { Role: "Follower" } after && after.Term == term;
+            },
+            () => string.Join("\n---\n", _processes.Select(process => process?.Output)));
+        return answered;
     }
 
     private async Task<Node> LeaderAsync()
