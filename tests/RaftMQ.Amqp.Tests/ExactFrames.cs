@@ -81,6 +81,51 @@ public sealed class ExactFrames
         new ArgumentReader((await client.ReadAsync(AmqpMethod.BasicGetOk)).Arguments).LongLong().ShouldBe(Prefetch + 1UL);
     }
 
+    [Fact]
+    public async Task An_argument_of_type_L_is_a_number_and_does_not_hide_later_arguments()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        byte[] arguments = [13, .. "x-message-ttlL"u8, 0, 0, 0, 1, 0, 0, 0, 0, 12, .. "x-max-lengthb"u8, 7];
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, new FieldTable(arguments));
+        FieldTable same = FieldTable.Of([new("x-message-ttl", 1L << 32), new("x-max-length", 7L)]);
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, same);
+
+        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldBe("QueueDeclareOk");
+    }
+
+    [Fact]
+    public async Task An_argument_of_an_unknown_type_is_a_syntax_error()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        byte[] arguments = [1, .. "a?"u8];
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, new FieldTable(arguments));
+
+        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith("ConnectionClose 502");
+    }
+
+    [Fact]
+    public async Task A_header_of_an_unknown_type_is_kept_when_headers_are_added()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        using var client = new RawConnection(cluster);
+        byte[] headers = [1, .. "aU"u8, 0, 7];
+        FrameWriter frames = WithQueue();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, new MessageProperties { Headers = new FieldTable(headers) }.Encode(), default, FrameBytes);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "me", (byte)0, default(FieldTable));
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
+
+        frames.Clear();
+        frames.Add(1, AmqpMethod.BasicReject, 1UL, (byte)1);
+        await client.SendAsync(frames.Written);
+
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
+        (await client.ReadFrameAsync())[^6..^1].ShouldBe(headers);
+    }
+
     private static FrameWriter WithQueue()
     {
         FrameWriter frames = RawClient.WithChannel();

@@ -45,7 +45,11 @@ internal static class DeliveryHeaders
         FieldTable ours = FieldTable.Of(added);
         List<Field> kept = [.. own];
         kept.RemoveAll(header => Find(ours, header.Name.Span) is not null);
-        return PropertyBytes.With(properties, PropertyBytes.Headers, FieldTable.Join([.. kept, .. ours]).Encoded.Span);
+        FieldTable valid = FieldTable.Join([.. kept, .. ours]);
+
+        // The consumer may know types that we cannot read.
+        byte[] headers = [.. valid.Encoded.Span, .. own.InvalidTail.Span];
+        return PropertyBytes.With(properties, PropertyBytes.Headers, headers);
     }
 
     /// <summary>

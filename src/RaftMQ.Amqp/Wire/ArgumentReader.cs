@@ -32,7 +32,12 @@ internal ref struct ArgumentReader(ReadOnlyMemory<byte> payload)
 
     public ReadOnlyMemory<byte> LongBytes() => Take(Long());
 
-    public FieldTable Table() => new(LongBytes());
+    public FieldTable Table()
+    {
+        var table = new FieldTable(LongBytes());
+        return table.InvalidTail.IsEmpty ? table
+            : throw new AmqpException(ReplyCode.SyntaxError, "a field of a table has an unknown type or ends too early");
+    }
 
     private ReadOnlyMemory<byte> Take(uint bytes)
     {

@@ -31,7 +31,7 @@ public readonly record struct Field(ReadOnlyMemory<byte> Name, char Type, ReadOn
             'u' => (long)BinaryPrimitives.ReadUInt16BigEndian(value),
             'I' => (long)BinaryPrimitives.ReadInt32BigEndian(value),
             'i' => (long)BinaryPrimitives.ReadUInt32BigEndian(value),
-            'l' or 'T' => BinaryPrimitives.ReadInt64BigEndian(value),
+            'l' or 'L' or 'T' => BinaryPrimitives.ReadInt64BigEndian(value),
             'f' => (double)BinaryPrimitives.ReadSingleBigEndian(value),
             'd' => BinaryPrimitives.ReadDoubleBigEndian(value),
             'D' => BinaryPrimitives.ReadInt32BigEndian(value[1..]) / Math.Pow(10, value[0]),

@@ -12,6 +12,8 @@ internal struct FieldReader(ReadOnlyMemory<byte> encoded)
 
     public readonly bool IsAtEnd => _rest.IsEmpty;
 
+    public readonly ReadOnlyMemory<byte> Rest => _rest;
+
     /// <summary>Reads the next name, type and value.</summary>
     /// <returns>False at the end, and if the rest is not valid.</returns>
     public bool TryRead(out Field field)
@@ -43,7 +45,7 @@ internal struct FieldReader(ReadOnlyMemory<byte> encoded)
             's' or 'u' => TryTake(sizeof(short), out value),
             'I' or 'i' or 'f' => TryTake(sizeof(int), out value),
             'D' => TryTake(DecimalBytes, out value),
-            'l' or 'd' or 'T' => TryTake(sizeof(long), out value),
+            'l' or 'L' or 'd' or 'T' => TryTake(sizeof(long), out value),
             'S' or 'x' or 'A' or 'F' => TryReadLongText(out value),
             _ => false,
         };

@@ -2,8 +2,8 @@ namespace RaftMQ.Queues.Properties;
 
 /// <summary>
 /// Named values in AMQP's encoding (AMQP 0-9-1, section 4.2.5.5), with the types that RabbitMQ
-/// uses: t bool; b, B, s, u, I, i, l whole numbers of 8 to 64 bits; f, d floating-point numbers; D
-/// decimal; S text; x bytes; T timestamp; A list; F table; V nothing.
+/// uses: t bool; b, B, s, u, I, i, l, L whole numbers of 8 to 64 bits; f, d floating-point numbers;
+/// D decimal; S text; x bytes; T timestamp; A list; F table; V nothing.
 /// </summary>
 /// <param name="encoded">The fields, without their length.</param>
 public readonly struct FieldTable(ReadOnlyMemory<byte> encoded)
@@ -13,6 +13,22 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded)
 
     /// <summary>Whether there is no field.</summary>
     public bool IsEmpty => encoded.IsEmpty;
+
+    /// <summary>The bytes from the first invalid field on; empty if all fields are valid.</summary>
+    public ReadOnlyMemory<byte> InvalidTail
+    {
+        get
+        {
+            var reader = new FieldReader(encoded);
+            ReadOnlyMemory<byte> tail = encoded;
+            while (reader.TryRead(out _))
+            {
+                tail = reader.Rest;
+            }
+
+            return tail;
+        }
+    }
 
     /// <summary>A table with these fields, in their order.</summary>
     /// <param name="fields">Names of at most 255 bytes, and values as <see cref="Field.ToObject"/>
