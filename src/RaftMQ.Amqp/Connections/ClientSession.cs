@@ -65,7 +65,14 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     public async ValueTask<OperationResult> DoAsync<T>(T operation, string what, IDeliveryTarget? consumer = null)
         where T : IOperation
     {
-        OperationResult result = await queues.SubmitAsync(QueueRequest.Of(operation), consumer, CancellationToken.None);
+        QueueRequest request = QueueRequest.Of(operation);
+        if (operation is DeclareQueue or DeclareExchange or Bind)
+        {
+            // Consumers declare before they consume, and only they can free a full disk.
+            request = request with { AddsToQueues = false };
+        }
+
+        OperationResult result = await queues.SubmitAsync(request, consumer, CancellationToken.None);
         return result.Outcome != RequestOutcome.Replied ? throw Refusals.Of(result.Outcome)
             : result.Reply.Refusal != Refusal.None ? throw Refusals.Of(result.Reply, $"{what} in vhost '{VirtualHost.Name}'")
             : result;

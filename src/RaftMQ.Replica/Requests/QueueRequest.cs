@@ -33,8 +33,11 @@ public readonly record struct QueueRequest
     /// </summary>
     public int WaitMs { get; init; }
 
-    /// <summary>Whether it needs disk space for a long time, as a publish does.</summary>
-    internal bool AddsToQueues { get; private init; }
+    /// <summary>
+    /// Whether it needs space for a long time, as a publish does. Such a request is refused when
+    /// disk or memory is full.
+    /// </summary>
+    public bool AddsToQueues { get; init; }
 
     /// <summary>Publishes that are sent and answered as one. Empties the list.</summary>
     /// <param name="publishes">Only <see cref="Publish"/>, at least one.</param>
