@@ -155,6 +155,21 @@ public sealed class EntryFormat
     }
 
     [Fact]
+    public void A_completed_list_does_not_keep_the_memory_of_a_large_request()
+    {
+        const int BodyBytes = 100_000;
+        var large = new Publish(MessageContent.For(Name, new byte[BodyBytes]));
+        var list = new RequestList();
+        list.Add(large);
+        list.Complete();
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        list.Add(large);
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeGreaterThan(2L * BodyBytes, "both buffers grow again");
+    }
+
+    [Fact]
     public void Operations_without_a_run_have_their_own_entry()
     {
         var writer = new BatchWriter();

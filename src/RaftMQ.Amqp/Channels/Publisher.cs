@@ -21,6 +21,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
     private const int ReadProperties = PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId;
 
     private const int InitialHeadBytes = 512;
+    private const int LargestKeptHeadBytes = 64 * 1024;
 
     /// <summary>Exchange, routing key and properties. The next message uses the same
     /// memory.</summary>
@@ -80,7 +81,12 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
 
         _next = FrameType.Method;
         Publish operation = ToOperation();
-        _body = default;
+        (_exchange, _routingKey, _properties, _body) = (default, default, default, default);
+        if (_head.Length > LargestKeptHeadBytes)
+        {
+            _head = new byte[InitialHeadBytes];
+        }
+
         return _parts.Length == 0 ? publish(operation) : PublishPartsAsync(operation);
     }
 

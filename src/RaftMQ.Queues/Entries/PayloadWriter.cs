@@ -6,10 +6,8 @@ namespace RaftMQ.Queues.Entries;
 /// Writes the fields of entries and snapshots one after the other. Numbers have 7 bits a byte, the
 /// lowest first.
 /// </summary>
-internal sealed class PayloadWriter(int capacity = 64)
+internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 * 1024 * 1024)
 {
-    private const int LargestKeptBytes = 2 * 1024 * 1024;
-
     private byte[] _bytes = new byte[capacity];
 
     public int Count { get; private set; }
@@ -20,7 +18,7 @@ internal sealed class PayloadWriter(int capacity = 64)
     public void Clear()
     {
         Count = 0;
-        _bytes = _bytes.Length > LargestKeptBytes ? new byte[capacity] : _bytes;
+        _bytes = _bytes.Length > largestKeptBytes ? new byte[capacity] : _bytes;
     }
 
     public void Byte(byte value) => Reserve(1)[0] = value;

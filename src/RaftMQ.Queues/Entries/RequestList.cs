@@ -10,8 +10,11 @@ public sealed class RequestList
 {
     private const int InitialBytes = 4 * 1024;
 
-    private readonly PayloadWriter _requests = new(InitialBytes);
-    private readonly PayloadWriter _next = new();
+    /// <summary>Each AMQP channel has a list, and no limit counts its memory.</summary>
+    private const int LargestKeptBytes = 64 * 1024;
+
+    private readonly PayloadWriter _requests = new(InitialBytes, LargestKeptBytes);
+    private readonly PayloadWriter _next = new(largestKeptBytes: LargestKeptBytes);
 
     /// <summary>How many requests it has, at most <see cref="BatchWriter.MaxRequests"/>.</summary>
     public int Count { get; private set; }
@@ -37,6 +40,7 @@ public sealed class RequestList
     {
         byte[] requests = _requests.Written.ToArray();
         _requests.Clear();
+        _next.Clear();
         Count = 0;
         return requests;
     }
