@@ -1,4 +1,7 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using RaftMQ.Amqp.Channels;
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
@@ -124,5 +127,25 @@ public sealed class Bounds
         await RawClient.SendAsync(cluster, frames.Written.ToArray());
 
         cluster.Queues.EndedReplies.ShouldBe(1);
+    }
+
+    [Fact]
+    public void Small_messages_for_a_stalled_consumer_keep_few_log_entries_in_memory()
+    {
+        var outbox = new Outbox();
+        WeakReference[] entries = [.. Enumerable.Range(0, 100).Select(_ => SendPartOfLargeEntry(outbox))];
+
+        GC.Collect();
+
+        entries.Count(entry => entry.IsAlive).ShouldBeLessThan(20);
+        GC.KeepAlive(outbox);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference SendPartOfLargeEntry(Outbox outbox)
+    {
+        byte[] entry = new byte[256 * 1024];
+        outbox.Send(new ConsumerMessage(null!, default, entry.AsMemory(0, 100)));
+        return new WeakReference(entry);
     }
 }

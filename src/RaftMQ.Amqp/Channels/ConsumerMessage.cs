@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
@@ -23,6 +24,22 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     public uint Bytes => _delivery.Message.Length;
 
     public bool HasContent => _content is not null;
+
+    /// <summary>The array that the content keeps in memory, usually a whole log entry.</summary>
+    public byte[]? Entry =>
+        _content is { } own && MemoryMarshal.TryGetArray(own.Body, out ArraySegment<byte> body) ? body.Array : null;
+
+    /// <summary>Keeps only the content in memory, without the rest of its log entry.</summary>
+    public void CopyContent()
+    {
+        if (_content is { } own)
+        {
+            _content = new MessageContent(own.Exchange.ToArray(), own.RoutingKey.ToArray(), own.Body.ToArray())
+            {
+                Properties = own.Properties.ToArray(),
+            };
+        }
+    }
 
     /// <summary>Releases the memory. The content is read from disk when its turn comes.</summary>
     public void DropContent() => _content = null;

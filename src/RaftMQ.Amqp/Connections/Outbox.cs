@@ -18,8 +18,8 @@ internal sealed class Outbox
     private const long MostBytesAtOnce = 1024 * 1024;
 
     /// <summary>
-    /// The most bytes that wait in memory for a client that reads slowly: of answers, and of
-    /// messages.
+    /// The most bytes that wait in memory for a client that reads slowly: of answers, of
+    /// messages, and of the log entries that contain these messages.
     /// </summary>
     private const long MostWaitingBytes = 4 * MostBytesAtOnce;
 
@@ -29,6 +29,10 @@ internal sealed class Outbox
     private readonly Lock _gate = new();
     private long _answerBytes;
     private long _messageBytes;
+
+    /// <summary>The log entries of all messages since the last time that none waited.</summary>
+    private long _entryBytes;
+    private byte[]? _lastEntry;
     private TaskCompletionSource? _space;
 
     /// <summary>Whether nothing more is sent.</summary>
@@ -62,6 +66,10 @@ internal sealed class Outbox
             if (_messageBytes > MostWaitingBytes)
             {
                 message.DropContent();
+            }
+            else
+            {
+                LimitEntries(message);
             }
         }
 
@@ -143,6 +151,24 @@ internal sealed class Outbox
         }
     }
 
+    /// <summary>
+    /// A small message keeps its whole log entry in memory. Above the limit it is copied, which is
+    /// much faster than reading it from disk later.
+    /// </summary>
+    private void LimitEntries(ConsumerMessage message)
+    {
+        if (message.Entry is { } entry && entry != _lastEntry)
+        {
+            _entryBytes += entry.Length;
+            _lastEntry = entry;
+        }
+
+        if (_entryBytes > MostWaitingBytes)
+        {
+            message.CopyContent();
+        }
+    }
+
     private void Take(List<Outgoing> taken, List<ConsumerMessage> missing)
     {
         (long answers, long messages) = (0, 0);
@@ -166,6 +192,12 @@ internal sealed class Outbox
         {
             _answerBytes -= answers;
             _messageBytes -= messages;
+            if (_messageBytes == 0)
+            {
+                _entryBytes = 0;
+                _lastEntry = null;
+            }
+
             if (_answerBytes <= MostWaitingBytes)
             {
                 _space?.SetResult();
