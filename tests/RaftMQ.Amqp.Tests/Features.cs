@@ -115,7 +115,7 @@ public sealed class Features
     }
 
     [Fact]
-    public async Task A_delayed_message_comes_later()
+    public async Task A_delayed_message_comes_later_with_a_negative_delay()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         await using IConnection connection = await cluster.ConnectAsync();
@@ -126,7 +126,7 @@ public sealed class Features
         await channel.BasicPublishAsync("", "later", mandatory: false, properties, "1"u8.ToArray());
 
         (await channel.BasicGetAsync("later", autoAck: true)).ShouldBeNull();
-        await GetAsync(channel, "later");
+        (await GetAsync(channel, "later")).BasicProperties.Headers!["x-delay"].ShouldBe(-300);
     }
 
     [Fact]

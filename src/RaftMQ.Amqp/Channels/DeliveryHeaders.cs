@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
@@ -7,18 +8,21 @@ namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
 /// The headers that RabbitMQ adds to a message on its way to a consumer: how often it has failed,
-/// and which queues gave it up.
+/// which queues gave it up, and that its delay is over.
 /// </summary>
 internal static class DeliveryHeaders
 {
     /// <summary>The properties of a message as its consumer gets them.</summary>
     /// <param name="properties">The properties as they were published.</param>
     /// <param name="delivery">The delivery.</param>
-    public static ReadOnlyMemory<byte> AddTo(ReadOnlyMemory<byte> properties, in Delivery delivery)
+    public static ReadOnlyMemory<byte> AddTo(ReadOnlyMemory<byte> properties, in Delivery delivery) =>
+        AddTo(properties, delivery.Origin?.Deaths ?? [], delivery.Message.Failures);
+
+    /// <summary>The properties of a message with this history as its consumer gets them.</summary>
+    public static ReadOnlyMemory<byte> AddTo(ReadOnlyMemory<byte> properties, IReadOnlyList<Death> deaths, int failures)
     {
-        IReadOnlyList<Death> deaths = delivery.Origin?.Deaths ?? [];
-        int failures = delivery.Message.Failures;
-        if ((deaths.Count == 0 && failures == 0) || !MessageProperties.TryRead(properties, out MessageProperties published))
+        bool isUnchanged = deaths.Count == 0 && failures == 0 && properties.Span.IndexOf("x-delay"u8) < 0;
+        if (isUnchanged || !MessageProperties.TryRead(properties, out MessageProperties published))
         {
             return properties;
         }
@@ -45,11 +49,28 @@ internal static class DeliveryHeaders
         FieldTable ours = FieldTable.Of(added);
         List<Field> kept = [.. own];
         kept.RemoveAll(header => Find(ours, header.Name.Span) is not null);
-        FieldTable valid = FieldTable.Join([.. kept, .. ours]);
+        FieldTable valid = FieldTable.Join([.. kept.Select(NegateDelay), .. ours]);
 
         // The consumer may know types that we cannot read.
         byte[] headers = [.. valid.Encoded.Span, .. own.InvalidTail.Span];
         return PropertyBytes.With(properties, PropertyBytes.Headers, headers);
+    }
+
+    /// <summary>
+    /// Negates x-delay, as RabbitMQ's plugin does. Otherwise the message would wait again when a
+    /// client copies it to another queue. A number of 32 bits keeps its type.
+    /// </summary>
+    private static Field NegateDelay(Field header)
+    {
+        if (!header.Name.Span.SequenceEqual("x-delay"u8) || header.ToObject() is not long delay || delay <= 0)
+        {
+            return header;
+        }
+
+        byte[] negated = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(negated, -delay);
+        return header.Type == 'I' ? new Field(header.Name, 'I', negated.AsMemory(sizeof(int)))
+            : new Field(header.Name, 'l', negated);
     }
 
     /// <summary>
