@@ -28,4 +28,17 @@ public sealed class Publishers : ChannelTest
 
         await TestCluster.EventuallyAsync(() => Channel.CloseReason is { ReplyCode: 406, ClassId: 60, MethodId: 40 });
     }
+
+    [Fact]
+    public async Task A_publisher_with_confirms_is_disconnected_after_its_virtual_host_was_deleted()
+    {
+        await Cluster.CreateHostAsync("test");
+        await using IConnection connection = await Cluster.ConnectAsync(virtualHost: "test");
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, false));
+        await Cluster.Queues.SubmitAsync(QueueRequest.Of(new DeleteVirtualHost(Utf8Text.Of("test"))), default);
+
+        await channel.BasicPublishAsync("", "a", "one"u8.ToArray());
+
+        await TestCluster.EventuallyAsync(() => connection.CloseReason?.ReplyCode == 320);
+    }
 }

@@ -184,6 +184,10 @@ internal sealed class Confirms(AmqpChannel channel)
             string what = $"exchange '{exchange}' in vhost '{Session.VirtualHost.Name}'";
             channel.Close(Refusals.Of(reply, what), AmqpMethod.BasicPublish);
         }
+        else if (reply.Refusal == Refusal.NoSuchVirtualHost)
+        {
+            Session.Close(Refusals.OfLostMessage(reply));
+        }
         else if (tag != 0 && !channel.IsClosing)
         {
             channel.Reply(AmqpMethod.BasicNack, writer =>
