@@ -103,4 +103,13 @@ public sealed class Declarations : ChannelTest
 
         (await Channel.MessageCountAsync("a")).ShouldBe(1u);
     }
+
+    [Fact]
+    public async Task Too_large_arguments_of_a_binding_close_only_the_channel()
+    {
+        var arguments = new Dictionary<string, object?> { ["x"] = new string('x', Bind.MostArgumentBytes) };
+        await DeclareAsync("a");
+
+        (await RefusalAsync(Channel.QueueBindAsync("a", "amq.match", "", arguments))).ShouldStartWith("406");
+    }
 }

@@ -13,6 +13,13 @@ internal static class Bindings
     /// <exception cref="AmqpException">It was refused.</exception>
     public static async ValueTask ChangeAsync(ClientSession session, Bind bind)
     {
+        if (bind.Arguments.Encoded.Length > Bind.MostArgumentBytes)
+        {
+            throw new AmqpException(
+                ReplyCode.PreconditionFailed,
+                $"the arguments of the binding have {bind.Arguments.Encoded.Length} bytes; use at most {Bind.MostArgumentBytes}");
+        }
+
         string target = $"{(bind.ToExchange ? "exchange" : "queue")} '{bind.Target}'";
         bind = bind with { Arguments = Normalize(bind.Arguments) };
         if (bind.Removes)
