@@ -187,6 +187,32 @@ public sealed class Closing
         received.OrderBy(message => message[0]).ShouldBe(["a1 again", "a2", "b1", "b2"]);
     }
 
+    [Fact]
+    public async Task After_the_close_of_the_server_a_publish_is_dropped_and_an_acknowledgement_counts()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "one"u8, 131_072);
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)0);
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicGetOk);
+        cluster.Clients.All[0].Close("by an operator");
+        await client.ReadAsync(AmqpMethod.ConnectionClose);
+
+        frames.Clear();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "two"u8, 131_072);
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        frames.Add(0, AmqpMethod.ConnectionCloseOk);
+        await client.SendAsync(frames.Written);
+
+        await TestCluster.EventuallyAsync(() =>
+            cluster.Queues.ReadAsync(state => state.MessageCount == 0, default).AsTask().Result.Value);
+    }
+
     private static void Publish(FrameWriter frames)
     {
         for (int i = 0; i < Messages; i++)

@@ -154,6 +154,11 @@ internal sealed class AmqpConnection : IDisposable
             return true;
         }
 
+        if (_session.HasEnded)
+        {
+            return HandleAfterClose(frame);
+        }
+
         if (frame.Channel == 0)
         {
             return HandleOwn(ArgumentReader.MethodOf(frame));
@@ -174,6 +179,30 @@ internal sealed class AmqpConnection : IDisposable
         {
             _channels.Remove(frame.Channel);
             _listed?.SetChannels(_channels.Keys);
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// After our connection.close the client gets no answers and no confirms, so it repeats its
+    /// work elsewhere. Its settlements still count, so that these messages do not come again.
+    /// </summary>
+    private bool HandleAfterClose(Frame frame)
+    {
+        AmqpMethod method = ArgumentReader.MethodOf(frame);
+        if (frame.Channel == 0 && method is AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk)
+        {
+            return HandleOwn(method);
+        }
+
+        if (method is AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject
+            && _channels.TryGetValue(frame.Channel, out AmqpChannel? channel)
+            && !channel.IsClosing)
+        {
+            var arguments = new ArgumentReader(frame.Payload[sizeof(uint)..]);
+            channel.Settle(method, ref arguments);
+            _used.Add(channel);
         }
 
         return true;
