@@ -141,6 +141,33 @@ public sealed class Bounds
         GC.KeepAlive(outbox);
     }
 
+    [Fact]
+    public async Task A_channel_may_hold_only_a_limited_number_of_unacknowledged_gets()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(limits: options => options with { MaxUnsettledGets = 1 });
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));
+        for (int i = 0; i < 3; i++)
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+            frames.Content(1, default, default, FrameBytes);
+        }
+
+        (await GetAsync()).ShouldBe(AmqpMethod.BasicGetOk);
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        (await GetAsync()).ShouldBe(AmqpMethod.BasicGetOk);
+        (await GetAsync()).ShouldBe(AmqpMethod.ChannelClose);
+
+        async Task<AmqpMethod> GetAsync()
+        {
+            frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)0);
+            await client.SendAsync(frames.Written);
+            frames.Clear();
+            return (await client.ReadAsync(AmqpMethod.BasicGetOk, AmqpMethod.ChannelClose)).Method;
+        }
+    }
+
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference SendPartOfLargeEntry(Outbox outbox)
     {

@@ -14,6 +14,14 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
+        if (!needsNoAck && channel.Unsettled.Gets >= channel.Session.MaxUnsettledGets)
+        {
+            throw new AmqpException(
+                ReplyCode.PreconditionFailed,
+                $"{channel.Session.MaxUnsettledGets} messages of basic.get are not acknowledged, the limit of a channel; "
+                    + "acknowledge earlier, or use basic.consume");
+        }
+
         var take = new Take(queue, 1, 0) { Consumer = ClientSession.NextNumber(), Session = channel.Session.Number };
         SessionWatch? watch = needsNoAck ? null : new SessionWatch(channel.Session);
         OperationResult result = await channel.Session.DoAsync(take, $"queue '{queue}'", watch);
@@ -48,6 +56,11 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         ReadOnlyMemory<byte> properties = DeliveryHeaders.AddTo(message.Content.Properties, message.Delivery);
         frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Session.MaxFrameBytes);
 
+        if (!needsNoAck)
+        {
+            channel.Unsettled.CountGet();
+        }
+
         // Tags must rise in the order of sending. Otherwise an acknowledgement of all messages up
         // to a tag would remove a message that the client has not seen.
         (uint queue, Receipt receipt) = (message.Delivery.Queue, message.Receipt);
@@ -60,7 +73,7 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
 
     private ulong NextTag(uint queue, Receipt receipt, bool needsNoAck)
     {
-        ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck);
+        ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck, isGet: true);
         if (channel.HasEnded && !needsNoAck)
         {
             channel.Settlements.Add(queue, SettleOutcome.Release, receipt);

@@ -12,6 +12,7 @@ internal sealed class UnsettledMessages
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, UnsettledMessage> _byTag = [];
     private ulong _last;
+    private int _gets;
 
     /// <summary>All tags below were settled.</summary>
     private ulong _lowest = 1;
@@ -27,18 +28,31 @@ internal sealed class UnsettledMessages
         }
     }
 
+    /// <summary>The unsettled messages of <c>basic.get</c>, also those in the outbox.</summary>
+    public int Gets => Volatile.Read(ref _gets);
+
+    /// <summary>Counts a message of <c>basic.get</c> before it has its tag.</summary>
+    public void CountGet()
+    {
+        lock (_gate)
+        {
+            _gets++;
+        }
+    }
+
     /// <summary>Gives a message the next tag.</summary>
     /// <param name="queue">The number of its queue.</param>
     /// <param name="receipt">Its receipt.</param>
     /// <param name="isRemembered">Whether the client will settle it.</param>
-    public ulong Add(uint queue, Receipt receipt, bool isRemembered)
+    /// <param name="isGet">Whether it is a message of <c>basic.get</c>.</param>
+    public ulong Add(uint queue, Receipt receipt, bool isRemembered, bool isGet = false)
     {
         lock (_gate)
         {
             _last++;
             if (isRemembered)
             {
-                _byTag.Add(_last, new UnsettledMessage(_last, queue, receipt));
+                _byTag.Add(_last, new UnsettledMessage(_last, queue, isGet, receipt));
             }
 
             return _last;
@@ -51,7 +65,7 @@ internal sealed class UnsettledMessages
     {
         lock (_gate)
         {
-            return _byTag.Remove(tag, out UnsettledMessage message) ? message : throw Unknown(tag);
+            return Remove(tag, out UnsettledMessage message) ? message : throw Unknown(tag);
         }
     }
 
@@ -71,7 +85,7 @@ internal sealed class UnsettledMessages
             ulong last = tag == 0 ? _last : tag;
             foreach (ulong next in TagsUpTo(last))
             {
-                if (_byTag.Remove(next, out UnsettledMessage message))
+                if (Remove(next, out UnsettledMessage message))
                 {
                     taken.Add(message);
                 }
@@ -90,9 +104,17 @@ internal sealed class UnsettledMessages
             foreach (UnsettledMessage message in messages)
             {
                 _byTag.Add(message.Tag, message);
+                _gets += message.IsGet ? 1 : 0;
                 _lowest = Math.Min(_lowest, message.Tag);
             }
         }
+    }
+
+    private bool Remove(ulong tag, out UnsettledMessage message)
+    {
+        bool isFound = _byTag.Remove(tag, out message);
+        _gets -= isFound && message.IsGet ? 1 : 0;
+        return isFound;
     }
 
     /// <summary>The tags to look at. The client may have settled billions one by one.</summary>

@@ -50,6 +50,7 @@ internal sealed class AmqpConnection : IDisposable
             Close = reason => Close(reason, AmqpMethod.None),
             Fail = Fail,
             Unfinished = unfinished,
+            MaxUnsettledGets = options.MaxUnsettledGets,
         };
         _frames = new FrameReader(client.Transport.Input, _session);
         _deadline = new Timer(_ => Abort("the client took too long"), null, options.HandshakeMs, Timeout.Infinite);

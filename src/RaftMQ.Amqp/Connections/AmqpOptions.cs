@@ -24,6 +24,12 @@ public sealed record AmqpOptions
     /// <summary>The most channels of a connection.</summary>
     public int MaxChannels { get; init; } = 2_047;
 
+    /// <summary>
+    /// The most messages of <c>basic.get</c> that a channel has not settled. Each one counts as a
+    /// consumer, and the cluster limits its consumers.
+    /// </summary>
+    public int MaxUnsettledGets { get; init; } = 5_000;
+
     /// <summary>The largest frame in bytes.</summary>
     public int MaxFrameBytes { get; init; } = 128 * 1024;
 

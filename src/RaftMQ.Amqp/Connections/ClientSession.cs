@@ -30,6 +30,9 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     public required UnfinishedBytes Unfinished { get; init; }
 
+    /// <inheritdoc cref="AmqpOptions.MaxUnsettledGets"/>
+    public required int MaxUnsettledGets { get; init; }
+
     /// <summary>The virtual host that the client has opened.</summary>
     public VirtualHostInfo VirtualHost { get; set; }
 
