@@ -141,4 +141,21 @@ public sealed class Consumers : ChannelTest
             death.ContainsKey("original-expiration").ShouldBe(count == 1);
         }
     }
+
+    [Fact]
+    public async Task Acknowledgements_that_alternate_between_queues_become_one_request_for_each_queue()
+    {
+        await FillAsync("a", 2);
+        await FillAsync("b", 2);
+        foreach (string queue in (string[])["a", "b", "a", "b"])
+        {
+            (await Channel.BasicGetAsync(queue, autoAck: false)).ShouldNotBeNull();
+        }
+
+        await Channel.BasicAckAsync(4, multiple: true);
+
+        await TestCluster.EventuallyAsync(() =>
+            Cluster.Queues.ReadAsync(state => state.MessageCount == 0, default).AsTask().Result.Value);
+        Cluster.Queues.Settles.ShouldBe(2);
+    }
 }

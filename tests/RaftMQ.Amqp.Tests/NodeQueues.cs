@@ -2,6 +2,7 @@ using RaftMQ.Broker;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;
@@ -23,6 +24,9 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     /// <summary>How many clients have stopped to receive replies.</summary>
     public int EndedReplies { get; private set; }
 
+    /// <summary>How many requests of AMQP clients have settled messages.</summary>
+    public int Settles { get; private set; }
+
     public NodeStatus Status => node.Status;
 
     public (int Count, long Bytes) RequestsUnderWay => node.RequestsUnderWay;
@@ -34,6 +38,7 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         await Pause;
+        Settles += request.Kind == OperationKind.Settle ? 1 : 0;
         if (!IsRefusing)
         {
             return await node.SubmitAsync(request, consumer, cancellation);

@@ -6,8 +6,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
-/// Collects what a client settles, so that many acknowledgements become one request. Nobody needs
-/// the result: a late receipt changes nothing.
+/// Collects what a client settles, so that many acknowledgements become one request for each queue.
+/// The settlements of one queue keep their order. Nobody needs the result: a late receipt changes
+/// nothing.
 /// </summary>
 /// <param name="session">The connection.</param>
 internal sealed class Settlements(ClientSession session)
@@ -15,8 +16,10 @@ internal sealed class Settlements(ClientSession session)
     private const int MostReceipts = 1_000;
 
     private readonly Lock _gate = new();
-    private readonly List<Receipt> _receipts = [];
-    private (uint Queue, SettleOutcome Outcome) _kind;
+    private readonly Dictionary<uint, Group> _byQueue = [];
+
+    /// <summary>Most channels settle messages of one queue. They use this group again.</summary>
+    private Group? _spare;
 
     /// <summary>
     /// Ends when the messages that were sent back are in their queues. A read before that would
@@ -28,13 +31,20 @@ internal sealed class Settlements(ClientSession session)
     {
         lock (_gate)
         {
-            if (_kind != (queue, outcome) || _receipts.Count == MostReceipts)
+            if (!_byQueue.TryGetValue(queue, out Group? group))
             {
-                SendAll();
-                _kind = (queue, outcome);
+                group = _spare ?? new Group();
+                _spare = null;
+                _byQueue.Add(queue, group);
             }
 
-            _receipts.Add(receipt);
+            if (group.Outcome != outcome || group.Receipts.Count == MostReceipts)
+            {
+                Send(queue, group);
+                group.Outcome = outcome;
+            }
+
+            group.Receipts.Add(receipt);
         }
     }
 
@@ -43,21 +53,35 @@ internal sealed class Settlements(ClientSession session)
     {
         lock (_gate)
         {
-            SendAll();
+            foreach ((uint queue, Group group) in _byQueue)
+            {
+                Send(queue, group);
+                _spare = group;
+            }
+
+            _byQueue.Clear();
         }
     }
 
-    private void SendAll()
+    private void Send(uint queue, Group group)
     {
-        if (_receipts.Count > 0)
+        if (group.Receipts.Count > 0)
         {
             // A message that a client returns is ready at once, as in RabbitMQ.
-            long? delayMs = _kind.Outcome == SettleOutcome.Fail ? 0 : null;
-            var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(_receipts));
-            var settle = new Settle(_kind.Queue, _kind.Outcome, receipts) { DelayMs = delayMs };
+            long? delayMs = group.Outcome == SettleOutcome.Fail ? 0 : null;
+            var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(group.Receipts));
+            var settle = new Settle(queue, group.Outcome, receipts) { DelayMs = delayMs };
             Task done = session.DoOrRepeatAsync(QueueRequest.Of(settle));
-            Returned = _kind.Outcome == SettleOutcome.Accept ? Returned : done;
-            _receipts.Clear();
+            Returned = group.Outcome == SettleOutcome.Accept ? Returned : done;
+            group.Receipts.Clear();
         }
+    }
+
+    /// <summary>Messages of one queue that were settled in a row with the same outcome.</summary>
+    private sealed class Group
+    {
+        public SettleOutcome Outcome { get; set; }
+
+        public List<Receipt> Receipts { get; } = [];
     }
 }
