@@ -42,6 +42,9 @@ internal sealed class AmqpCluster : IAsyncDisposable
     /// <summary>The connections of all nodes.</summary>
     public ClientDirectory Clients { get; } = new();
 
+    /// <summary>Where new clients seem to come from; null for their real address.</summary>
+    public System.Net.EndPoint? ClientAddress { get; set; }
+
     public static async Task<AmqpCluster> StartAsync(
         int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null)
     {
@@ -120,7 +123,11 @@ internal sealed class AmqpCluster : IAsyncDisposable
         builder.Logging.ClearProviders();
         builder.WebHost.UseSockets(transport => transport.UnsafePreferInlineScheduling = true);
         builder.WebHost.ConfigureKestrel(kestrel =>
-            kestrel.Listen(System.Net.IPAddress.Loopback, 0, listen => listen.Run(handler.OnConnectedAsync)));
+            kestrel.Listen(System.Net.IPAddress.Loopback, 0, listen => listen.Run(connection =>
+            {
+                connection.RemoteEndPoint = ClientAddress ?? connection.RemoteEndPoint;
+                return handler.OnConnectedAsync(connection);
+            })));
         WebApplication port = builder.Build();
         await port.StartAsync();
         _ports.Add(id, port);

@@ -1,4 +1,5 @@
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
 
 namespace RaftMQ.Amqp.Tests;
 
@@ -157,5 +158,45 @@ public sealed class Consumers : ChannelTest
         await TestCluster.EventuallyAsync(() =>
             Cluster.Queues.ReadAsync(state => state.MessageCount == 0, default).AsTask().Result.Value);
         Cluster.Queues.Settles.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task An_exclusive_consumer_keeps_other_consumers_out()
+    {
+        await DeclareAsync("a");
+        var only = new AsyncEventingBasicConsumer(Channel);
+        await Channel.BasicConsumeAsync("a", autoAck: false, "only", noLocal: false, exclusive: true, arguments: null, only);
+
+        (await RefusalAsync(ConsumeAsync("a", "other"))).ShouldMatch("^403 .* in exclusive use$");
+    }
+
+    [Fact]
+    public async Task The_server_cancels_a_consumer_whose_queue_is_deleted()
+    {
+        await DeclareAsync("a");
+        var consumer = new AsyncEventingBasicConsumer(Channel);
+        await Channel.BasicConsumeAsync("a", autoAck: false, consumer);
+        await TestCluster.EventuallyAsync(() => consumer.IsRunning);
+
+        await Channel.QueueDeleteAsync("a");
+
+        await TestCluster.EventuallyAsync(() => !consumer.IsRunning);
+        Channel.IsOpen.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_message_counts_its_returns_and_becomes_a_dead_letter_above_the_delivery_limit()
+    {
+        await DeclareAsync("dead");
+        await DeclareAsync("a", ("x-delivery-limit", 1), ("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", "dead"));
+        await Channel.BasicPublishAsync("", "a", "one"u8.ToArray());
+
+        await Channel.BasicRejectAsync((await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, requeue: true);
+        await WhenReadyAsync("a", 1);
+        BasicGetResult again = (await Channel.BasicGetAsync("a", autoAck: false))!;
+        await Channel.BasicRejectAsync(again.DeliveryTag, requeue: true);
+
+        again.BasicProperties.Headers!["x-delivery-count"].ShouldBe(1L);
+        await WhenReadyAsync("dead", 1);
     }
 }

@@ -112,4 +112,63 @@ public sealed class Declarations : ChannelTest
 
         (await RefusalAsync(Channel.QueueBindAsync("a", "amq.match", "", arguments))).ShouldStartWith("406");
     }
+
+    [Fact]
+    public async Task A_conditional_delete_is_refused_for_what_is_used_or_not_empty()
+    {
+        await FillAsync("a", 1);
+        await Channel.ExchangeDeclareAsync("x", "direct");
+        await Channel.QueueBindAsync("a", "x", "");
+
+        (await RefusalAsync(Channel.ExchangeDeleteAsync("x", ifUnused: true))).ShouldMatch("^406 .* in use$");
+        (await RefusalAsync(Channel.QueueDeleteAsync("a", ifUnused: false, ifEmpty: true))).ShouldMatch("^406 .* not empty$");
+        await ConsumeAsync("a", "me");
+        (await RefusalAsync(Channel.QueueDeleteAsync("a", ifUnused: true, ifEmpty: false))).ShouldMatch("^406 .* in use$");
+    }
+
+    [Fact]
+    public async Task An_auto_delete_queue_is_deleted_after_its_last_consumer()
+    {
+        await Channel.QueueDeclareAsync("a", durable: false, exclusive: false, autoDelete: true);
+        await ConsumeAsync("a", "me");
+
+        await Channel.BasicCancelAsync("me");
+
+        await TestCluster.EventuallyAsync(() =>
+            Cluster.Queues.ReadAsync(state => state.FindQueue(QueueName.Of("a")), default).AsTask().Result.Value is null);
+    }
+
+    [Fact]
+    public async Task A_queue_with_a_limit_of_bytes_drops_its_oldest_message()
+    {
+        await DeclareAsync("a", ("x-max-length-bytes", 250), ("x-overflow", "drop-head"));
+
+        for (int bytes = 101; bytes <= 103; bytes++)
+        {
+            await Channel.BasicPublishAsync("", "a", new byte[bytes]);
+        }
+
+        await WhenReadyAsync("a", 2);
+        (await Channel.BasicGetAsync("a", autoAck: true))!.Body.Length.ShouldBe(102);
+    }
+
+    [Theory]
+    [InlineData("all", 1u)]
+    [InlineData("any", 2u)]
+    public async Task A_headers_exchange_routes_by_all_or_any_of_the_headers(string match, uint routed)
+    {
+        await DeclareAsync("a");
+        await Channel.ExchangeDeclareAsync("x", "headers");
+        await Channel.QueueBindAsync("a", "x", "", new Dictionary<string, object?> { ["x-match"] = match, ["p"] = 1, ["q"] = 1 });
+
+        for (int i = 0; i < 3; i++)
+        {
+            // Both headers fit, then one, then none.
+            var headers = new Dictionary<string, object?> { ["p"] = i == 0 ? 1 : 0, ["q"] = i <= 1 ? 1 : 0 };
+            var properties = new BasicProperties { Headers = headers };
+            await Channel.BasicPublishAsync("x", "", mandatory: false, properties, default);
+        }
+
+        (await Channel.MessageCountAsync("a")).ShouldBe(routed);
+    }
 }

@@ -1,0 +1,64 @@
+using System.Net;
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>Capabilities and login.</summary>
+public sealed class Connecting : ChannelTest
+{
+    [Fact]
+    public void The_server_announces_the_nine_capabilities_of_RabbitMQ()
+    {
+        string[] expected =
+        [
+            "publisher_confirms", "exchange_exchange_bindings", "basic.nack", "consumer_cancel_notify", "connection.blocked",
+            "consumer_priorities", "authentication_failure_close", "per_consumer_qos", "direct_reply_to",
+        ];
+
+        var capabilities = (Dictionary<string, object>)Connection.ServerProperties!["capabilities"]!;
+
+        capabilities.Where(pair => pair.Value is true).Select(pair => pair.Key).ShouldBe(expected, ignoreOrder: true);
+    }
+
+    [Fact]
+    public async Task A_wrong_password_is_refused() =>
+        (await LogInAsync("PLAIN", "\0guest\0wrong"u8.ToArray())).ShouldStartWith("ConnectionClose 403");
+
+    [Fact]
+    public async Task Guest_is_refused_from_another_machine()
+    {
+        Cluster.ClientAddress = IPEndPoint.Parse("192.0.2.1:50000");
+
+        (await LogInAsync("PLAIN", "\0guest\0guest"u8.ToArray())).ShouldStartWith("ConnectionClose 403");
+    }
+
+    [Theory]
+    [InlineData("guest", "ConnectionTune")]
+    [InlineData("wrong", "ConnectionClose 403")]
+    public async Task AMQPLAIN_accepts_only_the_right_password(string password, string answer)
+    {
+        FieldTable response = FieldTable.Of([new("LOGIN", "guest"), new("PASSWORD", password)]);
+
+        (await LogInAsync("AMQPLAIN", response.Encoded.ToArray())).ShouldStartWith(answer);
+    }
+
+    [Fact]
+    public async Task A_new_secret_is_confirmed()
+    {
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(0, AmqpMethod.ConnectionUpdateSecret, "secret"u8.ToArray(), "the old one expires");
+
+        (await RawClient.SendAsync(Cluster, frames.Written.ToArray())).ShouldBe("ConnectionUpdateSecretOk");
+    }
+
+    private Task<string> LogInAsync(string mechanism, byte[] response)
+    {
+        FieldTable properties = FieldTable.Of([new("capabilities", FieldTable.Of([new("authentication_failure_close", true)]))]);
+        var frames = new FrameWriter();
+        frames.Bytes("AMQP"u8);
+        frames.Bytes([0, 0, 9, 1]);
+        frames.Add(0, AmqpMethod.ConnectionStartOk, properties, mechanism, response, "en_US");
+        return RawClient.SendAsync(Cluster, frames.Written.ToArray());
+    }
+}
