@@ -1,5 +1,7 @@
 using System.Buffers;
+using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests;
@@ -14,6 +16,9 @@ public sealed class ChangedFrames
 
     /// <summary>Where the properties begin in a content header.</summary>
     private const int PropertiesAt = 12;
+
+    private static readonly Death[] Deaths =
+        [new(Utf8Text.Of("work"), DeathReason.Rejected, 1, 0, Utf8Text.Of("shop"), Utf8Text.Of("key"))];
 
     private readonly byte[] _valid = ValidFrames();
 
@@ -64,8 +69,7 @@ public sealed class ChangedFrames
         {
             if (frame.Type == FrameType.Header && frame.Payload.Length > PropertiesAt)
             {
-                _ = MessageProperties.TryRead(frame.Payload[PropertiesAt..], out MessageProperties properties);
-                ReadAll(properties?.Headers ?? default);
+                ReadProperties(frame.Payload[PropertiesAt..]);
             }
             else if (frame.Type == FrameType.Method)
             {
@@ -74,6 +78,23 @@ public sealed class ChangedFrames
         }
 
         return frames;
+    }
+
+    /// <summary>Changes properties as the node does. Valid ones must stay valid.</summary>
+    private static void ReadProperties(ReadOnlyMemory<byte> encoded)
+    {
+        bool isValid = MessageProperties.TryRead(encoded, out MessageProperties properties);
+        ReadAll(properties.Headers ?? default);
+        try
+        {
+            ReadOnlyMemory<byte> addressed = isValid ? PropertyBytes.With(encoded, PropertyBytes.ReplyTo, "me"u8) : encoded;
+            ReadOnlyMemory<byte> delivered = DeliveryHeaders.AddTo(addressed, Deaths, failures: 1);
+            Assert.Equal(isValid, MessageProperties.TryRead(delivered, out _));
+        }
+        catch (AmqpException refused)
+        {
+            Assert.Fail($"a stored message cannot be refused: {refused}");
+        }
     }
 
     /// <summary>Reads values of any types, as a method with these arguments would.</summary>
@@ -118,6 +139,8 @@ public sealed class ChangedFrames
         [
             new("a", 1L), new("list", new object?[] { "x", true, null }),
             new("outer", FieldTable.Of([new("inner", FieldTable.Of([new("b", 0.5)]))])),
+            new("x-delay", 5L),
+            new("x-death", new object?[] { FieldTable.Of([new("queue", "work"), new("reason", "rejected"), new("count", 1L)]) }),
         ]);
         byte[] properties = new MessageProperties { ContentType = "text/plain", Expiration = "60000", Headers = table }.Encode();
         var frames = new FrameWriter();
