@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests;
@@ -188,7 +189,7 @@ public sealed class Closing
     }
 
     [Fact]
-    public async Task After_the_close_of_the_server_a_publish_is_dropped_and_an_acknowledgement_counts()
+    public async Task After_the_close_of_the_server_neither_a_publish_nor_an_acknowledgement_counts()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         using var client = new RawConnection(cluster);
@@ -209,8 +210,9 @@ public sealed class Closing
         frames.Add(0, AmqpMethod.ConnectionCloseOk);
         await client.SendAsync(frames.Written);
 
-        await TestCluster.EventuallyAsync(() =>
-            cluster.Queues.ReadAsync(state => state.MessageCount == 0, default).AsTask().Result.Value);
+        QueueInfo Queue() => cluster.Queues.ReadAsync(state => state.Queues().Single(), default).AsTask().Result.Value!;
+        await TestCluster.EventuallyAsync(() => Queue().Held == 0);
+        (Queue().Counters.Published, Queue().Counters.Accepted).ShouldBe((1, 0));
     }
 
     private static void Publish(FrameWriter frames)

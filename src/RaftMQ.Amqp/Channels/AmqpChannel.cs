@@ -221,37 +221,6 @@ internal sealed class AmqpChannel
         }
     }
 
-    /// <summary>Carries out basic.ack, basic.nack or basic.reject.</summary>
-    public void Settle(AmqpMethod method, ref ArgumentReader arguments)
-    {
-        ulong tag = arguments.LongLong();
-        byte flags = arguments.Octet();
-        bool isMultiple = method != AmqpMethod.BasicReject && (flags & 1) != 0;
-        bool requeues = (flags & (method == AmqpMethod.BasicReject ? 1 : 2)) != 0;
-        SettleOutcome outcome = method == AmqpMethod.BasicAck ? SettleOutcome.Accept
-            : !requeues ? SettleOutcome.Discard
-            : method == AmqpMethod.BasicReject ? SettleOutcome.Fail
-            : SettleOutcome.Release;
-        if (!isMultiple && !_transaction.IsOn)
-        {
-            UnsettledMessage settled = Unsettled.Take(tag);
-            Settlements.Add(settled.Queue, outcome, settled.Receipt);
-            return;
-        }
-
-        List<UnsettledMessage> messages = isMultiple ? Unsettled.TakeUpTo(tag) : [Unsettled.Take(tag)];
-        if (_transaction.IsOn)
-        {
-            _transaction.Add(outcome, messages);
-            return;
-        }
-
-        foreach (UnsettledMessage message in messages)
-        {
-            Settlements.Add(message.Queue, outcome, message.Receipt);
-        }
-    }
-
     private ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         var arguments = new ArgumentReader(payload);
@@ -295,6 +264,36 @@ internal sealed class AmqpChannel
             85 or 90 => throw new AmqpException(ReplyCode.PreconditionFailed, "a channel has transactions or confirms, not both"),
             _ => throw new AmqpException(ReplyCode.NotImplemented, $"{method} is not supported"),
         });
+    }
+
+    private void Settle(AmqpMethod method, ref ArgumentReader arguments)
+    {
+        ulong tag = arguments.LongLong();
+        byte flags = arguments.Octet();
+        bool isMultiple = method != AmqpMethod.BasicReject && (flags & 1) != 0;
+        bool requeues = (flags & (method == AmqpMethod.BasicReject ? 1 : 2)) != 0;
+        SettleOutcome outcome = method == AmqpMethod.BasicAck ? SettleOutcome.Accept
+            : !requeues ? SettleOutcome.Discard
+            : method == AmqpMethod.BasicReject ? SettleOutcome.Fail
+            : SettleOutcome.Release;
+        if (!isMultiple && !_transaction.IsOn)
+        {
+            UnsettledMessage settled = Unsettled.Take(tag);
+            Settlements.Add(settled.Queue, outcome, settled.Receipt);
+            return;
+        }
+
+        List<UnsettledMessage> messages = isMultiple ? Unsettled.TakeUpTo(tag) : [Unsettled.Take(tag)];
+        if (_transaction.IsOn)
+        {
+            _transaction.Add(outcome, messages);
+            return;
+        }
+
+        foreach (UnsettledMessage message in messages)
+        {
+            Settlements.Add(message.Queue, outcome, message.Receipt);
+        }
     }
 
     private ValueTask PublishAsync(Publish publish)

@@ -157,7 +157,10 @@ internal sealed class AmqpConnection : IDisposable
 
         if (_session.HasEnded)
         {
-            return HandleAfterClose(frame);
+            // After our connection.close all other methods are discarded, as the specification
+            // says. An acknowledgement must not count if the publish before it was discarded.
+            AmqpMethod method = frame.Channel == 0 ? ArgumentReader.MethodOf(frame) : AmqpMethod.None;
+            return method is not (AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk) || HandleOwn(method);
         }
 
         if (frame.Channel == 0)
@@ -180,30 +183,6 @@ internal sealed class AmqpConnection : IDisposable
         {
             _channels.Remove(frame.Channel);
             _listed?.SetChannels(_channels.Keys);
-        }
-
-        return true;
-    }
-
-    /// <summary>
-    /// After our connection.close the client gets no answers and no confirms, so it repeats its
-    /// work elsewhere. Its settlements still count, so that these messages do not come again.
-    /// </summary>
-    private bool HandleAfterClose(Frame frame)
-    {
-        AmqpMethod method = ArgumentReader.MethodOf(frame);
-        if (frame.Channel == 0 && method is AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk)
-        {
-            return HandleOwn(method);
-        }
-
-        if (method is AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject
-            && _channels.TryGetValue(frame.Channel, out AmqpChannel? channel)
-            && !channel.IsClosing)
-        {
-            var arguments = new ArgumentReader(frame.Payload[sizeof(uint)..]);
-            channel.Settle(method, ref arguments);
-            _used.Add(channel);
         }
 
         return true;

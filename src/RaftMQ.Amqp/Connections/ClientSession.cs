@@ -17,6 +17,9 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <summary>The time between two attempts of something that must be done.</summary>
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>The largest declaration or binding that may use the reserve of a disk.</summary>
+    private const int SmallDeclarationBytes = 1_024;
+
     private static int _lastNumber;
 
     /// <summary>The number of the session within the run of the node.</summary>
@@ -69,7 +72,7 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
         where T : IOperation
     {
         QueueRequest request = QueueRequest.Of(operation);
-        if (operation is DeclareQueue or DeclareExchange or Bind)
+        if (operation is DeclareQueue or DeclareExchange or Bind && request.Encoded.Length <= SmallDeclarationBytes)
         {
             // Consumers declare before they consume, and only they can free a full disk.
             request = request with { AddsToQueues = false };
