@@ -96,11 +96,12 @@ public sealed class FormationAndFolders
         (await cluster[3].ReportAsync())!.Phase.ShouldNotBe("Member");
 
         cluster.Start(1);
-        await cluster.UntilPhaseAsync(3, "Member");
+        await cluster.UntilCaughtUpAsync(3);
         (await cluster[3].ReportAsync())!.Incarnation.ShouldNotBe(old);
         cluster.Kill(1);
         await cluster.LeaderAsync();
-        (await cluster[3].PopAsync("orders")).Message.ShouldBe("kept");
+        Answer popped = await cluster[3].PopAsync("orders");
+        popped.Message.ShouldBe("kept", $"{popped}\n{cluster.Outputs()}");
     }
 
     [Fact]

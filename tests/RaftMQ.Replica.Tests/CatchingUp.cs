@@ -40,6 +40,26 @@ public sealed class CatchingUp
     }
 
     [Fact]
+    public void A_new_voter_is_not_caught_up_while_the_old_voters_are_still_needed()
+    {
+        var cluster = new TestCluster(seed: 74, nodes: 3);
+        cluster.StartAndElect();
+        TestNode wiped = cluster.Follower;
+        TestNode slow = cluster.Nodes.Single(node => node != wiped && node != cluster.Leader);
+        wiped.Kill();
+        wiped.Wipe();
+        wiped.Start();
+
+        slow.DiskIsHeld = true;
+        cluster.Until(() => wiped.Replica.IsMember);
+        cluster.Pass(10);
+        (wiped.Replica.Core.Membership!.IsJoint, wiped.Replica.IsCaughtUp).ShouldBe((true, false));
+
+        slow.DiskIsHeld = false;
+        cluster.Until(() => wiped.Replica.IsCaughtUp);
+    }
+
+    [Fact]
     public void Nobody_is_caught_up_before_the_leader_has_committed_in_its_own_term()
     {
         var cluster = new TestCluster(seed: 72, nodes: 3);
