@@ -22,9 +22,7 @@ internal static class AmqpCommand
     {
         ["publish"] = Publish(100),
         ["publish-1k"] = Publish(1_024),
-        ["consume"] = new(
-            (client, duration) => client.PublishAsync(100, InFlight, duration),
-            (client, duration) => client.ConsumeAsync(Prefetch, duration)),
+        ["consume"] = new(PrepareConsumingAsync, (client, duration) => client.ConsumeAsync(Prefetch, duration)),
     };
 
     private static readonly string[] Rows = [.. Counted.Keys, "latency", "failover"];
@@ -92,6 +90,17 @@ internal static class AmqpCommand
     private static Row Publish(int bytes) => new(
         (client, duration) => client.PublishAsync(bytes, InFlight, duration),
         (client, duration) => client.PublishAsync(bytes, InFlight, duration));
+
+    /// <summary>
+    /// Warms up by consuming, and fills the queue again. Otherwise compiling takes a fifth of the
+    /// measured processor time.
+    /// </summary>
+    private static async Task PrepareConsumingAsync(AmqpClient client, TimeSpan duration)
+    {
+        await client.PublishAsync(100, InFlight, duration);
+        await client.ConsumeAsync(Prefetch, duration + AmqpClient.Patience);
+        await client.PublishAsync(100, InFlight, duration);
+    }
 
     private static async Task CompareAsync(Report report, Cluster cluster, int? other, string row, TimeSpan duration)
     {

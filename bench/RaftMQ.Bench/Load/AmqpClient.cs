@@ -10,7 +10,9 @@ namespace RaftMQ.Bench.Load;
 /// </summary>
 internal sealed class AmqpClient : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    /// <summary>How long a server may take to finish after the time for a load.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
     private static readonly BasicProperties Persistent = new() { Persistent = true };
 
     private readonly IConnection _connection;
