@@ -150,6 +150,9 @@ public sealed class QueueEngine
     /// <summary>A queue, or null if there is none of this name.</summary>
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 
+    /// <summary>The name of the queue with this number, or null if there is none.</summary>
+    public QueueName? NameOf(uint number) => _state.Queues.Find(number)?.Name;
+
     /// <summary>The settings of the queue with this number, or null if there is none.</summary>
     public QueueSettings? SettingsOf(uint number) => _state.Queues.Find(number)?.Settings;
 

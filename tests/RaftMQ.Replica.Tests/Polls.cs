@@ -178,14 +178,16 @@ public sealed class Polls
         next.Result.Text().ShouldBe("for the next");
     }
 
-    [Fact]
-    public void A_queue_does_not_expire_while_a_pop_waits_for_it()
+    [Theory]
+    [InlineData("")]
+    [InlineData("a key")]
+    public void A_queue_does_not_expire_while_a_pop_waits_for_it(string key)
     {
         var cluster = new TestCluster(seed: 1, nodes: 3);
         TestNode leader = cluster.StartAndElect();
         var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
         cluster.Do(leader.Id, QueueRequest.Of(declare));
-        PendingOperation pop = cluster.Follower.Submit(Ask.Pop("replies") with { WaitMs = 5_000 });
+        PendingOperation pop = cluster.Follower.Submit(Ask.Pop("replies", key) with { WaitMs = 5_000 });
 
         cluster.Pass(400);
         cluster.Do(leader.Id, Ask.Publish("replies", "late"u8));

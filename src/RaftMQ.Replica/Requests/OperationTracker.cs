@@ -335,9 +335,9 @@ internal sealed class OperationTracker(
     /// <summary>The first take that waits for a queue reports for all of them.</summary>
     private void ReportUse(PendingOperation take)
     {
-        if (take.PollPlace!.Previous is null)
+        if (take.PollPlace!.Previous is null && context.Machine.NameOf(take.PolledQueue) is { } queue)
         {
-            var use = new ChangeQueue(take.Request.TakesFrom!.Value, new SettingChanges());
+            var use = new ChangeQueue(queue, new SettingChanges());
             batches.Add(new PendingOperation(QueueRequest.Of(use)) { IsOfNode = true });
         }
     }
