@@ -135,11 +135,12 @@ internal static class LogCheck
 
     /// <summary>
     /// Leaders propose some operations, and the first entry sets the limits. A take that waits for
-    /// a message may try in vain several times.
+    /// a message may try in vain several times, and its node reports that the queue is in use.
     /// </summary>
     private static bool IsOfClient(AppliedRequest applied) =>
         applied.Operation.Kind is not (OperationKind.OpenRun or OperationKind.EndRun or OperationKind.AdvanceTime
             or OperationKind.ChangeLimits)
+        && applied is not { Operation: ChangeQueue { Changes.IsEmpty: true, Session: 0 }, HasKey: false }
         && applied is not { Operation: Take, Reply.Refusal: Refusal.None, Deliveries.Count: 0 };
 
     private static Finding? StaleRead(Operation operation, Operation? earlier) =>
