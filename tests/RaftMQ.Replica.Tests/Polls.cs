@@ -194,7 +194,27 @@ public sealed class Polls
 
         cluster.Until(() => pop.HasEnded);
         pop.Result.Text().ShouldBe("late");
+        cluster.Do(leader.Id, Ask.Accept([.. pop.Result.Messages.Select(message => message.Delivery)]));
         cluster.Until(() => leader.Replica.Machine.QueueCount == 0);
+    }
+
+    [Fact]
+    public void A_queue_does_not_expire_while_its_pops_end_one_after_the_other()
+    {
+        var cluster = new TestCluster(seed: 1, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
+        cluster.Do(leader.Id, QueueRequest.Of(declare));
+        var pops = new List<PendingOperation>();
+        for (int i = 0; i < 40; i++)
+        {
+            pops.Add(cluster.Follower.Submit(Ask.Pop("replies") with { WaitMs = 6_000 }));
+            cluster.Pass(5);
+        }
+
+        cluster.Until(() => pops[^1].HasEnded);
+
+        leader.Replica.Machine.QueueCount.ShouldBe(1);
     }
 
     [Fact]

@@ -7,6 +7,7 @@ namespace RaftMQ.Replica.Requests;
 internal sealed class LongPolls
 {
     private readonly Dictionary<uint, LinkedList<PendingOperation>> _byQueue = [];
+    private readonly Dictionary<uint, long> _nextReportMs = [];
 
     /// <summary>The numbers of all queues that takes wait for, in order.</summary>
     public IReadOnlyList<uint> Queues => [.. _byQueue.Keys.Order()];
@@ -43,7 +44,23 @@ internal sealed class LongPolls
         if (takes.Count == 0)
         {
             _byQueue.Remove(take.PolledQueue);
+            _nextReportMs.Remove(take.PolledQueue);
         }
+    }
+
+    /// <summary>
+    /// Whether a take must report that its queue is in use. One take reports for all, once in each
+    /// interval.
+    /// </summary>
+    public bool TryReportUse(uint queue, long nowMs, long intervalMs)
+    {
+        if (nowMs < _nextReportMs.GetValueOrDefault(queue))
+        {
+            return false;
+        }
+
+        _nextReportMs[queue] = nowMs + intervalMs;
+        return true;
     }
 
     /// <summary>Removes the take that has waited longest for a queue.</summary>

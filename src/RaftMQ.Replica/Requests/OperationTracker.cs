@@ -24,8 +24,8 @@ internal sealed class OperationTracker(
     DiskCapacity capacity)
 {
     /// <summary>
-    /// Log time may run twice as fast as the clock, and one report is missed when the first take
-    /// ends. So a queue needs more than four reports in the time after which it expires.
+    /// Log time may run twice as fast as the clock, and two intervals may pass between two reports.
+    /// So the time after which a queue expires must have more than four intervals.
     /// </summary>
     private const int ReportsBeforeExpiry = 5;
 
@@ -178,7 +178,7 @@ internal sealed class OperationTracker(
         switch (operation.Stage)
         {
             case OperationStage.Polling when operation.PollUntilMs > context.NowMs:
-                ReportUse(operation);
+                ReportUse(operation.PolledQueue);
                 SetPollDeadline(operation);
                 break;
             case OperationStage.Polling:
@@ -325,19 +325,17 @@ internal sealed class OperationTracker(
     /// A queue that expires learns only from the log that it is in use. So a take that waits for
     /// such a queue has earlier deadlines, at which it reports the use.
     /// </summary>
-    private void SetPollDeadline(PendingOperation take)
-    {
-        long unusedMs = context.Machine.SettingsOf(take.PolledQueue)?.ExpiresUnusedMs ?? 0;
-        long reportMs = unusedMs == 0 ? long.MaxValue : context.NowMs + Math.Max(1, unusedMs / ReportsBeforeExpiry);
-        deadlines.Set(take, Math.Min(take.PollUntilMs, reportMs));
-    }
+    private void SetPollDeadline(PendingOperation take) =>
+        deadlines.Set(take, Math.Min(take.PollUntilMs, (context.NowMs + ReportIntervalMs(take.PolledQueue)) ?? long.MaxValue));
 
-    /// <summary>The first take that waits for a queue reports for all of them.</summary>
-    private void ReportUse(PendingOperation take)
+    private long? ReportIntervalMs(uint queue) =>
+        context.Machine.SettingsOf(queue) is { ExpiresUnusedMs: > 0 and var ms } ? Math.Max(1, ms / ReportsBeforeExpiry) : null;
+
+    private void ReportUse(uint number)
     {
-        if (take.PollPlace!.Previous is null && context.Machine.NameOf(take.PolledQueue) is { } queue)
+        if (ReportIntervalMs(number) is { } intervalMs && _polls.TryReportUse(number, context.NowMs, intervalMs))
         {
-            var use = new ChangeQueue(queue, new SettingChanges());
+            var use = new ChangeQueue(context.Machine.NameOf(number)!.Value, new SettingChanges());
             batches.Add(new PendingOperation(QueueRequest.Of(use)) { IsOfNode = true });
         }
     }
