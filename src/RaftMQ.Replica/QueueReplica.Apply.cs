@@ -14,7 +14,8 @@ public sealed partial class QueueReplica
     /// <summary>
     /// Whether another member may be stopped without loss of service: this one has applied
     /// everything that its leader has committed, as far as it has heard, and nothing delays it. A
-    /// new voter replaces no other one before the joint configuration has ended (thesis §4.3).
+    /// new voter is not caught up during its joint configuration, because the old voters still need
+    /// their own majority (thesis §4.3).
     /// </summary>
     public bool IsCaughtUp => _context.IsCaughtUp
         && (!Core.Membership!.IsJoint || Core.Membership.OldVoters.Contains(_context.Identity.Server));

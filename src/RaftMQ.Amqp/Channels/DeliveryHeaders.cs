@@ -27,6 +27,11 @@ internal static class DeliveryHeaders
             return properties;
         }
 
+        if (deaths.Count == 0 && failures == 0 && published.Headers is null)
+        {
+            return properties;
+        }
+
         FieldTable own = published.Headers ?? default;
         var added = new List<KeyValuePair<string, object?>>();
         if (failures > 0)

@@ -1,3 +1,5 @@
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -37,8 +39,16 @@ internal sealed class BindingRoutes(ManagementQueues queues)
 
     /// <summary>Adds a binding.</summary>
     /// <returns>Whether it is new.</returns>
-    public static async Task<bool> AddAsync(ManagementQueues queues, HttpContext context, Bind bind) =>
-        (await queues.DoAsync(context, bind, bind.Target.ToString())).Reply.Count > 0;
+    public static async Task<bool> AddAsync(ManagementQueues queues, HttpContext context, Bind bind)
+    {
+        if (bind.Arguments.Encoded.Length > Bind.MostArgumentBytes)
+        {
+            throw new ProblemException(
+                Problem.Of(Reason.BadValue, $"the arguments of a binding may have {Bind.MostArgumentBytes} bytes"));
+        }
+
+        return (await queues.DoAsync(context, bind, bind.Target.ToString())).Reply.Count > 0;
+    }
 
     /// <summary>Each queue is also bound to the default exchange by its name.</summary>
     private static IEnumerable<BindingInfo> All(QueueEngine state) => state.QueueNames().Select(ByName).Concat(state.Bindings());

@@ -25,7 +25,9 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// <summary>The queues that get the message of the last <see cref="Check"/>.</summary>
     public IReadOnlyList<Queue> Targets => _targets;
 
-    /// <summary>How many queues it was routed to, including those that know its id.</summary>
+    /// <summary>
+    /// How many queues the last checked message was routed to, including those that know its id.
+    /// </summary>
     public int RoutedQueues { get; private set; }
 
     public RequestResult Check(in Publish publish)

@@ -133,6 +133,16 @@ public sealed class ManagementApi
     }
 
     [Fact]
+    public async Task A_binding_with_too_large_arguments_is_refused()
+    {
+        await using Service service = await StartAsync();
+        await service.Put(Queue);
+        string body = $$$"""{"arguments":{"numbers":[{{{string.Join(',', new int[4_000])}}}]}}""";
+
+        (await service.Post("/api/bindings/%2F/e/amq.headers/q/jobs", body)).Status.ShouldBe(400);
+    }
+
+    [Fact]
     public async Task A_binding_is_found_by_its_key()
     {
         await using Service service = await StartAsync();
