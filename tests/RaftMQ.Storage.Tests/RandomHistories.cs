@@ -95,11 +95,13 @@ public sealed class RandomHistories
     /// <summary>
     /// dotNext #292: a wrong offset at the end of a segment. All sizes around that end are tested.
     /// </summary>
-    [Fact]
-    public void Payloads_of_all_sizes_can_be_read_at_the_end_of_a_segment()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2_500)]
+    public void Payloads_of_all_sizes_can_be_read_at_the_end_of_a_segment(int bytesBeforeEnd)
     {
-        const int Left = TestLog.SegmentBytes - (3 * Page.Bytes) - RecordHeader.Size - 2_500;
-        for (int size = Left - 160; size <= Left + 160; size++)
+        int left = TestLog.SegmentBytes - (3 * Page.Bytes) - RecordHeader.Size - bytesBeforeEnd;
+        for (int size = left - 160; size <= left + 160; size++)
         {
             var log = new TestLog(
                 new SimulatedDisk(1),
