@@ -85,6 +85,24 @@ public sealed class Changes
     }
 
     [Fact]
+    public void A_removed_leader_keeps_its_links_until_it_has_transferred_its_leadership()
+    {
+        var cluster = new TestCluster(seed: 5, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        cluster.Pass(10);
+        leader.Change(new MemberRemoval(new NodeId(leader.Id)));
+        for (int step = 0; step < 100 && !leader.Replica.IsRemoved; step++)
+        {
+            cluster.Step();
+        }
+
+        (leader.Replica.IsRemoved, leader.Replica.Core.Role, leader.Replica.Peers.Count).ShouldBe((true, Role.Leader, 2));
+
+        cluster.Until(() => leader.Replica.Peers.Count == 0, atMostTicks: 10);
+        cluster.Leader.ShouldNotBeNull().ShouldNotBe(leader);
+    }
+
+    [Fact]
     public void A_node_has_at_most_one_replacement_and_none_after_its_removal()
     {
         TestCluster cluster = StartThreeOf(seed: 14, nodes: 4);

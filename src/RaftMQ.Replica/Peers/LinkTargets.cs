@@ -11,6 +11,7 @@ internal sealed class LinkTargets
     private readonly PeerDirectory _peers;
     private Basis _basis;
     private bool _knowsMembers;
+    private long? _handOverUntilMs;
 
     public LinkTargets(ReplicaContext context, PeerDirectory peers)
     {
@@ -44,7 +45,7 @@ internal sealed class LinkTargets
     /// <returns>Whether this node has just closed its links because it was removed.</returns>
     public bool Update()
     {
-        bool hasLeft = _context.IsRemoved;
+        bool hasLeft = HasLeft();
         var now = new Basis(
             _context.Core.Membership, _context.Core.IsMembershipCommitted, _context.Core.Leader, _context.Core.Peers.Count,
             _peers.VisitChanges, hasLeft);
@@ -70,6 +71,16 @@ internal sealed class LinkTargets
             && targets.All(target => Addresses.TryGetValue(target.Key, out string? address) && address == target.Value);
         Addresses = isSame ? Addresses : targets;
         return hasJustLeft;
+    }
+
+    /// <summary>
+    /// A removed leader needs its links to transfer its leadership (thesis §4.2.2). It keeps them
+    /// until another node leads, but not longer than an election timeout.
+    /// </summary>
+    private bool HasLeft()
+    {
+        _handOverUntilMs = _context.IsRemoved ? _handOverUntilMs ?? _context.NowMs + _context.ElectionTimeoutMs : null;
+        return _context.IsRemoved && (_context.Core.Role != Role.Leader || _context.NowMs >= _handOverUntilMs);
     }
 
     /// <summary>
