@@ -5,7 +5,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// Messages stay in the log (design, Queues). A pop gets its message also when the entry left
+/// Messages stay in the log (docs/decisions/0005). A pop gets its message also when the entry left
 /// memory long ago.
 /// </summary>
 public sealed class Bodies

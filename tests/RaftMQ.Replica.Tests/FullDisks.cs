@@ -12,7 +12,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// On a full disk, batches wait until there is space again (storage rule 9). Nothing is half done.
+/// On a full disk, batches wait until there is space again. Nothing is half done.
 /// </summary>
 public sealed class FullDisks
 {

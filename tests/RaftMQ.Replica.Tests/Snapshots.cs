@@ -10,10 +10,7 @@ using RaftMQ.Storage.Snapshots;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// After a restart, a node continues from its newest complete snapshot (§7; design, storage rule
-/// 7).
-/// </summary>
+/// <summary>After a restart, a node continues from its newest complete snapshot (§7).</summary>
 public sealed class Snapshots
 {
     private const string SnapshotEnding = ".snapshot";

@@ -9,7 +9,7 @@ namespace RaftMQ.Storage.Tests;
 
 /// <summary>
 /// Disk space that the oldest snapshot does not need is freed. Everything that it needs is kept,
-/// even after a crash (design, storage rule 6).
+/// even after a crash.
 /// </summary>
 public sealed class Compaction
 {
@@ -56,13 +56,16 @@ public sealed class Compaction
         folder.FileNames(".bodies").ShouldBeEmpty();
     }
 
-    [Fact]
-    public void Only_the_valid_one_of_two_entries_with_the_same_index_is_kept()
+    /// <summary>With the larger messages, more than half of the segment is needed.</summary>
+    [Theory]
+    [InlineData(300)]
+    [InlineData(1_500)]
+    public void Only_the_valid_one_of_two_entries_with_the_same_index_is_kept(int bytes)
     {
         var folder = new CompactedLog(new SimulatedDisk(8));
         folder.Publish(count: 10, bytes: 300);
         folder.ReplaceLastEntries(count: 2);
-        folder.Publish(count: 60, bytes: 300);
+        folder.Publish(count: 60, bytes);
         folder.Snapshot();
         folder.Snapshot();
 

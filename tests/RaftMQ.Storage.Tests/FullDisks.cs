@@ -6,8 +6,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests;
 
 /// <summary>
-/// A full disk is noticed early and refuses entries. It never causes a failed write (storage rule
-/// 9).
+/// A full disk is noticed early and refuses entries. It never causes a failed write.
 /// </summary>
 public sealed class FullDisks
 {

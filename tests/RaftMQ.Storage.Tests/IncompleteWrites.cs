@@ -6,7 +6,7 @@ namespace RaftMQ.Storage.Tests;
 
 /// <summary>
 /// Invalid data at the end of the log is an incomplete write and is removed, unless a later record
-/// proves that it was durable. Everything else is damage (storage rule 3).
+/// proves that it was durable. Everything else is damage.
 /// </summary>
 public sealed class IncompleteWrites
 {

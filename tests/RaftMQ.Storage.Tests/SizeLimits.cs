@@ -5,9 +5,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests;
 
-/// <summary>
-/// A folder with a size limit behaves like one on a disk of that size (storage rule 9).
-/// </summary>
+/// <summary>A folder with a size limit behaves like one on a disk of that size.</summary>
 public sealed class SizeLimits
 {
     private const long Reserve = 2 * TestLog.SegmentBytes;

@@ -8,7 +8,7 @@ namespace RaftMQ.Storage.Tests;
 
 /// <summary>
 /// A new snapshot is durable before an older one is deleted, two are kept, and damaged ones are
-/// ignored (storage rule 7).
+/// ignored.
 /// </summary>
 public sealed class Snapshots
 {
