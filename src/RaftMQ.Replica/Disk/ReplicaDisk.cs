@@ -110,8 +110,9 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         }
 
         bool upkeepIsUnderWay = _upkeep.HasWork;
-        bool more = Log.PrepareSpares() | upkeepIsUnderWay;
-        if (_upkeep.Step(SnapshotStepBytes) is { } savedBytes)
+        bool mustWait = _upkeep.MustWait(isMoment);
+        bool more = Log.PrepareSpares() | (upkeepIsUnderWay && !mustWait);
+        if (!mustWait && _upkeep.Step(SnapshotStepBytes) is { } savedBytes)
         {
             if (savedBytes == 0)
             {

@@ -17,6 +17,7 @@ internal sealed class SnapshotUpkeep
 
     private readonly ReplicaFolder _folder;
     private readonly List<(LogPosition Snapshot, LiveBodies Live)> _live = [];
+    private readonly DeletionPause _pause = new();
     private IEnumerator<Message>? _toList;
 
     public SnapshotUpkeep(ReplicaFolder folder)
@@ -53,6 +54,11 @@ internal sealed class SnapshotUpkeep
         _toList = save.State.Messages().GetEnumerator();
         Snapshots.Begin(save.Metadata, save.State.Encode(chunkBytes), save.FreesSpace);
     }
+
+    /// <summary>Whether the next step must wait, so that commits can use the disk.</summary>
+    /// <param name="isMoment">Whether 50 ms have passed since the last moment.</param>
+    public bool MustWait(bool isMoment) =>
+        _pause.Update(_folder.Compaction.FreedBytes, isMoment) && !IsSaving && _folder.Log.Space == WalSpace.Ample;
 
     /// <summary>Does a small part of the work.</summary>
     /// <param name="stepBytes">How much of a snapshot to write.</param>

@@ -34,6 +34,9 @@ public sealed class LogCompaction(
     /// <summary>The number of bytes of bodies copied since the start.</summary>
     public long CopiedBytes { get; private set; }
 
+    /// <summary>The number of bytes of files that were deleted whole since the start.</summary>
+    public long FreedBytes { get; private set; }
+
     /// <summary>Begins a run. If the previous one is not complete, this one replaces it.</summary>
     /// <param name="upTo">The last entry of the oldest snapshot.</param>
     /// <param name="live">The bodies that this snapshot needs.</param>
@@ -97,6 +100,8 @@ public sealed class LogCompaction(
                 bodies.Add(segment.First, segment.Last);
             }
 
+            FreedBytes += isNeeded ? 0 : segment.Header.SegmentBytes;
+
             // Sync before the next one is deleted, so that a crash never leaves a gap in the log.
             files.SyncFolder();
             yield return 0;
@@ -125,6 +130,7 @@ public sealed class LogCompaction(
 
             if (liveBytes == 0)
             {
+                FreedBytes += first.Bytes;
                 bodies.Remove(first);
                 files.SyncFolder();
                 at--;
