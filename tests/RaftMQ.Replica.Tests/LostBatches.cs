@@ -193,12 +193,15 @@ public sealed class LostBatches
     public void An_entry_that_no_follower_may_propose_is_dropped_and_reported()
     {
         TestCluster cluster = WithQueue(seed: 38);
+        var tooLarge = new BatchWriter { MaxBytes = 2 * LogEntry.MaxPayloadBytes };
+        QueueRequest half = Ask.Publish("orders", new byte[LogEntry.MaxPayloadBytes / 2]);
+        (tooLarge.TryAdd(half.Encoded.Span) && tooLarge.TryAdd(half.Encoded.Span)).ShouldBeTrue();
         byte[][] wrong =
         [
             [1, 2, 3],
             BatchWriter.Alone(default(AdvanceTime)),
             BatchWriter.Alone(new OpenRun(Node: 77, Former: 0, Nonce: 1)),
-            new byte[LogEntry.MaxPayloadBytes + 1],
+            tooLarge.Complete(1, 1),
         ];
         TestNode leader = cluster.Leader!;
         ServerId follower = cluster.Follower.Replica.Identity.Server;

@@ -58,13 +58,13 @@ public sealed class Compaction
 
     /// <summary>With the larger messages, more than half of the segment is needed.</summary>
     [Theory]
-    [InlineData(300)]
-    [InlineData(1_500)]
-    public void Only_the_valid_one_of_two_entries_with_the_same_index_is_kept(int bytes)
+    [InlineData(300, 2)]
+    [InlineData(1_950, 1)]
+    public void Only_the_valid_one_of_two_entries_with_the_same_index_is_kept(int bytes, int replaced)
     {
         var folder = new CompactedLog(new SimulatedDisk(8));
-        folder.Publish(count: 10, bytes: 300);
-        folder.ReplaceLastEntries(count: 2);
+        folder.Publish(count: 10, bytes);
+        folder.ReplaceLastEntries(replaced);
         folder.Publish(count: 60, bytes);
         folder.Snapshot();
         folder.Snapshot();

@@ -100,13 +100,13 @@ public sealed class RandomHistories
     [InlineData(2_500)]
     public void Payloads_of_all_sizes_can_be_read_at_the_end_of_a_segment(int bytesBeforeEnd)
     {
-        int left = TestLog.SegmentBytes - (3 * Page.Bytes) - RecordHeader.Size - bytesBeforeEnd;
+        int left = TestLog.SegmentBytes - (4 * Page.Bytes) - RecordHeader.Size - bytesBeforeEnd;
         for (int size = left - 160; size <= left + 160; size++)
         {
             var log = new TestLog(
                 new SimulatedDisk(1),
                 new WalOptions { SegmentBytes = TestLog.SegmentBytes, MaxPayloadBytes = 20_000, SpareSegments = 1 });
-            log.WriteAndSync(new HardState(new Term(1), null), null, TestLog.Entry(1, 1, 2_400));
+            log.WriteAndSync(new HardState(new Term(1), null), null, TestLog.Entry(1, 1, Page.Bytes + 2_400));
             log.WriteAndSync(null, null, TestLog.Entry(2, 1, size));
             log.WriteAndSync(null, null, TestLog.Entry(3, 1, 0), TestLog.Entry(4, 1, 1));
 
