@@ -26,6 +26,9 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
     /// <summary>How old the report of a clock may be when log time jumps to it.</summary>
     private const int OldestReportMs = 10_000;
 
+    /// <summary>When a leader last appended a command, in simulated microseconds.</summary>
+    private long _lastCommandAt;
+
     public void ObserveRole(SimulatedNode node, RaftCore core, ObservedServer observed, ClusterHistory history)
     {
         if (core.Role == observed.RoleSeen && (core.Role != Role.Leader || core.CurrentTerm.Value == observed.TermLed))
@@ -113,6 +116,8 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
 
         cluster.Findings.Checks++;
         observed.Lead(entry.Term);
+        long advanceMs = (cluster.Now - _lastCommandAt) * FastestPacePerThousand / 1_000_000;
+        _lastCommandAt = cluster.Now;
         long latest = start.StampMs + ((cluster.Now - start.At) * FastestPacePerThousand / 1_000_000)
             + cluster.Plan.Replica.TickMilliseconds;
         bool follows = observed.Leader!.IsInTime(entry.Time.Milliseconds, observed.TickBeforeMs, observed.TickMs)
@@ -122,9 +127,10 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
             return;
         }
 
-        // The leader may have added a configuration to its log since the jump.
+        // Only the next command shows a jump. Since the jump, log time may have advanced at its
+        // highest speed, and the leader may have added a configuration to its log.
         long timeMs = entry.Time.Milliseconds;
-        if (!observed.Given.Configurations.Any(given => HasMajorityReached(given.Membership, timeMs)))
+        if (!observed.Given.Configurations.Any(given => HasMajorityReached(given.Membership, timeMs - advanceMs)))
         {
             cluster.Findings.Report(
                 "I18", $"the log times of leader {observed.Server} do not follow its clock: {entry.Position} has {entry.Time}, "
