@@ -52,9 +52,16 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
         "the cluster did not respond, or refused the request",
         NeedsPerson: false);
 
+    /// <summary>A login or a certificate was refused. A node never ends with this code.</summary>
+    public static readonly ExitCode AccessRefused = new(
+        7,
+        "access-refused",
+        "the login was refused, a permission is missing, or the certificate of the node is not trusted",
+        NeedsPerson: true);
+
     /// <summary>All exit codes, ascending.</summary>
     public static IReadOnlyList<ExitCode> All { get; } =
-        [Ok, Defect, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused];
+        [Ok, Defect, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused];
 
     /// <summary>
     /// The meaning of a code, or null if RaftMQ does not define it (128 + n: ended by signal n).

@@ -12,12 +12,8 @@ internal static class BackupCommand
 {
     public static Command Build()
     {
-        var from = new Option<string>("--from")
-        {
-            Description = "Client address of any node of the cluster.",
-            Required = true,
-            HelpName = "URL",
-        };
+        Option<Uri> from = SharedOptions.Url("--from");
+        from.Required = true;
         var file = new Argument<string>("FILE")
         {
             Description = "The backup file to create. An existing file is not overwritten.",
@@ -27,21 +23,14 @@ internal static class BackupCommand
         {
             from, file,
         };
-        command.SetAction(
-            (arguments, cancellation) =>
-                RunAsync(arguments.GetRequiredValue(from), arguments.GetRequiredValue(file), cancellation));
+        var login = new LoginOptions(command);
+        command.SetAction((arguments, cancellation) =>
+            RunAsync(arguments.GetRequiredValue(from), login.Read(arguments), arguments.GetRequiredValue(file), cancellation));
         return command;
     }
 
-    private static async Task<int> RunAsync(string from, string path, CancellationToken cancellation)
+    private static async Task<int> RunAsync(Uri url, ClientCredentials credentials, string path, CancellationToken cancellation)
     {
-        bool isUrl = Uri.TryCreate(from, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
-        if (!isUrl)
-        {
-            throw new CommandFailedException(
-                ExitCode.Configuration, $"--from takes the address of a node, such as http://127.0.0.1:8081, not \"{from}\"");
-        }
-
         if (File.Exists(path) || Directory.Exists(path))
         {
             throw new CommandFailedException(
@@ -49,7 +38,7 @@ internal static class BackupCommand
         }
 
         using UnfinishedFile file = Begin(path);
-        using var download = new BackupDownload(url!);
+        using var download = new BackupDownload(url, credentials);
         try
         {
             long bytes = await download.ToAsync(file.Content, cancellation);

@@ -36,14 +36,13 @@ internal static class ClusterCommand
         var json = new Option<bool>("--json") { Description = "Print one JSON document." };
         var command = new CommandWithExample(
             "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081") { url, json };
-        command.SetAction((arguments, cancellation) => RunAsync(arguments, url, async cluster =>
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             ClusterSearch.Found found = await cluster.FindAsync(cancellation);
             await Console.Out.WriteLineAsync(
                 arguments.GetValue(json) ? Json(found.Report, ClusterReportJson.Default.ClusterReport)
                 : ClusterText.Table(found.Report, found.Unreached));
-        }));
-        return command;
+        });
     }
 
     private static CommandWithExample Add()
@@ -56,7 +55,7 @@ internal static class ClusterCommand
         var command = new CommandWithExample(
             "add", "Add a node. It becomes a voter when it has received all data.",
             "raftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { node, client, peer, url, wait };
-        command.SetAction((arguments, cancellation) => RunAsync(arguments, url, async cluster =>
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             uint newcomer = arguments.GetValue(node);
             await cluster.SendAsync(
@@ -65,8 +64,7 @@ internal static class ClusterCommand
                 report =>
                     ClusterText.Arrival(report, newcomer, HowToStart), arguments.GetValue(wait), cancellation,
                     undo: $"raftmq cluster remove {newcomer}");
-        }));
-        return command;
+        });
     }
 
     private static CommandWithExample Remove()
@@ -76,15 +74,14 @@ internal static class ClusterCommand
         Argument<uint> node = SharedOptions.Node("NODE", "The node to remove.");
         var command = new CommandWithExample(
             "remove", "Remove a node. You can stop it afterwards.", "raftmq cluster remove 4") { node, url, wait };
-        command.SetAction((arguments, cancellation) => RunAsync(arguments, url, async cluster =>
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             uint leaves = arguments.GetValue(node);
             string done = ClusterText.Removed(await cluster.ReportAsync(arguments.GetValue(wait), cancellation), leaves);
             await cluster.SendAsync(HttpMethod.Delete, $"members/{leaves}", null, arguments.GetValue(wait), cancellation);
             await cluster.UntilAsync(
                 report => ClusterText.Departure(report, leaves), arguments.GetValue(wait), cancellation, done);
-        }));
-        return command;
+        });
     }
 
     private static CommandWithExample Replace()
@@ -98,7 +95,7 @@ internal static class ClusterCommand
         var command = new CommandWithExample(
             "replace", "Replace a node by a new one, when the new one has received all data.",
             "raftmq cluster replace 2 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { old, node, client, peer, url, wait };
-        command.SetAction((arguments, cancellation) => RunAsync(arguments, url, async cluster =>
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             (uint leaves, uint newcomer) = (arguments.GetValue(old), arguments.GetValue(node));
             ChangeFields fields = FieldsOf(arguments, client, peer) with { Replaces = leaves };
@@ -110,8 +107,7 @@ internal static class ClusterCommand
                     ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
                     arguments.GetValue(wait), cancellation, done,
                 undo: $"raftmq cluster remove {newcomer}");
-        }));
-        return command;
+        });
     }
 
     private static CommandWithExample Move()
@@ -123,7 +119,7 @@ internal static class ClusterCommand
         var command = new CommandWithExample(
             "move", "Change the addresses of a node. They are valid from its next start.",
             "raftmq cluster move 2 --client 127.0.0.1:9082 --peer 127.0.0.1:9002") { node, client, peer, url };
-        command.SetAction((arguments, cancellation) => RunAsync(arguments, url, async cluster =>
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             uint moves = arguments.GetValue(node);
             await cluster.SendAsync(
@@ -132,8 +128,7 @@ internal static class ClusterCommand
             await Console.Out.WriteLineAsync(
                 $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
                 + $"{arguments.GetValue(peer)}");
-        }));
-        return command;
+        });
     }
 
     private static CommandWithExample Transfer()
@@ -143,14 +138,13 @@ internal static class ClusterCommand
         node.Arity = ArgumentArity.ZeroOrOne;
         var command = new CommandWithExample(
             "transfer", "Transfer leadership to another node.", "raftmq cluster transfer 2") { node, url };
-        command.SetAction((arguments, cancellation) => RunAsync(arguments, url, async cluster =>
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             await cluster.TransferAsync(
                 arguments.GetResult(node) is { Tokens.Count: > 0 } ? arguments.GetValue(node) : null, cancellation);
             ClusterReport report = await cluster.ReportAsync(cancellation);
             await Console.Out.WriteLineAsync(report.Leader is { } leader ? $"node {leader} leads" : "another node leads");
-        }));
-        return command;
+        });
     }
 
     private static CommandWithExample Limits()
@@ -161,21 +155,27 @@ internal static class ClusterCommand
         var command = new CommandWithExample(
             "limits", "Show or change the limits of the cluster.",
             "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set, url, json };
-        command.SetAction((arguments, cancellation) => RunAsync(arguments, url, async cluster =>
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             Dictionary<string, long> limits = await cluster.LimitsAsync(arguments.GetValue(set) ?? [], cancellation);
             await Console.Out.WriteLineAsync(
                 arguments.GetValue(json) ? Json(limits, ChangeFieldsJson.Default.DictionaryStringInt64)
                 : ClusterText.Limits(limits));
-        }));
-        return command;
+        });
     }
 
-    private static async Task<int> RunAsync(ParseResult arguments, Option<Uri> url, Func<ClusterClient, Task> act)
+    /// <summary>Adds the options for the login, and says what the command does.</summary>
+    private static CommandWithExample Runs(
+        CommandWithExample command, Option<Uri> url, Func<ClusterClient, ParseResult, CancellationToken, Task> act)
     {
-        using var cluster = new ClusterClient(arguments.GetRequiredValue(url));
-        await act(cluster);
-        return ExitCode.Ok.Value;
+        var login = new LoginOptions(command);
+        command.SetAction(async (arguments, cancellation) =>
+        {
+            using var cluster = new ClusterClient(arguments.GetRequiredValue(url), login.Read(arguments));
+            await act(cluster, arguments, cancellation);
+            return ExitCode.Ok.Value;
+        });
+        return command;
     }
 
     private static ChangeFields FieldsOf(ParseResult arguments, Option<string> client, Option<string> peer)

@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands.Queues;
+using RaftMQ.Server.Commands.Users;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Commands;
@@ -29,6 +30,8 @@ internal static class CommandLine
         root.Add(BindCommand.Build());
         root.Add(PolicyCommand.Build());
         root.Add(VirtualHostCommand.Build());
+        root.Add(UserCommand.Build());
+        root.Add(TokenCommand.Build());
         root.Add(PublishCommand.Build());
         root.Add(ReceiveCommand.Build());
         root.Add(PeekCommand.Build());

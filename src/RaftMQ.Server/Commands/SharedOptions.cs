@@ -87,11 +87,19 @@ internal static class SharedOptions
     };
 
     /// <summary><c>--url URL</c></summary>
-    public static Option<Uri> Url() => new("--url")
+    public static Option<Uri> Url()
+    {
+        Option<Uri> url = Url("--url");
+        url.DefaultValueFactory = _ => new Uri("http://127.0.0.1:8080");
+        return url;
+    }
+
+    /// <summary>The address of a node, without a default.</summary>
+    /// <param name="name">The name of the option.</param>
+    public static Option<Uri> Url(string name) => new(name)
     {
         Description = "Client address of any node of the cluster.",
         HelpName = "URL",
-        DefaultValueFactory = _ => new Uri("http://127.0.0.1:8080"),
         CustomParser = result =>
         {
             try
@@ -100,7 +108,7 @@ internal static class SharedOptions
             }
             catch (FormatException wrong)
             {
-                result.AddError($"--url: {wrong.Message}");
+                result.AddError($"{name}: {wrong.Message}");
                 return null;
             }
         },

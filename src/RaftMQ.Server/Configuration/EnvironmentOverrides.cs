@@ -1,4 +1,5 @@
 using System.Collections;
+using RaftMQ.Server.Operation.Login;
 
 namespace RaftMQ.Server.Configuration;
 
@@ -31,6 +32,11 @@ internal static class EnvironmentOverrides
             }
 
             Setting? setting = Settings.All.FirstOrDefault(each => each.Variable == name);
+            if (setting is null && ClientVariables.All.Contains(name))
+            {
+                continue;
+            }
+
             if (setting is null)
             {
                 string nearest = ConfigurationKeys.Nearest(name, Settings.All.Select(each => each.Variable));

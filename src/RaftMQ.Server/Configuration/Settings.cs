@@ -68,8 +68,11 @@ internal static class Settings
     public static HostPort PeerAddress(string text) => HostPort.ParseReachable(text, ExamplePeerPort);
 
     /// <summary>Reads the address of a node of a running cluster.</summary>
-    public static Uri Url(string text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
-        ? url
+    public static Uri Url(string text) =>
+        text.Contains('@') ? throw new FormatException(
+            "an address must not contain a user or a password, because others can see it; commands take --user NAME and "
+            + "RAFTMQ_PASSWORD")
+        : Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? url
         : throw new FormatException(
             $"\"{text}\" is not the address of a node; write it as http://host:port, for example "
             + $"http://10.0.0.1:{ExampleClientPort}");

@@ -12,13 +12,11 @@ namespace RaftMQ.Server.Operation;
 /// limited.
 /// </summary>
 /// <param name="node">The client address of the node.</param>
-internal sealed class BackupDownload(Uri node) : IDisposable
+/// <param name="credentials">The login.</param>
+internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : IDisposable
 {
     private const int PieceBytes = 256 * 1024;
     private const int MaxAnswerCharacters = 500;
-
-    /// <summary>The maximum time for a connection.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The maximum time for the first answer. The node answers it at once.</summary>
     private static readonly TimeSpan FirstAnswerTimeout = TimeSpan.FromSeconds(5);
@@ -29,9 +27,7 @@ internal sealed class BackupDownload(Uri node) : IDisposable
     /// </summary>
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(70);
 
-    private readonly HttpClient _http = new(
-        new SocketsHttpHandler { UseProxy = false, ConnectTimeout = ConnectTimeout })
-    { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = credentials.CreateClient(node);
 
     /// <summary>Writes the backup to a file.</summary>
     /// <returns>Its size in bytes.</returns>
@@ -113,11 +109,11 @@ internal sealed class BackupDownload(Uri node) : IDisposable
         {
             throw Refused(limit.IsCancellationRequested
                 ? $"has sent nothing for {timeout.TotalSeconds} s; name another node with --from"
-                : $"accepts no connection within {ConnectTimeout.TotalSeconds} s; name another node with --from");
+                : $"cannot be asked: {ConnectionText.TimeoutOf(node)}; name another node with --from");
         }
         catch (HttpRequestException failure)
         {
-            throw Refused($"cannot be asked: {ClusterSearch.Words(failure)}");
+            throw Refused($"cannot be asked: {ConnectionText.Of(failure, node, credentials)}");
         }
         catch (IOException failure)
         {

@@ -37,8 +37,9 @@ internal sealed class ClusterClient : IDisposable
 
     /// <summary>Creates a client for the cluster of a node.</summary>
     /// <param name="url">The client address of the node.</param>
-    public ClusterClient(Uri url)
-        : this([url], "name another node with --url")
+    /// <param name="credentials">The login; by default there is none.</param>
+    public ClusterClient(Uri url, ClientCredentials? credentials = null)
+        : this([url], "name another node with --url", credentials: credentials)
     {
     }
 
@@ -46,10 +47,12 @@ internal sealed class ClusterClient : IDisposable
     /// <param name="urls">Their client addresses, in the order in which they are tried.</param>
     /// <param name="advice">What the user can do if none of them answers.</param>
     /// <param name="say">Gets lines of progress; by default they go to standard error.</param>
-    public ClusterClient(IReadOnlyList<Uri> urls, string advice, Action<string>? say = null)
+    /// <param name="credentials">The login; by default there is none.</param>
+    public ClusterClient(
+        IReadOnlyList<Uri> urls, string advice, Action<string>? say = null, ClientCredentials? credentials = null)
     {
         _print = say ?? Console.Error.WriteLine;
-        _search = new ClusterSearch(urls, advice, _print);
+        _search = new ClusterSearch(urls, advice, _print, credentials ?? ClientCredentials.None);
     }
 
     /// <summary>
@@ -237,7 +240,7 @@ internal sealed class ClusterClient : IDisposable
         {
             return await ReportAsync(cancellation);
         }
-        catch (CommandFailedException)
+        catch (CommandFailedException gone) when (!gone.ExitCode.NeedsPerson)
         {
             // No node answers now. The wait has its own limit.
             return null;
@@ -254,7 +257,7 @@ internal sealed class ClusterClient : IDisposable
         ClusterSearch.Found found = await _search.FindAsync(cancellation);
         if (unreached.IsExhausted(found))
         {
-            throw new CommandFailedException(ExitCode.ClusterRefused, $"node {found.Report.Leader} leads, but {found.Unreached}");
+            throw new CommandFailedException(found.ExitCode, $"node {found.Report.Leader} leads, but {found.Unreached}");
         }
 
         if (isSo is not null && found.Report.Leader != found.Report.Node)
@@ -295,7 +298,7 @@ internal sealed class ClusterClient : IDisposable
         {
             return await _search.AskAsync(request, cancellation);
         }
-        catch (CommandFailedException gone)
+        catch (CommandFailedException gone) when (!gone.ExitCode.NeedsPerson)
         {
             return (null, gone.Message);
         }

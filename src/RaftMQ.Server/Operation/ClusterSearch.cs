@@ -16,9 +16,6 @@ internal sealed class ClusterSearch : IDisposable
     /// <summary>A report with the maximum number of members is much smaller.</summary>
     private const int MaxAnswerBytes = 1024 * 1024;
 
-    /// <summary>The maximum time for a connection.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>The maximum time for a report. A node sends it at once.</summary>
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
 
@@ -32,16 +29,14 @@ internal sealed class ClusterSearch : IDisposable
     private readonly string _advice;
     private readonly Action<string> _onOtherCluster;
     private readonly HashSet<Uri> _otherClusters = [];
-    private readonly HttpClient _http = new(new SocketsHttpHandler
-    {
-        AllowAutoRedirect = false,
-        UseProxy = false,
-        ConnectTimeout = ConnectTimeout,
-    })
-    {
-        Timeout = Timeout.InfiniteTimeSpan,
-        MaxResponseContentBufferSize = MaxAnswerBytes,
-    };
+    private readonly ClientCredentials _credentials;
+    private readonly HttpClient _http;
+
+    /// <summary>
+    /// The nodes that refused the login after another node had accepted it. They are not asked
+    /// again, because a node counts failed logins.
+    /// </summary>
+    private readonly Dictionary<Uri, CommandFailedException> _refusals = [];
 
     /// <summary>The members in the last report. They are asked if the given node is down.</summary>
     private Uri[] _known;
@@ -54,16 +49,23 @@ internal sealed class ClusterSearch : IDisposable
     /// <summary>The id of the cluster; null while it is unknown.</summary>
     private string? _cluster;
 
+    /// <summary>Whether a node has accepted the login.</summary>
+    private bool _isLoggedIn;
+
     /// <summary>Creates a search in the cluster of some nodes.</summary>
     /// <param name="urls">Their client addresses, in the order in which they are tried.</param>
     /// <param name="advice">What the user can do if none of them answers.</param>
     /// <param name="onOtherCluster">Called once for each node of another cluster.</param>
-    public ClusterSearch(IReadOnlyList<Uri> urls, string advice, Action<string> onOtherCluster)
+    /// <param name="credentials">The login.</param>
+    public ClusterSearch(IReadOnlyList<Uri> urls, string advice, Action<string> onOtherCluster, ClientCredentials credentials)
     {
         _known = [.. urls.Select(url => new Uri(url, "/v1/cluster"))];
         _url = _last = _known[0];
         _advice = advice;
         _onOtherCluster = onOtherCluster;
+        _credentials = credentials;
+        _http = credentials.CreateClient(_url);
+        _http.MaxResponseContentBufferSize = MaxAnswerBytes;
     }
 
     /// <summary>
@@ -85,7 +87,7 @@ internal sealed class ClusterSearch : IDisposable
         var next = new Queue<Uri>([_last, _url, .. _known]);
         while (next.TryDequeue(out Uri? url))
         {
-            if (!asked.Add(url))
+            if (!asked.Add(url) || _refusals.ContainsKey(url))
             {
                 continue;
             }
@@ -96,7 +98,7 @@ internal sealed class ClusterSearch : IDisposable
                     : "does not lead, and another";
                 Awaited = second is null ? null : $"node {second.Report.Node} {who} does not answer at {AuthorityOf(url)}";
                 (ClusterReport report, Uri[] members) = await GetAsync(url, cancellation);
-                Awaited = null;
+                (Awaited, _isLoggedIn) = (null, true);
                 if (Validate(report, url) is { } problem)
                 {
                     failures[url] = problem;
@@ -116,20 +118,19 @@ internal sealed class ClusterSearch : IDisposable
                 second ??= found;
                 Array.ForEach([.. members.OrderByDescending(member => member == leader)], next.Enqueue);
             }
-            catch (CommandFailedException gone)
+            catch (CommandFailedException gone) when (!gone.ExitCode.NeedsPerson)
             {
                 (failures[url], Awaited) = (gone.Message, null);
             }
+            catch (CommandFailedException refused) when (_isLoggedIn)
+            {
+                (_refusals[url], Awaited) = (refused, null);
+            }
         }
 
-        if (second is null)
-        {
-            throw new CommandFailedException(ExitCode.ClusterRefused, $"{failures[_url]}; {_advice}");
-        }
-
-        return second.Leader is not null && failures.TryGetValue(second.Leader, out string? why)
-            ? second with { Unreached = $"{why}; {AdviceFor(second.Report)}" }
-            : second;
+        return second is not null ? WithoutLeader(second, failures)
+            : throw _refusals.Values.FirstOrDefault()
+                ?? new CommandFailedException(ExitCode.ClusterRefused, $"{failures[_url]}; {_advice}");
     }
 
     /// <summary>Sends a change to a node.</summary>
@@ -138,6 +139,14 @@ internal sealed class ClusterSearch : IDisposable
         AskAsync(request, ChangeTimeout, cancellation);
 
     public void Dispose() => _http.Dispose();
+
+    /// <summary>Adds why the leader has not answered.</summary>
+    private Found WithoutLeader(Found found, Dictionary<Uri, string> failures) =>
+        found.Leader is null ? found
+        : _refusals.TryGetValue(found.Leader, out CommandFailedException? refused)
+            ? found with { Unreached = refused.Message, ExitCode = refused.ExitCode }
+        : failures.TryGetValue(found.Leader, out string? why) ? found with { Unreached = $"{why}; {AdviceFor(found.Report)}" }
+        : found;
 
     private async Task<(HttpStatusCode Status, string Text)> AskAsync(
         HttpRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
@@ -152,9 +161,9 @@ internal sealed class ClusterSearch : IDisposable
         catch (Exception failure) when (
             failure is HttpRequestException || (failure is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            string words = failure is HttpRequestException spoken ? Words(spoken)
+            string words = failure is HttpRequestException spoken ? ConnectionText.Of(spoken, _url, _credentials)
                 : limit.IsCancellationRequested ? $"no answer within {timeout.TotalSeconds} s"
-                : $"it accepts no connection within {ConnectTimeout.TotalSeconds} s";
+                : ConnectionText.TimeoutOf(_url);
             throw new CommandFailedException(
                 ExitCode.ClusterRefused, $"{AuthorityOf(request.RequestUri!)} cannot be asked: {words}");
         }
@@ -203,19 +212,10 @@ internal sealed class ClusterSearch : IDisposable
     /// <summary>
     /// Asking another member does not help. The user must correct the leader's address.
     /// </summary>
-    private static string AdviceFor(ClusterReport report) =>
+    private string AdviceFor(ClusterReport report) =>
         $"if node {report.Leader} has moved, tell the cluster its new addresses: "
-        + $"raftmq cluster move {report.Leader} --client HOST:PORT --peer HOST:PORT, with --url http:// and the new client "
-            + "address";
-
-    public static string Words(HttpRequestException failure) => failure switch
-    {
-        { HttpRequestError: HttpRequestError.SecureConnectionError } => "nodes speak plain http, and this is https",
-        { HttpRequestError: HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse } =>
-            "what listens there does not answer as a node does; is it the address for clients?",
-        { InnerException: IOException } => "the connection ended without an answer; is it the address for clients?",
-        _ => failure.Message.TrimEnd('.'),
-    };
+        + $"raftmq cluster move {report.Leader} --client HOST:PORT --peer HOST:PORT, with --url {_url.Scheme}:// and the new "
+        + "client address";
 
     private static string AuthorityOf(Uri url) => url.GetLeftPart(UriPartial.Authority);
 
@@ -229,5 +229,8 @@ internal sealed class ClusterSearch : IDisposable
         /// Why the leader could not be reached; null if it was, or if there is none.
         /// </summary>
         public string? Unreached { get; init; }
+
+        /// <summary>The exit code of a command that fails for this reason.</summary>
+        public ExitCode ExitCode { get; init; } = ExitCode.ClusterRefused;
     }
 }

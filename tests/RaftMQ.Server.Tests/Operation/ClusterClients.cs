@@ -152,7 +152,7 @@ public sealed class ClusterClients : IAsyncLifetime
 
     [Theory]
     [InlineData("http", "is it the address for clients?; name another")]
-    [InlineData("https", "nodes speak plain http, and this is https; name another")]
+    [InlineData("https", "if the node has no TLS, write http://; otherwise, is it the address for clients?; name another")]
     public async Task A_port_that_does_not_speak_HTTP_is_reported(string scheme, string words)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

@@ -32,9 +32,10 @@ internal static class ApiCommand
             command.Add(host);
         }
 
+        var login = new LoginOptions(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            using var api = new ApiClient(arguments.GetRequiredValue(url), Console.Error.WriteLine)
+            using var api = new ApiClient(arguments.GetRequiredValue(url), login.Read(arguments), Console.Error.WriteLine)
             {
                 VirtualHost = inVirtualHost ? arguments.GetValue(host) : null,
             };

@@ -12,12 +12,10 @@ namespace RaftMQ.Server.Operation.Api;
 /// during an election.
 /// </summary>
 /// <param name="url">The client address of the node.</param>
+/// <param name="credentials">The login.</param>
 /// <param name="print">Gets a line when a request is repeated.</param>
-internal sealed class ApiClient(Uri url, Action<string> print) : IDisposable
+internal sealed class ApiClient(Uri url, ClientCredentials credentials, Action<string> print) : IDisposable
 {
-    /// <summary>The maximum time for a connection.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>
     /// The maximum time for an answer. A purge of many messages takes the longest.
     /// </summary>
@@ -26,10 +24,7 @@ internal sealed class ApiClient(Uri url, Action<string> print) : IDisposable
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly string _node = url.GetLeftPart(UriPartial.Authority);
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, ConnectTimeout = ConnectTimeout })
-    {
-        Timeout = Timeout.InfiniteTimeSpan,
-    };
+    private readonly HttpClient _http = credentials.CreateClient(url);
 
     /// <summary>Whether the node has been reached before. If not, waiting does not help.</summary>
     private bool _hasAnswered;
@@ -55,6 +50,7 @@ internal sealed class ApiClient(Uri url, Action<string> print) : IDisposable
     public async Task<ApiReply> AskAsync(ApiRequest request, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
+        bool followsUnknown = false;
         for (bool isFirst = true; ; isFirst = false)
         {
             ApiReply reply = await TryAsync(request, cancellation);
@@ -62,9 +58,10 @@ internal sealed class ApiClient(Uri url, Action<string> print) : IDisposable
                 || (reply.Kind == ReplyKind.Unknown && request.IsRepeatable);
             if (!helps || !_hasAnswered || Stopwatch.GetElapsedTime(began) + RetryInterval > Patience)
             {
-                return reply;
+                return reply with { FollowsUnknown = followsUnknown };
             }
 
+            followsUnknown |= reply.Kind == ReplyKind.Unknown;
             if (isFirst)
             {
                 print($"{reply.Problem} ; repeating it for {Patience.TotalSeconds} s at most");
@@ -73,6 +70,10 @@ internal sealed class ApiClient(Uri url, Action<string> print) : IDisposable
             await Task.Delay(RetryInterval, cancellation);
         }
     }
+
+    /// <summary>Requires that a new password or token may be sent or received.</summary>
+    /// <exception cref="CommandFailedException">Other machines could read it.</exception>
+    public void RequirePrivate() => credentials.RequirePrivate(url);
 
     public void Dispose() => _http.Dispose();
 
@@ -88,17 +89,23 @@ internal sealed class ApiClient(Uri url, Action<string> print) : IDisposable
             byte[] body = await answer.Content.ReadAsByteArrayAsync(limit.Token);
             return ApiReply.Of(answer.StatusCode, answer.Headers.RetryAfter is not null, ApiJson.Parse(body), _node);
         }
+        catch (CommandFailedException refused)
+        {
+            return new ApiReply(ReplyKind.Refused, default, refused.Message) { ExitCode = refused.ExitCode };
+        }
         catch (HttpRequestException failure)
         {
             bool wasSent = failure.HttpRequestError
-                is not (HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError);
-            return NoAnswer(wasSent, wasSent && _hasAnswered ? "the connection ended early" : ClusterSearch.Words(failure));
+                is not (HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
+                    or HttpRequestError.SecureConnectionError);
+            return NoAnswer(
+                wasSent, wasSent && _hasAnswered ? "the connection ended early" : ConnectionText.Of(failure, url, credentials));
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return limit.IsCancellationRequested
                 ? NoAnswer(wasSent: true, $"no answer within {AnswerTimeout.TotalSeconds} s")
-                : NoAnswer(wasSent: false, $"it accepts no connection within {ConnectTimeout.TotalSeconds} s");
+                : NoAnswer(wasSent: false, ConnectionText.TimeoutOf(url));
         }
     }
 

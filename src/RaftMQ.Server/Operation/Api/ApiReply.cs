@@ -18,6 +18,15 @@ internal sealed record ApiReply(ReplyKind Kind, JsonElement Json, string Problem
     /// <summary>Whether something that the path of the request names does not exist.</summary>
     public bool IsMissing { get; private init; }
 
+    /// <summary>Whether an earlier attempt may have been carried out.</summary>
+    public bool FollowsUnknown { get; init; }
+
+    /// <summary>Whether it has failed, but this or an earlier attempt may have an effect.</summary>
+    public bool IsUncertain => Kind == ReplyKind.Unknown || (Kind != ReplyKind.Done && FollowsUnknown);
+
+    /// <summary>The exit code if the request was not carried out.</summary>
+    public ExitCode ExitCode { get; init; } = ExitCode.ClusterRefused;
+
     /// <summary>A list in the body; empty if there is none.</summary>
     public IEnumerable<JsonElement> Items(string name) =>
         Json.ValueKind == JsonValueKind.Object && Json.TryGetProperty(name, out JsonElement items) ? items.EnumerateArray() : [];
@@ -26,7 +35,7 @@ internal sealed record ApiReply(ReplyKind Kind, JsonElement Json, string Problem
     /// <exception cref="CommandFailedException">The request was not carried out, or that is
     /// unknown.</exception>
     public JsonElement Required() =>
-        Kind == ReplyKind.Done ? Json : throw new CommandFailedException(ExitCode.ClusterRefused, Problem);
+        Kind == ReplyKind.Done ? Json : throw new CommandFailedException(ExitCode, Problem);
 
     /// <summary>Reads an answer.</summary>
     /// <param name="status">Its status.</param>

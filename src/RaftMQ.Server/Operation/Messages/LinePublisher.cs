@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using RaftMQ.Contracts;
 using RaftMQ.Server.Commands;
 using RaftMQ.Server.Operation.Api;
 
@@ -38,7 +37,7 @@ internal sealed class LinePublisher(ApiClient api, string path, JsonObject prope
             ApiReply reply = await api.AskAsync(request, CancellationToken.None);
             if (new BatchResult(reply, Lines + 1, batch.Count).Problem is { } problem)
             {
-                throw new CommandFailedException(ExitCode.ClusterRefused, problem);
+                throw new CommandFailedException(reply.ExitCode, problem);
             }
 
             Lines += batch.Count;
