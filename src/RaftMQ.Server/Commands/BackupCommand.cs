@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Backups;
 using RaftMQ.Server.Operation;
 
 namespace RaftMQ.Server.Commands;
@@ -18,18 +19,29 @@ internal static class BackupCommand
         {
             Description = "The backup file to create. An existing file is not overwritten.",
         };
+        var encrypt = new Option<bool>("--encrypt") { Description = "Encrypt the file with a passphrase." };
+        Option<string> passphraseFile = PassphraseSource.Option();
         var command = new CommandWithExample(
             "backup", "Back up a running cluster to a file.", "raftmq backup --from http://127.0.0.1:8081 orders.backup")
         {
-            from, file,
+            from, file, encrypt, passphraseFile,
         };
         var login = new LoginOptions(command);
-        command.SetAction((arguments, cancellation) =>
-            RunAsync(arguments.GetRequiredValue(from), login.Read(arguments), arguments.GetRequiredValue(file), cancellation));
+        command.SetAction((arguments, cancellation) => RunAsync(
+            arguments.GetRequiredValue(from), login.Read(arguments), arguments.GetRequiredValue(file),
+            PassphraseFor(arguments.GetValue(encrypt), new PassphraseSource(arguments.GetValue(passphraseFile))), cancellation));
         return command;
     }
 
-    private static async Task<int> RunAsync(Uri url, ClientCredentials credentials, string path, CancellationToken cancellation)
+    /// <summary>A user who gives a passphrase must not get a file in plain text.</summary>
+    private static PassphraseSource? PassphraseFor(bool isEncrypted, PassphraseSource source) =>
+        isEncrypted ? source
+        : source.GivenBy is null ? null
+        : throw new CommandFailedException(
+            ExitCode.Configuration, $"{source.GivenBy} gives a passphrase, but --encrypt is missing; use both or neither");
+
+    private static async Task<int> RunAsync(
+        Uri url, ClientCredentials credentials, string path, PassphraseSource? source, CancellationToken cancellation)
     {
         if (File.Exists(path) || Directory.Exists(path))
         {
@@ -37,13 +49,16 @@ internal static class BackupCommand
                 ExitCode.Configuration, $"{path} exists, and a backup never replaces a file; give it another name");
         }
 
+        string? passphrase = source?.ReadNew();
         using UnfinishedFile file = Begin(path);
         using var download = new BackupDownload(url, credentials);
         try
         {
-            long bytes = await download.ToAsync(file.Content, cancellation);
+            long bytes = passphrase is null ? await download.ToAsync(file.Content, cancellation)
+                : await BackupEncryption.WriteAsync(file.Content, passphrase, plain => download.ToAsync(plain, cancellation));
             file.Finish();
-            Console.WriteLine($"{path}: {bytes:N0} bytes; to restore it: raftmq restore {path} --data DIR");
+            string kind = passphrase is null ? "" : ", encrypted";
+            Console.WriteLine($"{path}: {bytes:N0} bytes{kind}; to restore it: raftmq restore {path} --data DIR");
             return ExitCode.Ok.Value;
         }
         catch (CommandFailedException refused)

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Disk;
+using RaftMQ.Server.Backups;
 using RaftMQ.Server.Inspection;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Identity;
@@ -32,14 +33,16 @@ internal static class RestoreCommand
         client.DefaultValueFactory = _ => "127.0.0.1:8081";
         Option<string> peer = SharedOptions.Peer("Address of the node for other nodes.");
         peer.DefaultValueFactory = _ => "127.0.0.1:7001";
+        Option<string> passphraseFile = PassphraseSource.Option();
         var command = new CommandWithExample(
             "restore", "Make a new cluster of one node from a backup.", "raftmq restore orders.backup --data node1/data")
         {
-            file, data, node, client, peer,
+            file, data, node, client, peer, passphraseFile,
         };
         command.SetAction(arguments => Run(
             arguments.GetRequiredValue(file),
             arguments.GetRequiredValue(data),
+            new PassphraseSource(arguments.GetValue(passphraseFile)),
             Validated(
                 new Member(
                     new NodeId((uint)(arguments.GetValue(node) ?? 1)), 0, arguments.GetRequiredValue(peer),
@@ -54,16 +57,14 @@ internal static class RestoreCommand
         return member;
     }
 
-    private static int Run(string path, string data, Member member)
+    private static int Run(string path, string data, PassphraseSource passphrase, Member member)
     {
         try
         {
-            using FileStream backup = Open(path);
-            byte[] head = new byte[BackupFile.HeadBytes];
-            int count = backup.ReadAtLeast(head, head.Length, throwOnEndOfStream: false);
-            BackupFile.RequireHead(head.AsSpan(0, count));
+            using FileStream file = Open(path);
+            Stream content = ContentOf(file, passphrase);
             NewDataFolder.RequireEmpty(data);
-            (RestoredState state, ServerIdentity identity) = Fill(backup, data, member);
+            (RestoredState state, ServerIdentity identity) = Fill(file, content, data, member);
             Console.WriteLine(
                 $"{data}: {state.Machine.MessageCount:N0} messages in {state.Machine.QueueCount:N0} queues; node "
                 + $"{identity.Server.Node} of the new cluster {identity.Cluster}. "
@@ -96,24 +97,49 @@ internal static class RestoreCommand
         }
     }
 
-    private static (RestoredState State, ServerIdentity Identity) Fill(FileStream backup, string data, Member member)
+    /// <summary>Checks the header, and returns the plain text after it.</summary>
+    private static Stream ContentOf(FileStream file, PassphraseSource passphrase)
+    {
+        byte[] head = HeadOf(file);
+        if (EncryptedHead.IsEncrypted(head))
+        {
+            Stream decrypted = DecryptedBackup.Open(file, passphrase.Read);
+            BackupFile.RequireHead(HeadOf(decrypted));
+            return decrypted;
+        }
+
+        // Otherwise somebody without the passphrase could replace an encrypted backup unnoticed.
+        BackupFile.RequireHead(head);
+        return passphrase.GivenBy is null ? file : throw new FormatException(
+            $"it is not encrypted, but {passphrase.GivenBy} gives a passphrase; if you trust the file, restore it without one");
+    }
+
+    private static byte[] HeadOf(Stream backup)
+    {
+        byte[] head = new byte[BackupFile.HeadBytes];
+        return head[..backup.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
+    }
+
+    private static (RestoredState State, ServerIdentity Identity) Fill(
+        FileStream file, Stream content, string data, Member member)
     {
         using var folder = new NewDataFolder(data);
-        using ProgressLine? progress = Console.IsErrorRedirected ? null : new ProgressLine(Console.Error, TimeProvider.System);
+        using ProgressLine? progress = Console.IsErrorRedirected || !file.CanSeek ? null
+            : new ProgressLine(Console.Error, TimeProvider.System);
         (RestoredState State, ServerIdentity Identity) filled = BackupRestore.Fill(
-            folder.Files, Pieces(backup, progress), member, new WalOptions(), DrawId);
+            folder.Files, Pieces(file, content, progress), member, new WalOptions(), DrawId);
         folder.Keep();
         return filled;
     }
 
-    private static IEnumerable<ReadOnlyMemory<byte>> Pieces(FileStream backup, ProgressLine? progress)
+    private static IEnumerable<ReadOnlyMemory<byte>> Pieces(FileStream file, Stream content, ProgressLine? progress)
     {
         byte[] buffer = new byte[PieceBytes];
         int count;
-        while ((count = backup.Read(buffer)) > 0)
+        while ((count = content.Read(buffer)) > 0)
         {
             yield return buffer.AsMemory(0, count);
-            progress?.Report(new RecoveryProgress(backup.Position, backup.Length));
+            progress?.Report(new RecoveryProgress(file.Position, file.Length));
         }
     }
 

@@ -89,6 +89,7 @@ internal static partial class NodeProcess
         }
 
         IFileSystem files = OpenFolder(plan);
+        OwnerOnly.WarnIfShared(plan.DataFolder, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
         NodeOptions options = plan.Node with { MaxPoppedBytes = MemoryShares.PoppedBytes };
         ILogger nodeLogger = logs.CreateLogger("RaftMQ.Node");

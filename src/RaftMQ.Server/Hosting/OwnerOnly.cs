@@ -6,7 +6,7 @@ namespace RaftMQ.Server.Hosting;
 /// Every file that this program writes may hold messages: data, backups, logs. Only the owner can
 /// read them, whatever the mode of the folder.
 /// </summary>
-internal static class OwnerOnly
+internal static partial class OwnerOnly
 {
     private const uint GroupAndOtherBits = 0x3F;
 
@@ -19,6 +19,23 @@ internal static class OwnerOnly
         }
     }
 
+    /// <summary>
+    /// Warns if other users have access to a data folder that somebody else has created. The mode
+    /// is not changed: the folder may be a mount point, or shared with a group on purpose.
+    /// </summary>
+    public static void WarnIfShared(string folder, ILogger logger)
+    {
+        if (!OperatingSystem.IsWindows() && ((uint)File.GetUnixFileMode(folder) & GroupAndOtherBits) != 0)
+        {
+            LogShared(logger, folder);
+        }
+    }
+
     [DllImport("libc")]
     private static extern uint umask(uint mask);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "DataFolderShared",
+        Message = "other users have access to the data folder {Folder}; to prevent that, run chmod -R go-rwx on it")]
+    private static partial void LogShared(ILogger logger, string folder);
 }
