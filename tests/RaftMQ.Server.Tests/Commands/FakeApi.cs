@@ -31,6 +31,9 @@ internal sealed class FakeApi : IDisposable
     /// <summary>The <c>Idempotency-Key</c> of each request.</summary>
     public ConcurrentQueue<string?> Keys { get; } = new();
 
+    /// <summary>The <c>Authorization</c> of each request.</summary>
+    public ConcurrentQueue<string?> Logins { get; } = new();
+
     /// <summary>Prepares an answer. The last one of a request is repeated.</summary>
     public FakeApi On(string request, string json, int status = 200)
     {
@@ -64,6 +67,7 @@ internal sealed class FakeApi : IDisposable
         using var reader = new StreamReader(context.Request.InputStream, Encoding.UTF8);
         string request = $"{context.Request.HttpMethod} {context.Request.RawUrl}";
         Keys.Enqueue(context.Request.Headers["Idempotency-Key"]);
+        Logins.Enqueue(context.Request.Headers["Authorization"]);
         _requests.Enqueue($"{request} {await reader.ReadToEndAsync()}".TrimEnd());
         (int status, string json) = !_answers.TryGetValue(request, out var answers)
             ? (404, """{"title":"The path does not exist","status":404,"code":"not-found"}""")

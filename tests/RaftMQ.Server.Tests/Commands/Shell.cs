@@ -12,13 +12,14 @@ internal static class Shell
         return await EndAsync(process);
     }
 
-    public static Process Start(params string[] arguments) =>
-        Process.Start(new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "raftmq"), arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+    /// <summary>Runs the program with variables, each as <c>NAME=value</c>.</summary>
+    public static async Task<(int Code, string Output, string Error)> RunWithAsync(string[] variables, params string[] arguments)
+    {
+        using Process process = StartWith(variables, arguments);
+        return await EndAsync(process);
+    }
+
+    public static Process Start(params string[] arguments) => StartWith([], arguments);
 
     /// <summary>Waits for the end of a process and returns its output.</summary>
     public static async Task<(int Code, string Output, string Error)> EndAsync(Process process)
@@ -37,5 +38,21 @@ internal static class Shell
             process.Kill();
             throw;
         }
+    }
+
+    private static Process StartWith(string[] variables, string[] arguments)
+    {
+        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "raftmq"), arguments)
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        foreach (string[] variable in variables.Select(each => each.Split('=', 2)))
+        {
+            start.Environment[variable[0]] = variable[1];
+        }
+
+        return Process.Start(start)!;
     }
 }

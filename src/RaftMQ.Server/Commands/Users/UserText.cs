@@ -49,7 +49,8 @@ internal static class UserText
             call.Print(ApiJson.ElementOf(answer), generated);
         }
 
-        bool hasPermission = user.GetProperty("permissions").EnumerateArray()
+        // An administrator needs no permissions.
+        bool hasPermission = user.GetProperty("role").ValueEquals("admin") || user.GetProperty("permissions").EnumerateArray()
             .Any(host => Patterns.Any(field => !host.GetProperty(field).ValueEquals("")));
         if (!hasPermission)
         {

@@ -70,7 +70,8 @@ internal sealed class AccountClient(ApiClient api, CancellationToken cancellatio
 
     private Task<ApiReply> AskAsync(HttpMethod method, string path, JsonObject? body)
     {
-        var request = new ApiRequest(method, path) { Key = null };
-        return api.AskAsync(body is null ? request : request with { Body = ApiJson.Utf8(body) }, cancellation);
+        // If a connection ends, HttpClient repeats a request without content and does not say so.
+        ReadOnlyMemory<byte> content = body is null ? ReadOnlyMemory<byte>.Empty : ApiJson.Utf8(body);
+        return api.AskAsync(new ApiRequest(method, path) { Key = null, Body = content }, cancellation);
     }
 }
