@@ -17,6 +17,12 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     /// <summary>The clients of other protocols on this node.</summary>
     public ClientDirectory Clients { get; init; } = new();
 
+    /// <summary>The scheme of the client addresses of all members.</summary>
+    public string Scheme { get; init; } = Uri.UriSchemeHttp;
+
+    /// <summary>Returns the days until a certificate in force expires; null without TLS.</summary>
+    public Func<double?> CertificateDaysLeft { get; init; } = () => null;
+
     internal IQueueService Queues => queues;
 
     internal NodeOptions Options => options;

@@ -198,7 +198,7 @@ public sealed class PeerNetwork : IPeerNetwork
             }
             catch (FormatException e)
             {
-                context.Logger.InvalidAddress(node, e.Message);
+                context.Logger.InvalidAddress(node, e.Message, context.Options.Certificates is null ? "http" : "https");
             }
         }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using RaftMQ.Consensus;
+using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Transport;
 
@@ -43,6 +44,18 @@ public sealed record PeerNetworkOptions
     /// ones are closed at once. Default 64.
     /// </summary>
     public int MaxHalfOpenConnections { get; init; } = 64;
+
+    /// <summary>
+    /// How many of them may come from one address (see <see cref="ConnectionsPerAddress"/>).
+    /// Default 8.
+    /// </summary>
+    public int MaxHalfOpenConnectionsPerAddress { get; init; } = 8;
+
+    /// <summary>
+    /// Returns the certificates for a new connection, which then uses mutual TLS 1.3. Null for
+    /// clear text.
+    /// </summary>
+    public Func<PeerCertificates>? Certificates { get; init; }
 
     /// <summary>The time limits of the connections.</summary>
     public PeerTimeouts Timeouts { get; init; } = new();

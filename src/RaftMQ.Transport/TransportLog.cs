@@ -64,9 +64,9 @@ internal static partial class TransportLog
 
     [LoggerMessage(17, LogLevel.Warning,
         "cannot connect to node {Node}: {Reason}; correct its addresses: "
-        + "raftmq cluster move {Node} --client HOST:PORT --peer HOST:PORT --url http://HOST:PORT, "
+        + "raftmq cluster move {Node} --client HOST:PORT --peer HOST:PORT --url {Scheme}://HOST:PORT, "
         + "with the client address of any node after --url")]
-    public static partial void InvalidAddress(this ILogger logger, NodeId node, string reason);
+    public static partial void InvalidAddress(this ILogger logger, NodeId node, string reason, string scheme);
 
     [LoggerMessage(11, LogLevel.Critical, "an internal error ended a peer connection or the listener")]
     public static partial void InternalError(this ILogger logger, Exception error);

@@ -43,7 +43,10 @@ public sealed class ClientConnections(HttpOptions options)
     public void BeginDraining() => _draining.Cancel();
 
     /// <summary>To be put before everything else.</summary>
-    public ConnectionDelegate Bound(ConnectionDelegate next) => async connection =>
+    public ConnectionDelegate Bound(ConnectionDelegate next) => Bound(next, RefuseAsync);
+
+    /// <summary>Passes a connection over the limit to <paramref name="refuse"/>.</summary>
+    public ConnectionDelegate Bound(ConnectionDelegate next, ConnectionDelegate refuse) => async connection =>
     {
         try
         {
@@ -58,10 +61,11 @@ public sealed class ClientConnections(HttpOptions options)
             Interlocked.Decrement(ref _count);
         }
 
-        await RefuseAsync(connection);
+        await refuse(connection);
     };
 
-    private async Task RefuseAsync(ConnectionContext connection)
+    /// <summary>Answers the first request of a connection over the limit.</summary>
+    public async Task RefuseAsync(ConnectionContext connection)
     {
         using var patience = new CancellationTokenSource(HttpLimits.RefusalPatience);
         using CancellationTokenRegistration end = patience.Token.Register(() => connection.Abort());

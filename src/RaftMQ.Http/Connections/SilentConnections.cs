@@ -35,6 +35,20 @@ public sealed class SilentConnections(Func<int> max)
         }
     }
 
+    /// <summary>Counts a connection as silent until <paramref name="serve"/> has ended.</summary>
+    public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate serve)
+    {
+        LinkedListNode<ConnectionContext> place = Add(connection);
+        try
+        {
+            await serve(connection);
+        }
+        finally
+        {
+            Remove(place);
+        }
+    }
+
     private LinkedListNode<ConnectionContext> Add(ConnectionContext connection)
     {
         ConnectionContext? oldest = null;

@@ -134,7 +134,7 @@ internal sealed class ClusterEndpoints(HttpService service)
         }
         else if (result.Outcome == ChangeOutcome.NotLeader && ClientAddressOf(result.Leader) is { } leader)
         {
-            context.Response.Headers.Location = $"http://{leader}{context.Request.Path}";
+            context.Response.Headers.Location = $"{service.Scheme}://{leader}{context.Request.Path}";
             context.Response.StatusCode = StatusCodes.Status307TemporaryRedirect;
         }
         else

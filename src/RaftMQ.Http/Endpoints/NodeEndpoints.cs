@@ -62,6 +62,9 @@ internal sealed class NodeEndpoints(HttpService service)
         LimitReport[] limits = LimitReport.All(
             service.Limits, status, service.Options, service.Queues.RequestsUnderWay, service.Connections,
             service.Bodies.LargeBytes);
-        return NodeReport.Of(service.Options.Node, status, service.Version, limits);
+        return NodeReport.Of(service.Options.Node, status, service.Version, limits) with
+        {
+            CertificateDaysLeft = service.CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null,
+        };
     }
 }

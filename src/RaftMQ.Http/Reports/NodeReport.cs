@@ -70,6 +70,9 @@ internal sealed record NodeReport
     /// <summary>How often entries were made durable since the process started.</summary>
     public required long LogSyncs { get; init; }
 
+    /// <summary>Whole days until a certificate in force expires; null without TLS.</summary>
+    public int? CertificateDaysLeft { get; init; }
+
     /// <summary>The limits and how much of each is in use.</summary>
     public required IReadOnlyList<LimitReport> Limits { get; init; }
 

@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands.Queues;
+using RaftMQ.Server.Commands.Secure;
 using RaftMQ.Server.Commands.Users;
 using RaftMQ.Server.Configuration;
 
@@ -23,6 +24,7 @@ internal static class CommandLine
         help.Action = new PrintHelp((HelpAction)help.Action!);
         root.Add(DevCommand.Build());
         root.Add(ServeCommand.Build());
+        root.Add(SecureCommand.Build());
         root.Add(ClassroomCommand.Build());
         root.Add(ClusterCommand.Build());
         root.Add(QueueCommand.Build());

@@ -65,7 +65,8 @@ internal sealed class LoginOptions
         };
     }
 
-    private static AuthenticationHeaderValue? AuthorizationOfVariables() =>
+    /// <summary>The user or the token in the environment; null for neither.</summary>
+    public static AuthenticationHeaderValue? AuthorizationOfVariables() =>
         (Variable(ClientVariables.User), Variable(ClientVariables.Token)?.Trim()) switch
         {
             (not null, not null) => throw Wrong($"{ClientVariables.User} and {ClientVariables.Token} are both set; unset one"),

@@ -5,6 +5,7 @@ using RaftMQ.Node;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Logging;
+using RaftMQ.Server.Security;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Commands;
@@ -25,6 +26,11 @@ internal static partial class ServeCommand
             Description = "Client address of any node of a running cluster, which this node joins. Same as the key \"join\".",
             HelpName = "URL",
         };
+        var tlsFolder = new Option<string>("--tls-folder")
+        {
+            Description = "The folder with the certificate of this node. All ports then use TLS. Same as the key \"tls.folder\".",
+            HelpName = "DIR",
+        };
         Option<LogFormat> logFormat = SharedOptions.LogFormat();
         Option<bool> allowInsecure = SharedOptions.AllowInsecure();
         var supervised = new Option<bool>(SupervisedProcess.Option) { Hidden = true };
@@ -34,11 +40,12 @@ internal static partial class ServeCommand
             "serve", "Run one node of a cluster.",
             "raftmq serve --config node1.json\nraftmq serve --config node4.json --join http://127.0.0.1:8081")
         {
-            config, join, logFormat, allowInsecure, supervised, reference,
+            config, join, tlsFolder, logFormat, allowInsecure, supervised, reference,
         };
         command.SetAction((arguments, _) => RunAsync(
             arguments.GetRequiredValue(config),
             arguments.GetValue(join),
+            arguments.GetValue(tlsFolder),
             arguments.GetValue(logFormat),
             arguments.GetValue(allowInsecure),
             arguments.GetValue(supervised),
@@ -47,7 +54,8 @@ internal static partial class ServeCommand
     }
 
     private static async Task<int> RunAsync(
-        string config, string? join, LogFormat logFormat, bool allowInsecure, bool supervised, bool hasReferencePage)
+        string config, string? join, string? tlsFolder, LogFormat logFormat, bool allowInsecure, bool supervised,
+        bool hasReferencePage)
     {
         using ILoggerFactory logs = Logs.Create(logFormat);
         ILogger logger = logs.CreateLogger("RaftMQ.Server");
@@ -55,7 +63,7 @@ internal static partial class ServeCommand
         LoadedConfiguration loaded;
         try
         {
-            loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join);
+            loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
         }
         catch (ConfigurationException wrong)
         {
@@ -72,15 +80,18 @@ internal static partial class ServeCommand
         {
             AllowInsecure = configuration.AllowInsecure || allowInsecure,
             Http = OpenFileLimit.LimitConnections(
-                configuration.Http, OpenFileLimit.OfProcess(), logger, configuration.AmqpListen is null ? 1 : 2),
+                configuration.Http, OpenFileLimit.OfProcess(), logger,
+                (configuration.AmqpListen ?? configuration.PlainAmqpListen) is null ? 1 : 2),
         };
+        await using NodeCertificates? certificates =
+            configuration.TlsFolder is { } folder ? new NodeCertificates(folder, configuration.TlsPublicFolder, logger) : null;
         NodePlan? joining = null;
         await (supervised ? RunNodeAsync() : AddressWait.RunAsync(RunNodeAsync, logger, stop));
         return ExitCode.Ok.Value;
 
         async Task RunNodeAsync()
         {
-            NodePlan plan = await PlanAsync(configuration) with { HasReferencePage = hasReferencePage };
+            NodePlan plan = (await PlanAsync(configuration)).SecuredBy(certificates) with { HasReferencePage = hasReferencePage };
             if (configuration.Join is { } cluster)
             {
                 joining ??= await JoiningNode.AskAsync(plan, cluster, logger, stop);
@@ -109,6 +120,10 @@ internal static partial class ServeCommand
             Clients = listen.Clients,
             Amqp = listen.Amqp,
             Management = listen.Management,
+            PlainClients = listen.PlainClients,
+            PlainAmqp = listen.PlainAmqp,
+            MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
+            AllowsInsecure = configuration.AllowInsecure,
             ListenWarning = listen.Warning,
             Peers = new PeerNetworkOptions
             {

@@ -39,7 +39,7 @@ internal static class SharedOptions
     /// <summary><c>--allow-insecure</c></summary>
     public static Option<bool> AllowInsecure() => new("--allow-insecure")
     {
-        Description = "Allow addresses that other machines can reach, although there is no encryption and no password yet.",
+        Description = "Allow clear text on addresses that other machines can reach.",
     };
 
     /// <summary><c>--wait SECONDS</c></summary>

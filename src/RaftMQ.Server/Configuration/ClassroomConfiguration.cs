@@ -118,7 +118,7 @@ internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Ad
         if (host.StartsWith("https://", StringComparison.OrdinalIgnoreCase))
         {
             throw new ConfigurationException(
-                place, $"\"{text}\" asks for TLS, which RaftMQ does not speak yet; write it with http:// or without");
+                place, $"\"{text}\" asks for TLS, which `classroom` does not offer; write it with http:// or without");
         }
 
         host = host.EndsWith('/') ? host[..^1] : host;

@@ -19,6 +19,7 @@ internal static class ConfigurationRules
     public static void Check(ServeConfiguration configuration)
     {
         CheckMembers(configuration);
+        CheckTls(configuration);
         CheckTimeouts(configuration.Timeouts);
         CheckSizes(configuration);
         CheckBudgets(configuration.Budgets, configuration.Wal);
@@ -47,6 +48,15 @@ internal static class ConfigurationRules
         Require(
             ids.Contains(configuration.NodeId), "nodeId",
             $"{configuration.NodeId} is not among the members' ids: {string.Join(", ", ids)}");
+    }
+
+    private static void CheckTls(ServeConfiguration configuration)
+    {
+        bool hasTls = configuration.TlsFolder is not null;
+        const string Needs = "it needs tls.folder; set that, or remove this key";
+        Require(hasTls || configuration.TlsPublicFolder is null, "tls.publicFolder", Needs);
+        Require(hasTls || configuration.PlainClientListen is null, "plainClientListen", Needs);
+        Require(hasTls || configuration.PlainAmqpListen is null, "plainAmqpListen", Needs);
     }
 
     private static void CheckTimeouts(Timeouts timeouts)

@@ -12,6 +12,9 @@ namespace RaftMQ.Server.Configuration;
 /// </summary>
 internal sealed record ServeConfiguration
 {
+    /// <summary>The default of <see cref="MaxConnectionsPerAddress"/>.</summary>
+    public const int DefaultConnectionsPerAddress = 1_024;
+
     /// <summary>
     /// The number of this node, which is one of <see cref="Members"/>; 0 if it is not given.
     /// </summary>
@@ -47,6 +50,21 @@ internal sealed record ServeConfiguration
     /// <summary>Another address to listen on for HTTP clients, where those of RabbitMQ's management
     /// API look for it; null for none.</summary>
     public HostPort? ManagementListen { get; init; }
+
+    /// <summary>An address for HTTP without TLS, beside those with it; null for none.</summary>
+    public HostPort? PlainClientListen { get; init; }
+
+    /// <summary>An address for AMQP without TLS, beside the one with it; null for none.</summary>
+    public HostPort? PlainAmqpListen { get; init; }
+
+    /// <summary>The folder with the node certificate; null if all ports use clear text.</summary>
+    public string? TlsFolder { get; init; }
+
+    /// <summary>The folder with another certificate for the client ports, or null.</summary>
+    public string? TlsPublicFolder { get; init; }
+
+    /// <summary>The most connections of clients from one remote address.</summary>
+    public int MaxConnectionsPerAddress { get; init; } = DefaultConnectionsPerAddress;
 
     /// <summary>
     /// Whether the node may listen without encryption on an address that other machines can reach.

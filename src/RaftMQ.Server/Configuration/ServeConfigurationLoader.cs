@@ -28,17 +28,25 @@ internal static class ServeConfigurationLoader
     /// <param name="environment">The environment variables. Only those that start with
     /// <c>RAFTMQ_</c> count.</param>
     /// <param name="join">The value of <c>join</c> on the command line. It overrides both.</param>
+    /// <param name="tlsFolder">The value of <c>tls.folder</c> on the command line, too.</param>
     /// <exception cref="ConfigurationException">The configuration is invalid. The message is one
     /// line and names the file or the variable.</exception>
-    public static LoadedConfiguration Load(string path, IReadOnlyDictionary<string, string> environment, string? join = null)
+    public static LoadedConfiguration Load(
+        string path, IReadOnlyDictionary<string, string> environment, string? join = null, string? tlsFolder = null)
     {
         string name = Path.GetFileName(path);
         try
         {
             ServeConfiguration configuration = FromFile(ReadFile(path));
-            configuration = configuration with { DataFolder = RelativeTo(path, configuration.DataFolder) };
+            configuration = configuration with
+            {
+                DataFolder = RelativeTo(path, configuration.DataFolder),
+                TlsFolder = configuration.TlsFolder is { } own ? RelativeTo(path, own) : null,
+                TlsPublicFolder = configuration.TlsPublicFolder is { } other ? RelativeTo(path, other) : null,
+            };
             configuration = EnvironmentOverrides.Apply(configuration, environment, out IReadOnlyList<string> warnings);
             configuration = join is null ? configuration : configuration with { Join = UrlOf(join) };
+            configuration = configuration with { TlsFolder = tlsFolder ?? configuration.TlsFolder };
             ConfigurationRules.Check(configuration);
             return new LoadedConfiguration(configuration, warnings);
         }

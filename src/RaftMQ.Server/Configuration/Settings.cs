@@ -26,7 +26,7 @@ internal static class Settings
     /// <summary>The key of the list of members.</summary>
     public const string Members = "members";
 
-    /// <summary>The key of the data folder. It is the only path.</summary>
+    /// <summary>The key of the data folder.</summary>
     public const string DataFolder = "dataFolder";
 
     /// <summary>All settings in the order of the documentation.</summary>
@@ -40,6 +40,7 @@ internal static class Settings
         new TextSetting("amqpListen", (c, v) => c with { AmqpListen = HostPort.Parse(v, ExampleAmqpPort) }),
         new TextSetting("managementListen", (c, v) => c with { ManagementListen = HostPort.Parse(v, ExampleManagementPort) }),
         new SwitchSetting("allowInsecure", (c, v) => c with { AllowInsecure = v }),
+        .. TlsSettings(),
         .. LimitSettings(),
         .. BudgetSettings(),
         .. HttpSettings(),
@@ -80,6 +81,17 @@ internal static class Settings
     private static IEnumerable<Setting> LimitSettings() => ClusterLimits.All.Select(limit => new NumberSetting(
         LimitPrefix + ClusterLimits.NameOf(limit), ClusterLimits.RangeOf(limit).Min, ClusterLimits.RangeOf(limit).Max,
         c => c.Limits[limit], (c, v) => c with { Limits = c.Limits.With(limit, v) }));
+
+    private static IEnumerable<Setting> TlsSettings() =>
+    [
+        new TextSetting("tls.folder", (c, v) => c with { TlsFolder = NotEmpty(v) }),
+        new TextSetting("tls.publicFolder", (c, v) => c with { TlsPublicFolder = NotEmpty(v) }),
+        new TextSetting("plainClientListen", (c, v) => c with { PlainClientListen = HostPort.Parse(v, ExampleClientPort) }),
+        new TextSetting("plainAmqpListen", (c, v) => c with { PlainAmqpListen = HostPort.Parse(v, ExampleAmqpPort) }),
+        new NumberSetting(
+            "security.maxConnectionsPerAddress", 1, 1_000_000, c => c.MaxConnectionsPerAddress,
+            (c, v) => c with { MaxConnectionsPerAddress = (int)v }),
+    ];
 
     private static IEnumerable<Setting> BudgetSettings() =>
     [

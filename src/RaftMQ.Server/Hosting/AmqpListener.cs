@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using RaftMQ.Amqp;
+using RaftMQ.Http.Connections;
 using RaftMQ.Server.Commands;
 
 namespace RaftMQ.Server.Hosting;
@@ -16,13 +17,15 @@ internal sealed class AmqpListener : IAsyncDisposable
     private AmqpListener(WebApplication? app, AmqpHandler? handler) => (_app, _handler) = (app, handler);
 
     /// <summary>Starts to listen.</summary>
-    /// <param name="endPoint">The address; null for none.</param>
+    /// <param name="plan">Has the addresses, if there are any.</param>
     /// <param name="handler">Serves the connections.</param>
+    /// <param name="security">TLS and the limit for each remote address.</param>
     /// <param name="logs">The logs. They stay open when the listener ends.</param>
     /// <exception cref="CommandFailedException">The address cannot be used.</exception>
-    public static async Task<AmqpListener> StartAsync(IPEndPoint? endPoint, AmqpHandler handler, ILoggerFactory logs)
+    public static async Task<AmqpListener> StartAsync(NodePlan plan, AmqpHandler handler, PortSecurity security, ILoggerFactory logs)
     {
-        if (endPoint is null)
+        IPEndPoint[] addresses = [.. new[] { plan.Amqp, plan.PlainAmqp }.OfType<IPEndPoint>()];
+        if (addresses.Length == 0)
         {
             return new AmqpListener(null, null);
         }
@@ -33,14 +36,20 @@ internal sealed class AmqpListener : IAsyncDisposable
 
         // As in ClientListener.
         builder.Services.Configure<SocketTransportOptions>(transport => transport.UnsafePreferInlineScheduling = true);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            kestrel.Listen(endPoint, listen => listen.Run(handler.OnConnectedAsync));
-            if (ListenAddress.OtherLoopback(endPoint) is { } other)
+        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new BoundedTransport(
+            ActivatorUtilities.CreateInstance<SocketTransportFactory>(services),
+            plan.Http.MaxConnections + HttpLimits.MaxClosingConnections));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => Array.ForEach(
+            addresses, address => ListenAddress.Listen(kestrel, address, listen =>
             {
-                kestrel.Listen(other, listen => listen.Run(handler.OnConnectedAsync));
-            }
-        });
+                listen.Use(security.LimitPerAddress);
+                if (security.Tls is { } tls && ReferenceEquals(address, plan.Amqp))
+                {
+                    AmqpsOutput.Use(listen, tls);
+                }
+
+                listen.Run(handler.OnConnectedAsync);
+            })));
         WebApplication app = builder.Build();
         try
         {
@@ -50,7 +59,7 @@ internal sealed class AmqpListener : IAsyncDisposable
         catch (Exception failure) when (failure is IOException or SocketException)
         {
             await app.DisposeAsync();
-            throw ListenAddress.CannotListen(endPoint, failure);
+            throw ListenAddress.CannotListen(addresses, failure);
         }
     }
 

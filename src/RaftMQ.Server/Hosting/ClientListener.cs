@@ -35,6 +35,8 @@ internal sealed class ClientListener : IAsyncDisposable
     /// <param name="logs">The logs. They stay open when the listener ends.</param>
     /// <param name="sniffer">Sees each connection before HTTP does, or null.</param>
     /// <param name="second">Another address, or null.</param>
+    /// <param name="security">TLS and the limit for each remote address, or null.</param>
+    /// <param name="plain">An address that never has TLS, or null.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
     public static async Task<ClientListener> StartAsync(
         IPEndPoint endPoint,
@@ -42,8 +44,12 @@ internal sealed class ClientListener : IAsyncDisposable
         Action<IApplicationBuilder> use,
         ILoggerFactory logs,
         Func<ConnectionDelegate, ConnectionDelegate>? sniffer = null,
-        IPEndPoint? second = null)
+        IPEndPoint? second = null,
+        PortSecurity? security = null,
+        IPEndPoint? plain = null)
     {
+        IPEndPoint[] addresses = [.. new[] { endPoint, second, plain }.OfType<IPEndPoint>()];
+        HttpsPort? https = security?.Tls is { } tls ? new HttpsPort(connections, tls) : null;
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(logs);
         builder.Services.AddRoutingCore();
@@ -65,16 +71,12 @@ internal sealed class ClientListener : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             SetLimits(kestrel, connections.Options);
-            foreach (IPEndPoint each in second is null ? [endPoint] : new[] { endPoint, second })
+            foreach (IPEndPoint each in addresses)
             {
-                kestrel.Listen(each, Configure);
-                if (ListenAddress.OtherLoopback(each) is { } other)
-                {
-                    kestrel.Listen(other, Configure);
-                }
+                ListenAddress.Listen(kestrel, each, listen => Configure(listen, ReferenceEquals(each, plain) ? null : https));
             }
 
-            void Configure(ListenOptions listen)
+            void Configure(ListenOptions listen, HttpsPort? secure)
             {
                 listen.Protocols = HttpProtocols.Http1;
                 if (sniffer is not null)
@@ -82,6 +84,13 @@ internal sealed class ClientListener : IAsyncDisposable
                     // Before clients are counted, so that clients never block another node on the
                     // same port.
                     listen.Use(sniffer);
+                }
+
+                listen.Use(next => security?.LimitPerAddress(next) ?? next);
+                if (secure is not null)
+                {
+                    secure.Use(listen);
+                    return;
                 }
 
                 listen.Use(connections.Bound);
@@ -98,8 +107,7 @@ internal sealed class ClientListener : IAsyncDisposable
         catch (Exception failure) when (failure is IOException or SocketException)
         {
             await app.DisposeAsync();
-            bool isSecond = second is not null && failure.Message.Contains(second.ToString(), StringComparison.Ordinal);
-            throw ListenAddress.CannotListen(isSecond ? second! : endPoint, failure);
+            throw ListenAddress.CannotListen(addresses, failure);
         }
 
         return new ClientListener(

@@ -49,7 +49,7 @@ internal static partial class JoiningNode
 
     private static async Task<NodePlan> AskAgainAsync(NodePlan plan, Uri url, ClusterId mine, ILogger logger)
     {
-        using ClusterClient cluster = ClientOf(url, logger);
+        using ClusterClient cluster = ClientOf(plan, url, logger);
         using var timeout = new CancellationTokenSource(AnswerTimeout);
         ClusterReport report;
         try
@@ -82,12 +82,13 @@ internal static partial class JoiningNode
         }
     }
 
-    private static ClusterClient ClientOf(Uri url, ILogger logger) =>
-        new([url], "name another node of the cluster with --join if it does not come", text => LogHeard(logger, text));
+    private static ClusterClient ClientOf(NodePlan plan, Uri url, ILogger logger) => new(
+        [url], "name another node of the cluster with --join if it does not come", text => LogHeard(logger, text),
+        JoinCredentials.Of(plan, url));
 
     private static async Task<NodePlan?> AskFirstAsync(NodePlan plan, Uri url, ILogger logger, StopSignal stop)
     {
-        using ClusterClient cluster = ClientOf(url, logger);
+        using ClusterClient cluster = ClientOf(plan, url, logger);
         string? said = null;
         while (!stop.Requested.IsCompleted)
         {
@@ -124,8 +125,9 @@ internal static partial class JoiningNode
             ClusterReport report = await cluster.ReportAsync(CancellationToken.None);
             return report.Cluster is null ? (null, "it has not been created yet") : (Join(plan, report, url, logger), "");
         }
-        catch (CommandFailedException failure)
+        catch (CommandFailedException failure) when (failure.ExitCode != ExitCode.AccessRefused)
         {
+            // A refused login is not repeated, because the cluster would block this address.
             return (null, failure.Message);
         }
         catch (Exception odd) when (odd is FormatException or OverflowException or ArgumentException)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands;
@@ -18,6 +19,10 @@ internal delegate Task<IPAddress[]> NameLookup(string name, CancellationToken ca
 /// </summary>
 internal static class ListenAddress
 {
+    /// <summary>What to do if <c>raftmq serve</c> may not listen in clear text.</summary>
+    public const string ServeAdvice =
+        "create certificates with `raftmq secure init` and set tls.folder, or accept that with `raftmq serve --allow-insecure`";
+
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Every address of this machine, by IPv4 and IPv6.</summary>
@@ -30,13 +35,14 @@ internal static class ListenAddress
     /// </summary>
     /// <param name="address">As configured.</param>
     /// <param name="place">Its key in the configuration.</param>
-    /// <param name="allowInsecure">Whether other machines may reach it.</param>
+    /// <param name="mayBePublic">Whether other machines may reach it.</param>
     /// <param name="lookup">Looks up names; the system's name service unless a test says
     /// otherwise.</param>
+    /// <param name="advice">What to do if they may not; by default, to allow clear text.</param>
     /// <exception cref="CommandFailedException">The name is unknown, or other machines could reach
     /// it and nobody has allowed that.</exception>
     public static async Task<IPEndPoint> ResolveAsync(
-        HostPort address, string place, bool allowInsecure, NameLookup? lookup = null)
+        HostPort address, string place, bool mayBePublic, NameLookup? lookup = null, string? advice = null)
     {
         IPAddress[] found = await FindAsync(address.Host, lookup);
         if (found.Length == 0)
@@ -45,15 +51,15 @@ internal static class ListenAddress
                 ExitCode.AddressUnavailable, $"{place}: the name {address.Host} is not known on this machine");
         }
 
-        IPAddress ip = allowInsecure && IsName(address.Host) && Array.TrueForAll(found, IPAddress.IsLoopback)
+        IPAddress ip = mayBePublic && IsName(address.Host) && Array.TrueForAll(found, IPAddress.IsLoopback)
             ? Every
-            : found.OrderBy(each => IPAddress.IsLoopback(each) == allowInsecure).ThenBy(each => each.AddressFamily).First();
-        return allowInsecure || IPAddress.IsLoopback(ip)
+            : found.OrderBy(each => IPAddress.IsLoopback(each) == mayBePublic).ThenBy(each => each.AddressFamily).First();
+        return mayBePublic || IPAddress.IsLoopback(ip)
             ? new IPEndPoint(ip, address.Port)
             : throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"{place}: other machines can reach {address}, and nothing is encrypted or asks for a password yet; " +
-                "say --allow-insecure if that is what you want, or listen on 127.0.0.1");
+                $"{place}: other machines can reach {address}, and it is not encrypted; "
+                + (advice ?? "listen on 127.0.0.1, or accept that with --allow-insecure"));
     }
 
     /// <summary>Whether a host is a name that has to be looked up.</summary>
@@ -93,6 +99,20 @@ internal static class ListenAddress
             return null;
         }
     }
+
+    /// <summary>Listens on an address, and on its <see cref="OtherLoopback"/>.</summary>
+    public static void Listen(KestrelServerOptions kestrel, IPEndPoint endPoint, Action<ListenOptions> configure)
+    {
+        kestrel.Listen(endPoint, configure);
+        if (OtherLoopback(endPoint) is { } other)
+        {
+            kestrel.Listen(other, configure);
+        }
+    }
+
+    /// <summary>What to say when Kestrel cannot listen on one of some addresses.</summary>
+    public static CommandFailedException CannotListen(IPEndPoint[] addresses, Exception failure) => CannotListen(
+        Array.Find(addresses, each => failure.Message.Contains($"{each}:", StringComparison.Ordinal)) ?? addresses[0], failure);
 
     /// <summary>What to say when an address cannot be listened on.</summary>
     public static CommandFailedException CannotListen(IPEndPoint endPoint, Exception failure)

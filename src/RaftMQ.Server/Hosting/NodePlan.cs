@@ -2,6 +2,7 @@ using System.Net;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Security;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Hosting;
@@ -23,6 +24,27 @@ internal sealed record NodePlan
 
     /// <summary>A second address to listen on for clients; null for none.</summary>
     public IPEndPoint? Management { get; init; }
+
+    /// <summary>An address for HTTP without TLS, beside those with it; null for none.</summary>
+    public IPEndPoint? PlainClients { get; init; }
+
+    /// <summary>An address for AMQP without TLS, beside the one with it; null for none.</summary>
+    public IPEndPoint? PlainAmqp { get; init; }
+
+    /// <summary>The most connections of clients from one remote address.</summary>
+    public int MaxConnectionsPerAddress { get; init; } = ServeConfiguration.DefaultConnectionsPerAddress;
+
+    /// <summary>Whether clear text may cross the network.</summary>
+    public bool AllowsInsecure { get; init; }
+
+    /// <summary>The certificates; null if all ports use clear text.</summary>
+    public NodeCertificates? Certificates { get; private init; }
+
+    /// <summary>The hash of the password of <c>admin</c> in the TLS folder, or null.</summary>
+    public string? AdminPasswordHash => Certificates?.AdminPasswordHash;
+
+    /// <summary>The scheme of the client addresses of all members.</summary>
+    public string Scheme => Certificates is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps;
 
     /// <summary>
     /// The address that clients use: the configured one, if the node listens on all addresses.
@@ -52,6 +74,10 @@ internal sealed record NodePlan
     /// </summary>
     public bool RemoveDataAtStop { get; init; }
 
+    /// <summary>Returns this plan with TLS for clients and peers; null changes nothing.</summary>
+    public NodePlan SecuredBy(NodeCertificates? certificates) => certificates is null ? this
+        : this with { Certificates = certificates, Peers = Peers with { Certificates = certificates.ForPeers } };
+
     /// <summary>Returns this plan with the listen addresses of a newer one.</summary>
     public NodePlan ListeningAs(NodePlan newer) =>
         this with
@@ -59,6 +85,8 @@ internal sealed record NodePlan
             Clients = newer.Clients,
             Amqp = newer.Amqp,
             Management = newer.Management,
+            PlainClients = newer.PlainClients,
+            PlainAmqp = newer.PlainAmqp,
             ListenWarning = newer.ListenWarning,
             Peers = Peers with { Listen = newer.Peers.Listen },
         };

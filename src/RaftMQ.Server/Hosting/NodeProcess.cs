@@ -56,15 +56,17 @@ internal static partial class NodeProcess
 
         var startingNode = new StartingNode(plan.Node.Node);
         var connections = new ClientConnections(plan.Http);
-        var service = new HttpService(startingNode, plan.Node, connections, ProgramVersion.Number);
+        var service = new HttpService(startingNode, plan.Node, connections, ProgramVersion.Number)
+        {
+            Scheme = plan.Scheme,
+            CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
+        };
+        var ports = new PortSecurity(plan, logger);
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(
-            plan.Clients, connections, UseApi, logs, shared is null ? null : shared.Route, plan.Management);
-        LogListening(logger, ProgramVersion.Number, plan.Node.Node.Value, plan.ClientUrl);
-        if (plan.ListenWarning is { } warning)
-        {
-            LogListenWarning(logger, warning);
-        }
+            plan.Clients, connections, UseApi, logs, shared is null ? null : shared.Route, plan.Management, ports,
+            plan.PlainClients);
+        ListenLog.Http(logger, plan);
 
         var amqp = new AmqpHandler(
             startingNode,
@@ -77,16 +79,8 @@ internal static partial class NodeProcess
                 MaxPublishBytes = plan.Node.MaxRequestBytes / 2,
             },
             logs.CreateLogger("RaftMQ.Amqp"));
-        await using AmqpListener amqpListener = await AmqpListener.StartAsync(plan.Amqp, amqp, logs);
-        if (plan.Amqp is not null)
-        {
-            LogAmqp(logger, plan.Amqp);
-        }
-
-        if (plan.Management is not null)
-        {
-            LogManagement(logger, plan.Management);
-        }
+        await using AmqpListener amqpListener = await AmqpListener.StartAsync(plan, amqp, ports, logs);
+        ListenLog.Amqp(logger, plan);
 
         IFileSystem files = OpenFolder(plan);
         OwnerOnly.WarnIfShared(plan.DataFolder, logger);
@@ -94,7 +88,7 @@ internal static partial class NodeProcess
         NodeOptions options = plan.Node with { MaxPoppedBytes = MemoryShares.PoppedBytes };
         ILogger nodeLogger = logs.CreateLogger("RaftMQ.Node");
         await using RaftNode node = RaftNode.Start(
-            options, files, network, nodeLogger, happened => EventText.Write(nodeLogger, happened));
+            options, files, network, nodeLogger, happened => EventText.Write(nodeLogger, happened, plan.Scheme));
         startingNode.Open(node);
 
         await Task.WhenAny(node.Completion, stop.Requested);
@@ -236,21 +230,6 @@ internal static partial class NodeProcess
         NodeEndReason.DiskFailed => ExitCode.DiskFailed,
         _ => ExitCode.Defect,
     };
-
-    [LoggerMessage(
-        Level = LogLevel.Information, EventName = "Listening",
-        Message = "raftmq {Version}, node {Node}: clients at http://{Address}")]
-    private static partial void LogListening(ILogger logger, string version, uint node, string address);
-
-    [LoggerMessage(Level = LogLevel.Information, EventName = "AmqpListening", Message = "AMQP clients at amqp://{Address}")]
-    private static partial void LogAmqp(ILogger logger, System.Net.IPEndPoint address);
-
-    [LoggerMessage(
-        Level = LogLevel.Information, EventName = "ManagementListening", Message = "management API at http://{Address}/api")]
-    private static partial void LogManagement(ILogger logger, System.Net.IPEndPoint address);
-
-    [LoggerMessage(Level = LogLevel.Warning, EventName = "ListenWarning", Message = "{Text}")]
-    private static partial void LogListenWarning(ILogger logger, string text);
 
     [LoggerMessage(Level = LogLevel.Information, EventName = "Stopping", Message = "stopping: {Why}")]
     private static partial void LogStopping(ILogger logger, string why);

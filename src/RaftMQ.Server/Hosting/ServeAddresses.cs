@@ -18,6 +18,12 @@ internal sealed record ServeAddresses(IPEndPoint Clients, IPEndPoint Peers, stri
     /// <summary>The second address for HTTP clients; null for none.</summary>
     public IPEndPoint? Management { get; private init; }
 
+    /// <summary>For HTTP without TLS, beside those with it; null for none.</summary>
+    public IPEndPoint? PlainClients { get; private init; }
+
+    /// <summary>For AMQP without TLS, beside the one with it; null for none.</summary>
+    public IPEndPoint? PlainAmqp { get; private init; }
+
     /// <summary>Finds the addresses that a configuration names.</summary>
     /// <param name="configuration">The configuration of this node.</param>
     /// <param name="lookup">Looks up names; the system's name service unless a test says
@@ -26,26 +32,24 @@ internal sealed record ServeAddresses(IPEndPoint Clients, IPEndPoint Peers, stri
     /// reach it.</exception>
     public static async Task<ServeAddresses> FindAsync(ServeConfiguration configuration, NameLookup? lookup = null)
     {
-        bool insecure = configuration.AllowInsecure;
         HostPort clientListen = configuration.ClientListen ?? configuration.Self.Client;
         HostPort peerListen = configuration.PeerListen ?? configuration.Self.Peer;
-        IPEndPoint clients = await ListenAddress.ResolveAsync(clientListen, "the client address", insecure, lookup);
-        IPEndPoint peers = await ListenAddress.ResolveAsync(peerListen, "the peer address", insecure, lookup);
-        IPEndPoint? amqp = configuration.AmqpListen is { } amqpListen
-            ? await ListenAddress.ResolveAsync(amqpListen, "amqpListen", insecure, lookup) : null;
-        IPEndPoint? management = configuration.ManagementListen is { } managementListen
-            ? await ListenAddress.ResolveAsync(managementListen, "managementListen", insecure, lookup) : null;
+        IPEndPoint clients = (await ResolveAsync(clientListen, "the client address"))!;
+        IPEndPoint peers = (await ResolveAsync(peerListen, "the peer address"))!;
+        var found = new ServeAddresses(clients, peers, null)
+        {
+            Amqp = await ResolveAsync(configuration.AmqpListen, "amqpListen"),
+            Management = await ResolveAsync(configuration.ManagementListen, "managementListen"),
+            PlainClients = await ResolveAsync(configuration.PlainClientListen, "plainClientListen", isPlain: true),
+            PlainAmqp = await ResolveAsync(configuration.PlainAmqpListen, "plainAmqpListen", isPlain: true),
+        };
         HostPort? widened = IsWidened(peerListen, peers) ? peerListen : IsWidened(clientListen, clients) ? clientListen : null;
         if (widened is not null)
         {
-            return new ServeAddresses(
-                clients,
-                peers,
-                $"{widened.Host} is a loopback address on this machine, which others cannot reach: "
-                + "listening at all addresses instead; \"clientListen\" and \"peerListen\" choose one")
+            return found with
             {
-                Amqp = amqp,
-                Management = management,
+                Warning = $"{widened.Host} is a loopback address on this machine, which others cannot reach: "
+                    + "listening at all addresses instead; \"clientListen\" and \"peerListen\" choose one",
             };
         }
 
@@ -54,15 +58,21 @@ internal sealed record ServeAddresses(IPEndPoint Clients, IPEndPoint Peers, stri
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"members on other machines have to reach {peerListen}, and nothing is encrypted or asks for a password yet; "
-                + "say --allow-insecure if that is what you want");
+                $"members on other machines have to reach {peerListen}, and it is not encrypted; {ListenAddress.ServeAdvice}");
         }
 
         string? warning = isUnreachable
             ? $"members on other machines cannot reach {peers}, where this node listens for them, unless a proxy passes them on; "
                 + "\"peerListen\" chooses another address"
             : null;
-        return new ServeAddresses(clients, peers, warning) { Amqp = amqp, Management = management };
+        return found with { Warning = warning };
+
+        async Task<IPEndPoint?> ResolveAsync(HostPort? address, string place, bool isPlain = false)
+        {
+            bool mayBePublic = configuration.AllowInsecure || (configuration.TlsFolder is not null && !isPlain);
+            string? advice = isPlain ? null : ListenAddress.ServeAdvice;
+            return address is null ? null : await ListenAddress.ResolveAsync(address, place, mayBePublic, lookup, advice);
+        }
     }
 
     private static bool IsWidened(HostPort configured, IPEndPoint listen) =>

@@ -10,14 +10,14 @@ namespace RaftMQ.Server.Logging;
 internal static class EventText
 {
     /// <summary>Writes an event to the log, with the name of its type as the event name.</summary>
-    public static void Write(ILogger logger, ReplicaEvent happened)
+    public static void Write(ILogger logger, ReplicaEvent happened, string scheme = "http")
     {
-        (LogLevel level, string text) = Of(happened);
+        (LogLevel level, string text) = Of(happened, scheme);
         logger.Log(level, new EventId(0, happened.GetType().Name), text, null, (line, _) => line);
     }
 
     /// <summary>The level and the text of an event.</summary>
-    public static (LogLevel Level, string Text) Of(ReplicaEvent happened) => happened switch
+    public static (LogLevel Level, string Text) Of(ReplicaEvent happened, string scheme = "http") => happened switch
     {
         LeaderChanged e => Info($"following node {e.Leader}, the leader of term {e.Term}"),
         LeadershipGained e => Info($"leader of term {e.Term}"),
@@ -112,7 +112,7 @@ internal static class EventText
             $"{Configured(e.Configured)}; the cluster knows peer {e.Known.PeerAddress}, client {e.Known.ClientAddress}; "
             + $"if it has moved, tell the cluster: raftmq cluster move {e.Configured.Node} "
             + $"--client {e.Configured.ClientAddress} --peer {e.Configured.PeerAddress} "
-            + $"--url http://{e.Configured.ClientAddress}; otherwise correct the configuration file"),
+            + $"--url {scheme}://{e.Configured.ClientAddress}; otherwise correct the configuration file"),
         OwnAddressUnknown e => Warn(
             $"no leader since the start, and this node has moved: it is configured with peer {e.Configured}, "
             + $"and the cluster knows {e.Known}. If other nodes have moved, too, write the new addresses "

@@ -15,6 +15,11 @@ internal static class Preamble
 
     private const int MagicBytes = 8;
 
+    // The first two bytes of a record of TLS (RFC 8446, section 5.1).
+    private const byte TlsAlert = 21;
+    private const byte TlsHandshake = 22;
+    private const byte TlsMajorVersion = 3;
+
     public static void Write(Span<byte> bytes)
     {
         PeerNetwork.Magic.CopyTo(bytes);
@@ -27,6 +32,11 @@ internal static class Preamble
     /// <exception cref="PeerProtocolException">The data does not begin with the magic.</exception>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ushort version)
     {
+        if (bytes is [TlsAlert or TlsHandshake, TlsMajorVersion, ..])
+        {
+            throw new PeerProtocolException("TLS, but this node uses clear text; set tls.folder on all nodes");
+        }
+
         if (!bytes.StartsWith(PeerNetwork.Magic))
         {
             throw new PeerProtocolException("data that is not the peer protocol");

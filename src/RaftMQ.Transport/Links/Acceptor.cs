@@ -17,6 +17,7 @@ internal sealed class Acceptor(LinkContext context)
 
     private readonly LogLimiter _limiter = new();
     private readonly HashSet<(NodeId Node, RefusalReason Reason)> _loggedRefusals = [];
+    private readonly ConnectionsPerAddress _handshakesPerAddress = new(context.Options.MaxHalfOpenConnectionsPerAddress);
     private int _handshakes;
 
     /// <summary>Whether another connection may begin its handshake. Logs it if not.</summary>
@@ -37,10 +38,10 @@ internal sealed class Acceptor(LinkContext context)
     /// </summary>
     public async Task ServeAsync(Stream stream, EndPoint? remote, CancellationToken cancellation)
     {
-        var connection = new PeerConnection(stream, remote, context.Watch, cancellation);
+        var connection = new PeerConnection(stream, remote, context.Watch, cancellation, context.Options.Certificates?.Invoke());
         try
         {
-            InboundConnection? inbound = await HandshakeWithinLimitAsync(connection).ConfigureAwait(false);
+            InboundConnection? inbound = await HandshakeWithinLimitAsync(connection, remote).ConfigureAwait(false);
             if (inbound is not null)
             {
                 await RunAsync(inbound).ConfigureAwait(false);
@@ -60,8 +61,15 @@ internal sealed class Acceptor(LinkContext context)
         }
     }
 
-    private async Task<InboundConnection?> HandshakeWithinLimitAsync(PeerConnection connection)
+    private async Task<InboundConnection?> HandshakeWithinLimitAsync(PeerConnection connection, EndPoint? remote)
     {
+        if (!_handshakesPerAddress.TryAdd(remote))
+        {
+            LogInvalidConnection(
+                connection.Remote, $"{_handshakesPerAddress.Max} other connections from there have not completed the handshake");
+            return null;
+        }
+
         try
         {
             if (Interlocked.Increment(ref _handshakes) > context.Options.MaxHalfOpenConnections)
@@ -70,11 +78,18 @@ internal sealed class Acceptor(LinkContext context)
                 return null;
             }
 
+            if (await connection.AuthenticateAsync(isServer: true).ConfigureAwait(false) is { } problem)
+            {
+                LogInvalidConnection(connection.Remote, problem);
+                return null;
+            }
+
             return await HandshakeAsync(connection).ConfigureAwait(false);
         }
         finally
         {
             Interlocked.Decrement(ref _handshakes);
+            _handshakesPerAddress.Remove(remote);
         }
     }
 

@@ -28,7 +28,9 @@ internal sealed class BlockingSocketStream(Socket socket) : Stream
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        return ValueTask.FromResult(socket.Receive(buffer.Span));
+
+        // TLS reads zero bytes before each record, to save memory. That would cost a system call.
+        return ValueTask.FromResult(buffer.IsEmpty ? 0 : socket.Receive(buffer.Span));
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -49,6 +51,9 @@ internal sealed class BlockingSocketStream(Socket socket) : Stream
     public override void Flush()
     {
     }
+
+    // The base class would continue on the thread pool.
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 

@@ -106,11 +106,14 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
             return isRefused && _address.Equals(_reachedAt) ? DialResult.Ended : DialResult.Failed;
         }
 
+        var stream = new NonBlockingSocketStream(socket);
         var connection = new PeerConnection(
-            new NetworkStream(socket, ownsSocket: true), socket.RemoteEndPoint, context.Watch, link.Stopping);
+            stream, socket.RemoteEndPoint, context.Watch, link.Stopping, context.Options.Certificates?.Invoke());
         try
         {
-            return await HandshakeAsync(connection, socket).ConfigureAwait(false);
+            return await connection.AuthenticateAsync(isServer: false).ConfigureAwait(false) is { } problem
+                ? NotAuthenticated(connection, problem)
+                : await HandshakeAsync(connection, stream).ConfigureAwait(false);
         }
         catch (PeerProtocolException error)
         {
@@ -131,7 +134,17 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         }
     }
 
-    private async Task<DialResult> HandshakeAsync(PeerConnection connection, Socket socket)
+    private DialResult NotAuthenticated(PeerConnection connection, string problem)
+    {
+        if (link.ShouldLogRefusal(RefusalReason.Other, dialled: true))
+        {
+            context.Logger.TargetRefused(link.Node, connection.Remote, problem);
+        }
+
+        return DialResult.Refused;
+    }
+
+    private async Task<DialResult> HandshakeAsync(PeerConnection connection, NonBlockingSocketStream stream)
     {
         ServerIdentity self = context.Self;
         HandshakeMessage hello = HandshakeMessage.Hello(self, context.Versions, link.Node, context.Options.Address) with
@@ -173,8 +186,8 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         connection.EndHandshake(HandshakeMessage.MaxFrameBytes);
 
         // Messages are sent on the caller's thread, which must never wait.
-        socket.Blocking = false;
-        return await RunAsync(new OutboundConnection(context, connection, socket, self, answer)).ConfigureAwait(false);
+        stream.Socket.Blocking = false;
+        return await RunAsync(new OutboundConnection(context, connection, stream, self, answer)).ConfigureAwait(false);
     }
 
     private async Task<DialResult> RunAsync(OutboundConnection outbound)

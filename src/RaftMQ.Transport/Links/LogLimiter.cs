@@ -6,7 +6,7 @@ namespace RaftMQ.Transport.Links;
 /// Limits log lines about unknown senders to ten in ten seconds. The next line says how many were
 /// left out.
 /// </summary>
-internal sealed class LogLimiter
+public sealed class LogLimiter
 {
     private const int LinesPerWindow = 10;
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(10);

@@ -1,4 +1,4 @@
-using System.Net.Sockets;
+using System.Net.Security;
 using RaftMQ.Node;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Storage.Identity;
@@ -12,10 +12,14 @@ namespace RaftMQ.Transport.Links;
 /// sends at most the reason why it closes the connection.
 /// </summary>
 internal sealed class OutboundConnection(
-    LinkContext context, PeerConnection connection, Socket socket, ServerIdentity self, HandshakeMessage welcome)
+    LinkContext context, PeerConnection connection, NonBlockingSocketStream socket, ServerIdentity self,
+    HandshakeMessage welcome)
 {
+    /// <summary>The most that the caller's thread encrypts at a time: one record of TLS.</summary>
+    private const int MaxEncryptedNowBytes = 16 * 1024;
+
     private readonly SendQueue _queue =
-        new(context.Options.MaxFrameBytes, context.MaxQueuedBytesPerLink, frame => SendNow(socket, frame));
+        new(context.Options.MaxFrameBytes, context.MaxQueuedBytesPerLink, frame => SendNow(socket, connection.Tls, frame));
 
     /// <summary>The identity of this node in the handshake.</summary>
     public ServerIdentity Self { get; } = self;
@@ -77,15 +81,27 @@ internal sealed class OutboundConnection(
     /// <summary>Passes a frame to the operating system without waiting.</summary>
     /// <returns>The number of bytes accepted. Also 0 if the connection has failed: the writer
     /// notices that.</returns>
-    private static int SendNow(Socket socket, ReadOnlySpan<byte> frame)
+    private static int SendNow(NonBlockingSocketStream socket, SslStream? tls, ReadOnlySpan<byte> frame)
     {
+        if (tls is null)
+        {
+            return socket.SendNow(frame);
+        }
+
         try
         {
-            int sent = socket.Send(frame, SocketFlags.None, out SocketError error);
-            return error == SocketError.Success ? sent : 0;
+            ReadOnlySpan<byte> part = socket.IsIdle ? frame[..Math.Min(frame.Length, MaxEncryptedNowBytes)] : [];
+            if (!part.IsEmpty)
+            {
+                tls.Write(part);
+            }
+
+            return part.Length;
         }
-        catch (ObjectDisposedException)
+        catch (Exception end) when (PeerConnection.IsEnd(end))
         {
+            // A part of the frame may have been sent, so it must not be sent again.
+            socket.Dispose();
             return 0;
         }
     }

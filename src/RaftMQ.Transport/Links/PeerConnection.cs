@@ -1,8 +1,11 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using RaftMQ.Transport.Codec;
 using RaftMQ.Transport.Handshakes;
+using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Transport.Links;
 
@@ -19,6 +22,7 @@ internal sealed class PeerConnection : IDisposable
     private const string UnknownAddress = "an unknown address";
 
     private readonly Stream _stream;
+    private readonly PeerCertificates? _certificates;
     private readonly ConnectionWatch _watch;
     private readonly CancellationTokenSource _closing;
     private readonly long _opened = Stopwatch.GetTimestamp();
@@ -27,13 +31,17 @@ internal sealed class PeerConnection : IDisposable
     private volatile bool _isHandshakeDone;
     private string? _closedBecause;
 
-    public PeerConnection(Stream stream, EndPoint? remote, ConnectionWatch watch, CancellationToken cancellation)
+    public PeerConnection(
+        Stream stream, EndPoint? remote, ConnectionWatch watch, CancellationToken cancellation,
+        PeerCertificates? certificates = null)
     {
         _stream = stream;
+        _certificates = certificates;
+        Tls = certificates is null ? null : new SslStream(stream, leaveInnerStreamOpen: true);
         _watch = watch;
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         Remote = Describe(remote);
-        Receiver = new FrameReceiver(stream, HandshakeMessage.MaxFrameBytes);
+        Receiver = new FrameReceiver(Tls ?? stream, HandshakeMessage.MaxFrameBytes);
         watch.Add(this);
     }
 
@@ -42,10 +50,19 @@ internal sealed class PeerConnection : IDisposable
 
     public FrameReceiver Receiver { get; }
 
+    /// <summary>The encryption on top of the stream; null for clear text.</summary>
+    public SslStream? Tls { get; }
+
     /// <summary>The reason for closing, or null while the connection is open.</summary>
     public string? ClosedBecause => Volatile.Read(ref _closedBecause);
 
     public TimeSpan Age => Stopwatch.GetElapsedTime(_opened);
+
+    /// <summary>Performs the handshake of TLS, if the connection has it.</summary>
+    /// <returns>Null if the protocol may begin; otherwise why not, and what to do.</returns>
+    public Task<string?> AuthenticateAsync(bool isServer) =>
+        _certificates is null ? Task.FromResult<string?>(null)
+        : new PeerTls(_certificates).AuthenticateAsync(Tls!, isServer, _closing.Token);
 
     /// <summary>Ends the handshake. From now on larger frames are accepted.</summary>
     public void EndHandshake(int maxFrameBytes)
@@ -117,7 +134,7 @@ internal sealed class PeerConnection : IDisposable
         {
             ReadOnlyMemory<byte> slice = bytes[..Math.Min(bytes.Length, MaxWriteBytes)];
             Volatile.Write(ref _writeBegan, Stopwatch.GetTimestamp());
-            await _stream.WriteAsync(slice, _closing.Token).ConfigureAwait(false);
+            await (Tls ?? _stream).WriteAsync(slice, _closing.Token).ConfigureAwait(false);
             bytes = bytes[slice.Length..];
         }
 
@@ -171,6 +188,7 @@ internal sealed class PeerConnection : IDisposable
         // Another thread may be closing the connection right now. The stream must be closed when
         // this method returns.
         _stream.Dispose();
+        Tls?.Dispose();
         Receiver.Dispose();
         _closing.Dispose();
     }
@@ -191,7 +209,8 @@ internal sealed class PeerConnection : IDisposable
 
     /// <summary>Whether an exception only means that the connection has ended.</summary>
     public static bool IsEnd(Exception exception) =>
-        exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException;
+        exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException
+            or AuthenticationException;
 
     /// <summary>
     /// Formats an address. A dual-stack socket reports IPv4 addresses as ::ffff:10.0.0.2.

@@ -1,0 +1,70 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net.Security;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
+using RaftMQ.Server.Security;
+
+namespace RaftMQ.Server.Hosting;
+
+/// <summary>
+/// The steps of a connection before HTTPS. It is counted before its handshake. One that is over the
+/// limit gets its refusal after the handshake, because only then can the client read it.
+/// <see cref="HalfClosedConnection"/> is not used: behind TLS, a write does not show whether the
+/// client is gone.
+/// </summary>
+internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
+{
+    private const string Advice = "This port uses TLS. Write https:// instead of http://.\n";
+
+    private static readonly byte[] UseHttps = Encoding.ASCII.GetBytes(
+        $"HTTP/1.1 400 Bad Request\r\n{HeaderNames.Reason}: {Reason.BadRequest.Token}\r\nConnection: close\r\n"
+        + $"Content-Type: text/plain\r\nContent-Length: {Advice.Length}\r\n\r\n{Advice}");
+
+    private readonly SilentConnections _overLimit = new(() => HttpLimits.MaxRefusedConnections);
+
+    public void Use(ListenOptions listen)
+    {
+        listen.Use(next => connections.Bound(next, connection => MarkAsync(connection, next)));
+        listen.Use(AnswerClearText);
+        tls.Use(listen, SslApplicationProtocol.Http11);
+        listen.Use(next => connection =>
+            connection.Features.Get<OverLimit>() is null ? next(connection) : connections.RefuseAsync(connection));
+    }
+
+    /// <summary>A method of HTTP begins with a letter, and a record of TLS does not.</summary>
+    private static ConnectionDelegate AnswerClearText(ConnectionDelegate next) => async connection =>
+    {
+        try
+        {
+            using var patience = new CancellationTokenSource(ClientTls.HandshakeTimeout);
+            ReadResult read = await connection.Transport.Input.ReadAsync(patience.Token);
+            bool isTls = new SequenceReader<byte>(read.Buffer).TryPeek(out byte first) && !char.IsAsciiLetter((char)first);
+            connection.Transport.Input.AdvanceTo(isTls ? read.Buffer.Start : read.Buffer.End);
+            if (!isTls)
+            {
+                await connection.Transport.Output.WriteAsync(first == 0 ? default : UseHttps, patience.Token);
+                return;
+            }
+        }
+        catch (Exception gone) when (gone is OperationCanceledException or IOException)
+        {
+            return;
+        }
+
+        await next(connection);
+    };
+
+    private async Task MarkAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        using var patience = new CancellationTokenSource(2 * HttpLimits.RefusalPatience);
+        using CancellationTokenRegistration end = patience.Token.Register(() => connection.Abort());
+        connection.Features.Set(new OverLimit());
+        await _overLimit.ServeAsync(connection, next);
+    }
+
+    private sealed class OverLimit;
+}

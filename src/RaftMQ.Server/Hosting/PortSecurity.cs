@@ -1,0 +1,47 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using RaftMQ.Server.Security;
+using RaftMQ.Transport;
+using RaftMQ.Transport.Links;
+
+namespace RaftMQ.Server.Hosting;
+
+/// <summary>What all ports for clients share: TLS, and the limit for each remote address.</summary>
+internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
+{
+    private readonly ConnectionsPerAddress _connections = new(plan.MaxConnectionsPerAddress);
+    private readonly LogLimiter _limiter = new();
+
+    /// <summary>Null if all ports use clear text.</summary>
+    public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
+
+    /// <summary>Closes a connection at once if its address has too many.</summary>
+    public ConnectionDelegate LimitPerAddress(ConnectionDelegate next) => async connection =>
+    {
+        EndPoint? remote = connection.RemoteEndPoint;
+        if (!_connections.TryAdd(remote))
+        {
+            if (_limiter.MayLog(out int suppressed))
+            {
+                LogTooMany(logger, remote, _connections.Max, suppressed);
+            }
+
+            return;
+        }
+
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            _connections.Remove(remote);
+        }
+    };
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "TooManyConnectionsFromAddress",
+        Message = "closed a connection from {Remote}: that address has {Max} others; if it is a proxy, raise "
+            + "security.maxConnectionsPerAddress ({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogTooMany(ILogger logger, EndPoint? remote, int max, int suppressed);
+}

@@ -1,0 +1,81 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Broker.Security;
+using RaftMQ.Transport.Tls;
+
+namespace RaftMQ.Server.Security;
+
+/// <summary>The checked contents of a TLS folder.</summary>
+/// <param name="Own">The certificate with its key and its chain.</param>
+/// <param name="Authorities">Those in <c>ca.crt</c>. A public folder may have none.</param>
+/// <param name="ExpiresAt">When the certificate or one of its authorities ends.</param>
+internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAuthorities Authorities, DateTimeOffset ExpiresAt)
+{
+    private const string Renew = "create one with `raftmq secure node`";
+
+    /// <summary>Checks the files of a folder.</summary>
+    /// <param name="files">The files.</param>
+    /// <param name="isNode">Whether they must hold a node certificate. Otherwise it is only shown
+    /// to clients, and may have any name and any authority.</param>
+    /// <param name="now">The time.</param>
+    /// <exception cref="TlsFolderException">They cannot be used.</exception>
+    public static CertificateSet Of(TlsFiles files, bool isNode, DateTimeOffset now)
+    {
+        X509Certificate2Collection chain = Pem.Certificates(files.Certificate, TlsFiles.CertificateFile);
+        X509Certificate2 own = Pem.WithKey(chain[0], files.Key ?? throw Pem.Missing(TlsFiles.KeyFile))
+            ?? throw new TlsFolderException(
+                "tls.key is not the key of the first certificate in tls.crt; copy both again (RSA or ECDSA, PEM, no passphrase)");
+        chain.RemoveAt(0);
+        var authorities = new TrustedAuthorities(
+            !isNode && string.IsNullOrWhiteSpace(files.Authorities) ? []
+            : Pem.Certificates(files.Authorities, TlsFiles.AuthoritiesFile));
+        RequireValidAt(own, now);
+        RequireUsage(own, TrustedAuthorities.ServerUsage, "serverAuth");
+        DateTimeOffset expiresAt = isNode ? CheckNode(own, chain, authorities, now) : own.NotAfter;
+        return new CertificateSet(SslStreamCertificateContext.Create(own, chain, offline: true), authorities, expiresAt);
+    }
+
+    private static void RequireValidAt(X509Certificate2 own, DateTimeOffset now)
+    {
+        if (now > own.NotAfter)
+        {
+            throw new TlsFolderException($"tls.crt has expired at {own.NotAfter.ToUniversalTime():u}; renew it");
+        }
+
+        if (now < own.NotBefore)
+        {
+            throw new TlsFolderException(
+                $"tls.crt is not valid before {own.NotBefore.ToUniversalTime():u}; check the clock of this machine");
+        }
+    }
+
+    // A certificate without this extension may be used for everything (RFC 5280, section 4.2.1.12).
+    private static void RequireUsage(X509Certificate2 own, string usage, string name)
+    {
+        if (own.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+            .Any(usages => !usages.EnhancedKeyUsages.Cast<Oid>().Any(each => each.Value == usage)))
+        {
+            throw new TlsFolderException($"tls.crt does not have the extended key usage {name}; use a certificate that has it");
+        }
+    }
+
+    /// <returns>When the first certificate of the chain ends.</returns>
+    private static DateTimeOffset CheckNode(
+        X509Certificate2 own, X509Certificate2Collection intermediates, TrustedAuthorities authorities, DateTimeOffset now)
+    {
+        if (TrustedAuthorities.NameOf(own) != CertificateLogin.NodeName)
+        {
+            throw new TlsFolderException($"tls.crt does not have the common name {CertificateLogin.NodeName}; {Renew}");
+        }
+
+        RequireUsage(own, TrustedAuthorities.ClientUsage, "clientAuth");
+        using var chain = new X509Chain { ChainPolicy = authorities.PolicyFor(TrustedAuthorities.ServerUsage) };
+        chain.ChainPolicy.ApplicationPolicy.Add(new Oid(TrustedAuthorities.ClientUsage));
+        chain.ChainPolicy.ExtraStore.AddRange(intermediates);
+        chain.ChainPolicy.VerificationTime = now.UtcDateTime;
+        return chain.Build(own) ? chain.ChainElements.Min(element => element.Certificate.NotAfter.ToUniversalTime())
+            : throw new TlsFolderException(
+                $"tls.crt {TrustedAuthorities.ProblemOf(chain)}; put its root authority into ca.crt, or {Renew}");
+    }
+}

@@ -1,0 +1,95 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using RaftMQ.Broker.Security;
+using RaftMQ.Transport.Links;
+using RaftMQ.Transport.Tls;
+
+namespace RaftMQ.Server.Security;
+
+/// <summary>
+/// TLS on the ports for clients. A client needs no certificate. If it shows one, that must be
+/// valid, and the connection gets the feature <see cref="CertificateLogin"/>.
+/// </summary>
+internal sealed partial class ClientTls(NodeCertificates certificates, ILogger logger)
+{
+    /// <summary>How long a handshake may take.</summary>
+    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly LogLimiter _limiter = new();
+
+    /// <summary>Adds TLS to a port.</summary>
+    /// <param name="listen">The port.</param>
+    /// <param name="protocol">Its name in ALPN (RFC 7301), for clients that offer names.</param>
+    public void Use(ListenOptions listen, SslApplicationProtocol protocol) => listen.UseHttps(new TlsHandshakeCallbackOptions
+    {
+        HandshakeTimeout = HandshakeTimeout,
+        OnConnection = handshake => ValueTask.FromResult(OptionsFor(handshake.Connection, protocol)),
+    });
+
+    private SslServerAuthenticationOptions OptionsFor(ConnectionContext connection, SslApplicationProtocol protocol)
+    {
+        (CertificateSet node, CertificateSet? other) = (certificates.Node, certificates.Public);
+        X509ChainPolicy policy = node.Authorities.PolicyFor(TrustedAuthorities.ClientUsage);
+        policy.CustomTrustStore.AddRange(other?.Authorities.Certificates.ToArray() ?? []);
+        return new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = (other ?? node).Own,
+            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            ApplicationProtocols = [protocol],
+            AllowRenegotiation = false,
+
+            // A resumed session has lost the intermediate certificates of its client.
+            AllowTlsResume = false,
+
+            // This only asks for a certificate. The callback decides.
+            ClientCertificateRequired = true,
+            CertificateChainPolicy = policy,
+            RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
+                shown is null || LogIn(connection, (X509Certificate2)shown, chain, errors, node.Authorities),
+        };
+    }
+
+    private bool LogIn(
+        ConnectionContext connection, X509Certificate2 shown, X509Chain? chain, SslPolicyErrors errors, TrustedAuthorities own)
+    {
+        if (errors != SslPolicyErrors.None || chain is null)
+        {
+            return Refuse(connection, TrustedAuthorities.ProblemOf(chain));
+        }
+
+        if (TrustedAuthorities.NameOf(shown) is not { } name)
+        {
+            return Refuse(connection, "does not have exactly one common name");
+        }
+
+        bool isNode = name == CertificateLogin.NodeName;
+        if (isNode && !own.IsRootOf(chain))
+        {
+            return Refuse(connection, "has the name of a node, but is signed by an authority of tls.publicFolder");
+        }
+
+        DateTime end = chain.ChainElements.Min(element => element.Certificate.NotAfter.ToUniversalTime());
+        connection.Features.Set(new CertificateLogin(name, isNode, end));
+        return true;
+    }
+
+    private bool Refuse(ConnectionContext connection, string problem)
+    {
+        if (_limiter.MayLog(out int suppressed))
+        {
+            LogRefused(logger, connection.RemoteEndPoint, problem, suppressed);
+        }
+
+        return false;
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "ClientCertificateRefused",
+        Message = "refused a client at {Remote}: its certificate {Problem}; `raftmq secure client` creates a valid one "
+            + "({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogRefused(ILogger logger, System.Net.EndPoint? remote, string problem, int suppressed);
+}

@@ -1,0 +1,92 @@
+using System.Diagnostics.Metrics;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Commands;
+using RaftMQ.Transport.Tls;
+
+namespace RaftMQ.Server.Security;
+
+/// <summary>The TLS folders of a running node. They are read again until it is disposed.</summary>
+internal sealed class NodeCertificates : IAsyncDisposable
+{
+    /// <summary>The name of the gauge of <see cref="DaysLeft"/>.</summary>
+    public const string DaysLeftGauge = "raftmq.tls.certificate.days_left";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly TlsFolder _node;
+    private readonly TlsFolder? _public;
+    private readonly Meter _meter = new("RaftMQ");
+    private readonly PeriodicTimer _timer = new(PollInterval);
+    private readonly Task _polling;
+
+    /// <summary>Loads the folders.</summary>
+    /// <param name="folder">The setting <c>tls.folder</c>.</param>
+    /// <param name="publicFolder">The setting <c>tls.publicFolder</c>, or null.</param>
+    /// <param name="logger">The log.</param>
+    /// <exception cref="CommandFailedException">A folder cannot be used.</exception>
+    public NodeCertificates(string folder, string? publicFolder, ILogger logger)
+    {
+        _node = Explained(folder, () => new TlsFolder(folder, isNode: true, TimeProvider.System, logger));
+        _public = publicFolder is null ? null
+            : Explained(publicFolder, () => new TlsFolder(publicFolder, isNode: false, TimeProvider.System, logger));
+        AdminPasswordHash = Explained(folder, () => ReadAdminHash(folder));
+        _meter.CreateObservableGauge(DaysLeftGauge, () => DaysLeft, "d", "Days until the first certificate in force expires");
+        _polling = PollAsync();
+    }
+
+    /// <summary>The node certificate in force.</summary>
+    public CertificateSet Node => _node.Current;
+
+    /// <summary>The certificate in force for the client ports, if they have their own.</summary>
+    public CertificateSet? Public => _public?.Current;
+
+    /// <summary>The text of <c>admin.hash</c> at the start; null if the file is missing.</summary>
+    public string? AdminPasswordHash { get; }
+
+    /// <summary>The days until the first certificate in force expires.</summary>
+    public double DaysLeft => Math.Min(_node.DaysLeft, _public?.DaysLeft ?? double.MaxValue);
+
+    /// <summary>Returns the certificates for a new connection between nodes.</summary>
+    public PeerCertificates ForPeers()
+    {
+        CertificateSet set = Node;
+        return new PeerCertificates(set.Own, set.Authorities, CertificateLogin.NodeName);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _timer.Dispose();
+        _meter.Dispose();
+        await _polling;
+    }
+
+    private static string? ReadAdminHash(string folder)
+    {
+        string? hash = TlsFiles.ReadFile(folder, TlsFiles.AdminHashFile)?.Trim();
+        return hash is null || PasswordHash.IsValid(hash) ? hash
+            : throw new TlsFolderException(
+                $"{TlsFiles.AdminHashFile} does not hold a password hash from `raftmq secure init`; copy it again, or delete it");
+    }
+
+    private static T Explained<T>(string folder, Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (TlsFolderException problem)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"the TLS folder {folder}: {problem.Message}");
+        }
+    }
+
+    private async Task PollAsync()
+    {
+        while (await _timer.WaitForNextTickAsync())
+        {
+            _node.Poll();
+            _public?.Poll();
+        }
+    }
+}

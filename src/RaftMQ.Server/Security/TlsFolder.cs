@@ -1,0 +1,113 @@
+using System.Security.Cryptography;
+
+namespace RaftMQ.Server.Security;
+
+/// <summary>
+/// A folder with certificates that may be replaced while the node runs. The contents of the files
+/// are compared, because a file watcher misses the symbolic link that Kubernetes swaps.
+/// </summary>
+internal sealed partial class TlsFolder
+{
+    /// <summary>With fewer days left, a warning is logged once a day.</summary>
+    public const int WarningDays = 30;
+
+    private readonly string _path;
+    private readonly bool _isNode;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private volatile CertificateSet _current;
+    private TlsFiles _inForce;
+    private TlsFiles _lastRead;
+    private string? _loggedProblem;
+    private DateTimeOffset? _warnedAt;
+
+    /// <summary>Loads a folder.</summary>
+    /// <param name="path">The folder.</param>
+    /// <param name="isNode">See <see cref="CertificateSet.Of"/>.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="logger">The log.</param>
+    /// <exception cref="TlsFolderException">Its files cannot be used.</exception>
+    public TlsFolder(string path, bool isNode, TimeProvider time, ILogger logger)
+    {
+        (_path, _isNode, _time, _logger) = (path, isNode, time, logger);
+        _inForce = _lastRead = Directory.Exists(path) ? TlsFiles.Read(path)
+            : throw new TlsFolderException("there is no such folder; `raftmq secure init` creates one for each node");
+        _current = Check(_inForce);
+        WarnOfExpiry();
+    }
+
+    /// <summary>The certificates for new connections. Any thread may read it.</summary>
+    public CertificateSet Current => _current;
+
+    /// <summary>The days until they expire; negative afterwards.</summary>
+    public double DaysLeft => (_current.ExpiresAt - _time.GetUtcNow()).TotalDays;
+
+    /// <summary>
+    /// Reads the files again. New ones are checked when two calls in a row have found the same, so
+    /// that a copy in progress causes no warning. Only one thread may call it at a time.
+    /// </summary>
+    public void Poll()
+    {
+        try
+        {
+            (TlsFiles before, _lastRead) = (_lastRead, TlsFiles.Read(_path));
+            if (_lastRead != before || _lastRead == _inForce)
+            {
+                _loggedProblem = null;
+            }
+            else
+            {
+                (_current, _inForce, _warnedAt) = (Check(_lastRead), _lastRead, null);
+                LogRenewed(_logger, _path, _current.ExpiresAt.UtcDateTime, _current.Authorities.Certificates.Count);
+            }
+        }
+        catch (TlsFolderException problem)
+        {
+            if (problem.Message != _loggedProblem)
+            {
+                _loggedProblem = problem.Message;
+                LogNotRenewed(_logger, _path, problem.Message);
+            }
+        }
+
+        WarnOfExpiry();
+    }
+
+    private CertificateSet Check(TlsFiles files)
+    {
+        try
+        {
+            return CertificateSet.Of(files, _isNode, _time.GetUtcNow());
+        }
+        catch (Exception odd) when (odd is CryptographicException or NotSupportedException)
+        {
+            throw new TlsFolderException($"tls.crt cannot be used: {odd.Message.TrimEnd('.')}; use another certificate");
+        }
+    }
+
+    private void WarnOfExpiry()
+    {
+        DateTimeOffset now = _time.GetUtcNow();
+        if (DaysLeft < WarningDays && (_warnedAt is null || now - _warnedAt >= TimeSpan.FromDays(1)))
+        {
+            _warnedAt = now;
+            LogExpiring(_logger, _path, Math.Max(0, (int)DaysLeft), _current.ExpiresAt.UtcDateTime);
+        }
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Information, EventName = "CertificatesRenewed",
+        Message = "new connections use the new certificates in {Folder}: valid until {End:u}, authorities: {Authorities}")]
+    private static partial void LogRenewed(ILogger logger, string folder, DateTime end, int authorities);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "CertificatesNotRenewed",
+        Message = "the old certificates stay in force, because those in {Folder} cannot be used: {Why}")]
+    private static partial void LogNotRenewed(ILogger logger, string folder, string why);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "CertificateExpiring",
+        Message = "the certificate in {Folder} or its authority has {Days} days left, until {End:u}; "
+            + "after that new connections fail; renew it (docs/guides/secure-a-cluster.md)")]
+    private static partial void LogExpiring(ILogger logger, string folder, int days, DateTime end);
+}
