@@ -22,7 +22,8 @@ internal sealed class AmqpListener : IAsyncDisposable
     /// <param name="security">TLS and the limit for each remote address.</param>
     /// <param name="logs">The logs. They stay open when the listener ends.</param>
     /// <exception cref="CommandFailedException">The address cannot be used.</exception>
-    public static async Task<AmqpListener> StartAsync(NodePlan plan, AmqpHandler handler, PortSecurity security, ILoggerFactory logs)
+    public static async Task<AmqpListener> StartAsync(
+        NodePlan plan, AmqpHandler handler, PortSecurity security, ILoggerFactory logs)
     {
         IPEndPoint[] addresses = [.. new[] { plan.Amqp, plan.PlainAmqp }.OfType<IPEndPoint>()];
         if (addresses.Length == 0)

@@ -158,6 +158,6 @@ public sealed partial class ReferencePages
 
     [GeneratedRegex(
         @"^\| `((?:nodeId|dataFolder|join|clientListen|peerListen|amqpListen|managementListen|allowInsecure"
-        + @"|members\[\]\.\w+|\w+\.\w+))` \|")]
+        + @"|plainClientListen|plainAmqpListen|members\[\]\.\w+|\w+\.\w+))` \|")]
     private static partial Regex KeyRow();
 }
