@@ -10,6 +10,12 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
+    /// The most terms by which one message raises the term of this server. Otherwise one wrong
+    /// message could use up all terms, and no election would be possible ever again.
+    /// </summary>
+    public const ulong MaxTermStep = 1 << 20;
+
+    /// <summary>
     /// Whether a message comes from the leader of this term or of a later one, as far as this
     /// server can tell.
     /// </summary>
@@ -20,8 +26,9 @@ public sealed partial class RaftCore
     /// <summary>Returns why a message contradicts what this server knows, or null.</summary>
     private string? Validate(Message message) => message switch
     {
+        _ when message.Term > HighestNextTerm => $"its term {message.Term} is more than {MaxTermStep} after term {CurrentTerm}",
         AppendEntries append when append.Term >= CurrentTerm => ValidateLeader(append) ?? ValidateEntries(append),
-        InstallSnapshot install when install.Term >= CurrentTerm => ValidateLeader(install) ?? ValidatePosition(install.Snapshot),
+        InstallSnapshot install when install.Term >= CurrentTerm => ValidateLeader(install) ?? ValidateSnapshot(install.Snapshot),
         AppendEntriesResponse response when IsForThisLeader(response) =>
             ValidateRound(response.ReadRound) ?? (response.Success ? ValidateMatch(response.MatchIndex) : null),
         InstallSnapshotResponse response when IsForThisLeader(response) =>
@@ -31,6 +38,21 @@ public sealed partial class RaftCore
             => $"it grants a vote in term {vote.Term}, but this server has not asked for votes yet",
         _ => null,
     };
+
+    private Term HighestNextTerm => new(CurrentTerm.Value + MaxTermStep);
+
+    /// <summary>
+    /// Moves one step towards the term of a message that is too far ahead. Other servers may have
+    /// accepted such terms while this one was down, so it must be able to reach them. A higher term
+    /// is always safe (§5.1).
+    /// </summary>
+    private void ApproachTerm(Message dropped)
+    {
+        if (dropped.Term > HighestNextTerm)
+        {
+            BecomeFollower(HighestNextTerm, leader: null);
+        }
+    }
 
     /// <summary>Election Safety (§5.2): a term has at most one leader.</summary>
     private string? ValidateLeader(Message message) =>
@@ -51,12 +73,32 @@ public sealed partial class RaftCore
             error = ValidatePosition(entries[i].Position);
         }
 
-        bool timeFalls = entries.Length > 0 && _log.Holds(append.Previous) && _log.TimeAt(append.Previous.Index) is { } before
-            && entries[0].Time.Milliseconds < before.Milliseconds;
-        return error ?? (timeFalls
-            ? $"the time {entries[0].Time} of entry {entries[0].Position} is earlier than that of the entry before it"
-            : null);
+        return error ?? ValidateTime(append.Previous, entries);
     }
+
+    /// <summary>
+    /// Compares the first new entry with the stored entry before it. The message may give another
+    /// time for that one.
+    /// </summary>
+    private string? ValidateTime(LogPosition previous, ReadOnlySpan<LogEntry> entries)
+    {
+        while (entries.Length > 0 && (entries[0].Index < _log.Base.Index || _log.Holds(entries[0].Position)))
+        {
+            previous = entries[0].Position;
+            entries = entries[1..];
+        }
+
+        bool timeFalls = entries.Length > 0 && _log.Holds(previous) && _log.TimeAt(previous.Index) is { } before
+            && entries[0].Time.Milliseconds < before.Milliseconds;
+        return timeFalls
+            ? $"the time {entries[0].Time} of entry {entries[0].Position} is earlier than that of the entry before it"
+            : null;
+    }
+
+    private string? ValidateSnapshot(LogPosition last) =>
+        last.Index > CommitIndex && _log.TermAt(CommitIndex) is { } term && last.Term < term
+        ? $"its snapshot ends with entry {last}, but the earlier entry {CommitIndex} is committed with term {term}"
+        : ValidatePosition(last);
 
     private string? ValidatePosition(LogPosition position) =>
         position.Index <= CommitIndex && _log.TermAt(position.Index) is { } term && term != position.Term

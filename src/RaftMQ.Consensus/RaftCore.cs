@@ -169,6 +169,7 @@ public sealed partial class RaftCore
 
         if (Validate(message) is { } contradiction)
         {
+            ApproachTerm(message);
             return contradiction;
         }
 

@@ -62,7 +62,7 @@ internal sealed class SnapshotReception
     /// <summary>Whether the disk is writing this piece.</summary>
     public bool IsWriting(SnapshotPiece piece) =>
         Writing is { } writing && (writing.From, writing.Term) == (piece.From, piece.Term)
-            && (writing.Snapshot, writing.Offset) == (piece.Snapshot, piece.Offset);
+            && (writing.Snapshot, writing.Offset, writing.IsLast) == (piece.Snapshot, piece.Offset, piece.IsLast);
 
     /// <summary>Records the latest message, because a later answer refers to it.</summary>
     public void Record(InstallSnapshot request)

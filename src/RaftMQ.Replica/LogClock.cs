@@ -6,7 +6,7 @@ namespace RaftMQ.Replica;
 /// The clock for the timestamps of log entries. It starts at the time of the last entry and
 /// advances with the monotonic clock. It runs up to twice as fast while it is behind the wall
 /// clock, and half as fast while it is ahead. So a jump of the wall clock neither expires
-/// everything nor stops time.
+/// everything nor stops time. It stops at the latest time that the queues can store.
 /// </summary>
 public sealed class LogClock
 {
@@ -30,7 +30,7 @@ public sealed class LogClock
         _monotonicMs = Math.Max(_monotonicMs, monotonicMs);
         long behind = wallMs - Now.Milliseconds;
         long step = behind >= elapsed ? Math.Min(2 * elapsed, behind) : Math.Max((elapsed + 1) / 2, behind);
-        Now = new LogTime(Now.Milliseconds + step);
+        Now = new LogTime(Math.Min(Now.Milliseconds + step, Queues.Message.MaxTimeMs));
     }
 
     /// <summary>

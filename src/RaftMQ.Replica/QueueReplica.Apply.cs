@@ -56,7 +56,7 @@ public sealed partial class QueueReplica
 
             if (hasResults)
             {
-                _requests.Operations.OnApplied(entry.Index, _applier.Results);
+                _requests.Operations.OnApplied(entry, _applier.Results);
             }
         }
 

@@ -104,8 +104,8 @@ public sealed partial class QueueReplica
     /// </summary>
     public int ReadsToServe => _requests.Reads.ToServe;
 
-    /// <summary>How many invalid messages of peers were dropped.</summary>
-    public long WrongMessages => _messages.Dropped;
+    /// <summary>How many invalid messages and entries of peers were found.</summary>
+    public long WrongMessages => _context.WrongMessages.Count;
 
     private int ElectionTimeoutMs => _context.ElectionTimeoutMs;
 

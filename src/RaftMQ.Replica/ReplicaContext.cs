@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Identity;
 
@@ -36,6 +37,9 @@ internal sealed class ReplicaContext(
 
     /// <summary>The time for new log entries.</summary>
     public LogClock Clock { get; } = new();
+
+    /// <summary>Counts and reports what peers say wrongly.</summary>
+    public WrongMessages WrongMessages => field ??= new WrongMessages(this);
 
     /// <summary>Monotonic milliseconds at the last tick.</summary>
     public long NowMs { get; private set; }

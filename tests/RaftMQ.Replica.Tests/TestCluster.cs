@@ -47,6 +47,9 @@ internal sealed class TestCluster
     /// <summary>The share of messages that are lost although their link is up.</summary>
     public double Loss { get; set; }
 
+    /// <summary>Changes messages on their way. Each may become any number of messages.</summary>
+    public Func<PeerMessage, IEnumerable<PeerMessage>>? Changes { get; set; }
+
     public IEnumerable<TestNode> Nodes => _nodes.Values;
 
     public IEnumerable<TestNode> Running => _nodes.Values.Where(node => node.IsRunning);
@@ -95,7 +98,10 @@ internal sealed class TestCluster
     public void Send(PeerMessage message, ClusterId cluster)
     {
         _sent.Add(message);
-        _onTheWay.Enqueue((message, cluster));
+        foreach (PeerMessage arriving in Changes?.Invoke(message) ?? [message])
+        {
+            _onTheWay.Enqueue((arriving, cluster));
+        }
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Reflection;
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Replica.Events;
@@ -25,7 +24,7 @@ public sealed class WrongMessages
                 : options);
             cluster.StartAndElect();
             cluster.Submit(1, Ask.Create("orders"));
-            var changes = new Changes(new Random(seed));
+            var changes = new FieldChanges(new Random(seed));
             string last = "none";
             try
             {
@@ -46,7 +45,7 @@ public sealed class WrongMessages
                             : sent[cluster.Random.Next(sent.Count)];
                         var wrong = (PeerMessage)changes.To(message);
                         TestNode node = cluster[wrong.To.Node.Value];
-                        if (!StatesNewerVersion(wrong))
+                        if (!FieldChanges.StatesNewerVersion(wrong))
                         {
                             last = $"{wrong}, made from {message}";
                             changed.Add((wrong as RaftPeerMessage)?.Message.GetType().Name ?? wrong.GetType().Name);
@@ -123,94 +122,5 @@ public sealed class WrongMessages
             2 => new RaftPeerMessage(new OlderCopyNotice(from, to, core.CurrentTerm)),
             _ => new RaftPeerMessage(new HistoryNotice(from, to, core.CurrentTerm, core.CommitIndex, LogPosition.Zero)),
         };
-    }
-
-    /// <summary>
-    /// Such an entry tells a program that it is too old for its cluster. It then ends
-    /// (docs/decisions/0014).
-    /// </summary>
-    private static bool StatesNewerVersion(PeerMessage message) => message is RaftPeerMessage { Message: AppendEntries append }
-        && append.Entries.ToArray().Any(entry => ClusterVersions.StatedIn(entry) is { } version
-            && !ClusterVersions.OfThisProgram.Include(version));
-
-    /// <summary>
-    /// Changes one to three fields of a message: by one, to the end of their range, or to a random
-    /// value.
-    /// </summary>
-    private sealed class Changes(Random random)
-    {
-        /// <summary>
-        /// Returns a message with changed fields. Sender and receiver stay, because the transport
-        /// checks them.
-        /// </summary>
-        public object To(object message)
-        {
-            for (int i = random.Next(1, 4); i > 0; i--)
-            {
-                message = Change(message);
-            }
-
-            return message;
-        }
-
-        private object Change(object record)
-        {
-            ConstructorInfo constructor = record.GetType().GetConstructors().MaxBy(
-                candidate => candidate.GetParameters().Length)!;
-            ParameterInfo[] fields = constructor.GetParameters();
-            object?[] values = [.. fields.Select(field => record.GetType().GetProperty(field.Name!)!.GetValue(record))];
-            int[] changeable = [.. Enumerable.Range(0, fields.Length).Where(i => fields[i].Name is not ("From" or "To"))];
-            int which = changeable[random.Next(changeable.Length)];
-            values[which] = Other(values[which]!);
-            return constructor.Invoke(values);
-        }
-
-        private object Other(object value) => value switch
-        {
-            bool flag => !flag,
-            byte number => (byte)(number + random.Next(1, 256)),
-            int number => (int)Other((long)number),
-            uint number => (uint)Other((long)number),
-            ulong number => (ulong)Other((long)number),
-            long number => Other(number),
-            Enum kind => Enum.GetValues(kind.GetType()).GetValue(random.Next(Enum.GetValues(kind.GetType()).Length))!,
-            ReadOnlyMemory<byte> bytes => new ReadOnlyMemory<byte>(Other(bytes.ToArray())),
-            ReadOnlyMemory<LogEntry> entries => new ReadOnlyMemory<LogEntry>(Other(entries.ToArray())),
-            _ => Change(value),
-        };
-
-        private long Other(long number) => random.Next(5) switch
-        {
-            0 => number - 1,
-            1 => number + 1,
-            2 => random.Next(20),
-            3 => random.NextInt64(),
-            _ => -1,
-        };
-
-        private byte[] Other(byte[] bytes)
-        {
-            for (int i = random.Next(3); i > 0 && bytes.Length > 0; i--)
-            {
-                bytes[random.Next(bytes.Length)] = (byte)random.Next(256);
-            }
-
-            return random.Next(3) == 0 ? bytes[..random.Next(bytes.Length + 1)] : bytes;
-        }
-
-        private LogEntry AnyEntry() => new(
-            new LogIndex((ulong)random.Next(30)), new Term((ulong)random.Next(5)), (EntryKind)random.Next(1, 5),
-            new LogTime(random.Next(5)), default);
-
-        private LogEntry[] Other(LogEntry[] entries)
-        {
-            int at = random.Next(entries.Length + 1);
-            return random.Next(3) switch
-            {
-                0 => entries[at..],
-                1 when at < entries.Length => [.. entries[..at], (LogEntry)Change(entries[at]), .. entries[(at + 1)..]],
-                _ => [.. entries, AnyEntry()],
-            };
-        }
     }
 }

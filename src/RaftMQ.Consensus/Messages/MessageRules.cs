@@ -14,6 +14,15 @@ public static class MessageRules
     public const int MaxElectionTimeoutMs = 60_000;
 
     /// <summary>
+    /// The largest payload of an entry with a configuration. The largest configuration has 9,526
+    /// bytes, and two of them must fit into the header of a snapshot.
+    /// </summary>
+    public const int MaxConfigurationBytes = 16 * 1024;
+
+    /// <summary>No log ever reaches this index. The limit prevents an overflow of indexes.</summary>
+    private static readonly LogIndex MaxIndex = new(ulong.MaxValue >> 8);
+
+    /// <summary>
     /// No cluster ever reaches this term. A wrong number could otherwise prevent all elections.
     /// </summary>
     private static readonly Term MaxTerm = new(ulong.MaxValue >> 8);
@@ -45,7 +54,7 @@ public static class MessageRules
     }
 
     private static string? Broken(LogPosition snapshot, Term term) =>
-        snapshot.Index > LogIndex.Zero && snapshot.Term > Term.Zero && snapshot.Term <= term
+        snapshot.Index > LogIndex.Zero && snapshot.Index <= MaxIndex && snapshot.Term > Term.Zero && snapshot.Term <= term
             ? null
             : $"a snapshot in term {term} cannot end with entry {snapshot}";
 
@@ -109,6 +118,9 @@ public static class MessageRules
                     return $"entry {entry.Position} does not have the type of the first entry of a log";
                 case EntryKind.Bootstrap or EntryKind.Membership when ClusterVersions.StatedIn(entry) > understands.Newest:
                     return null;
+                case EntryKind.Bootstrap or EntryKind.Membership when entry.Payload.Length > MaxConfigurationBytes:
+                    return $"the configuration in entry {entry.Position} has {entry.Payload.Length} bytes; "
+                        + $"the limit is {MaxConfigurationBytes}";
                 case EntryKind.Bootstrap:
                     BootstrapEntry.Decode(entry.Payload);
                     return null;

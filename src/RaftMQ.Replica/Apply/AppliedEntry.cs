@@ -33,6 +33,12 @@ internal static class AppliedEntry
         }
     }
 
+    /// <summary>
+    /// The time with which an entry is applied. Raft drops an entry whose time falls, unless the
+    /// entry before it is not in memory. Every node then corrects the time in the same way.
+    /// </summary>
+    public static LogTime TimeFor(QueueEngine machine, LogTime stated) => new(Math.Max(stated.Milliseconds, machine.LastTimeMs));
+
     private static void Apply(QueueEngine machine, in LogEntry entry, ReadOnlyMemory<byte> payload, EngineResults results) =>
         machine.Apply(new CommittedEntry(entry.Index.Value, entry.Time.Milliseconds, payload), results);
 }

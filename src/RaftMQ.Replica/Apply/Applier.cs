@@ -45,6 +45,13 @@ internal sealed class Applier(ReplicaContext context)
 
         Invariant.Require(entry.Index == context.Applied.Index.Next, "entries are applied once, in order");
         Invariant.Require(context.Core.Log.TermAt(entry.Index) == entry.Term, "what is applied is what is committed");
+        LogTime time = AppliedEntry.TimeFor(context.Machine, entry.Time);
+        if (time != entry.Time)
+        {
+            context.WrongMessages.OnApplied(entry.Index, "its time is earlier than that of an entry before it");
+            entry = entry with { Time = time };
+        }
+
         context.Applied = entry.Position;
         hasResults = AppliedEntry.To(context.Machine, entry, Results);
         Work = !hasResults ? 1

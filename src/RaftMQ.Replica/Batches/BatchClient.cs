@@ -112,7 +112,7 @@ internal sealed class BatchClient
 
     /// <summary>An entry was applied.</summary>
     /// <returns>The requests of this process in it, in the order of their results.</returns>
-    public IReadOnlyList<PendingOperation> OnApplied(EngineResults results)
+    public IReadOnlyList<PendingOperation> OnApplied(in LogEntry entry, EngineResults results)
     {
         if (results.Run == 0)
         {
@@ -126,7 +126,16 @@ internal sealed class BatchClient
         }
 
         _mayHaveMoreToSend = true;
-        return _sender.OnApplied(results.Batch, _context.NowMs);
+        if (_sender.IsNext(entry.Payload.Span))
+        {
+            return _sender.OnApplied(results.Batch, _context.NowMs);
+        }
+
+        // The number of the batch is used up. The requests that were sent with it get no results,
+        // and end at their deadline.
+        _context.WrongMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
+        _sender.TakeUpTo(results.Batch);
+        return [];
     }
 
     /// <summary>A snapshot replaced the state.</summary>

@@ -144,6 +144,10 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         }
     }
 
+    /// <summary>Whether the payload of an entry is the oldest batch that was sent.</summary>
+    public bool IsNext(ReadOnlySpan<byte> payload) =>
+        _sent.TryPeek(out SentBatch<TRequest>? oldest) && payload.SequenceEqual(oldest.Payload.Span);
+
     /// <summary>This node has applied one of its batches.</summary>
     /// <returns>The requests of the batch, in the order of their results.</returns>
     public IReadOnlyList<TRequest> OnApplied(ulong number, long nowMs)
@@ -161,6 +165,7 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     /// <returns>Their requests.</returns>
     public IReadOnlyList<TRequest> TakeUpTo(ulong number)
     {
+        _lastNumber = Math.Max(_lastNumber, number);
         var requests = new List<TRequest>();
         while (_sent.TryPeek(out SentBatch<TRequest>? batch) && batch.Number <= number)
         {

@@ -27,7 +27,7 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     public void Update(RunInfo? last)
     {
         bool isOwn = last?.Nonce == nonce;
-        IsReplaced |= !isOwn && _lastOwn != 0 && last!.Value.Number > _lastOwn;
+        IsReplaced |= !isOwn && _lastOwn != 0 && last?.Number > _lastOwn;
         Number = isOwn && !last!.Value.HasEnded ? last.Value.Number : 0;
         _lastOwn = isOwn ? last!.Value.Number : _lastOwn;
     }

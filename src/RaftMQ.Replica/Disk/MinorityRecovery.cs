@@ -53,7 +53,7 @@ public sealed record MinorityRecovery(
             folder.Log.Read(applied.Next, recovered.LastIndex, BytesPerRead, entries);
             foreach (LogEntry entry in entries)
             {
-                AppliedEntry.To(machine, entry, results);
+                AppliedEntry.To(machine, entry with { Time = AppliedEntry.TimeFor(machine, entry.Time) }, results);
                 bytes += entry.Payload.Length;
             }
 
@@ -68,7 +68,7 @@ public sealed record MinorityRecovery(
         LogEntry[] configurations = known.Count > 1 ? [known[0], known[^1]] : [.. known];
         Term lastTerm = recovered.Terms.Count > 0 ? recovered.Terms[^1].Term : recovered.Base.Term;
         var last = new LogPosition(recovered.LastIndex, lastTerm);
-        var metadata = new SnapshotMetadata(last, recovered.LastTime, state.StateHash, configurations);
+        var metadata = new SnapshotMetadata(last, AppliedEntry.TimeFor(machine, recovered.LastTime), state.StateHash, configurations);
         IEnumerable<byte[]> frames = SnapshotFrames.Of(
             metadata, state.Encode(ChunkBytes), RestoredState.LiveIn(state), folder.ReadParts);
         return new MinorityRecovery(machine, last, recovered.CommittedIndex, Combine(frames));

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Bodies;
 using RaftMQ.Storage.Snapshots;
@@ -42,6 +43,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
             throw new FormatException(e.Message);
         }
 
+        RequireRules(state.Metadata, understands);
         LogIndex last = state.Metadata.Last.Index;
         return state.Live.In(new LogIndex(1), last).SequenceEqual(sink.Bodies.In(new LogIndex(1), last))
             ? state
@@ -86,6 +88,21 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
         }
 
         return live;
+    }
+
+    /// <summary>Applies the rules for received entries to a received snapshot.</summary>
+    private static void RequireRules(SnapshotMetadata metadata, ClusterVersions understands)
+    {
+        string? rule = EntryRules.IsValid(metadata.Time) ? null : $"{metadata.Time} is not a valid time";
+        foreach (LogEntry entry in metadata.Configurations)
+        {
+            rule ??= Consensus.Messages.MessageRules.Broken(entry, understands) ?? EntryRules.Broken([entry], understands);
+        }
+
+        if (rule is not null)
+        {
+            throw new FormatException("the snapshot is invalid: " + rule);
+        }
     }
 
     /// <summary>

@@ -19,6 +19,11 @@ public sealed record PeerReachable(NodeId Node, long SilentMs) : ReplicaEvent;
 /// <param name="Dropped">How many such messages were dropped since the start.</param>
 public sealed record InvalidMessageDropped(NodeId From, string Reason, long Dropped) : ReplicaEvent;
 
+/// <summary>This node applied a committed entry that no correct leader appends.</summary>
+/// <param name="Entry">The entry.</param>
+/// <param name="Reason">What is wrong with it.</param>
+public sealed record InvalidEntryApplied(LogIndex Entry, string Reason) : ReplicaEvent;
+
 /// <summary>The configuration file and the cluster have different addresses of a node.</summary>
 /// <param name="Configured">The member in the configuration file.</param>
 /// <param name="Known">The member in the log; null if the node is not a member.</param>

@@ -30,7 +30,8 @@ internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers
         ServerId[] incoming = [.. ready.Where(server => !replaced.Contains(server.Node))];
         int voters = membership.Voters.Select(voter => voter.Node).Except(replaced)
             .Union(incoming.Select(server => server.Node)).Count();
-        if (incoming.Length == 0 || voters > Membership.MaxVoters)
+        int members = membership.Members.Count + incoming.Count(server => IsVoter(server.Node, membership));
+        if (incoming.Length == 0 || voters > Membership.MaxVoters || members > Membership.MaxMembers)
         {
             return;
         }

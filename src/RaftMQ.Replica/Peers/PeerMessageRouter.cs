@@ -18,11 +18,6 @@ internal sealed class PeerMessageRouter(
     ReplicaContext context, Bootstrap bootstrap, EntrySources entries, StatusReports reports, VersionController version,
     Action<OlderCopy> onOlderCopy)
 {
-    private readonly WrongMessages _wrongMessages = new(context);
-
-    /// <summary>How many invalid messages were dropped.</summary>
-    public long Dropped => _wrongMessages.Count;
-
     public void OnMessage(ClusterId cluster, PeerMessage message)
     {
         if (message is BootstrapMessage firstEntry)
@@ -46,7 +41,7 @@ internal sealed class PeerMessageRouter(
                 OnRaftMessage(raft.Message);
                 break;
             case BatchMessage batch:
-                _wrongMessages.OnDropped(message.From.Node, entries.Receive(batch));
+                context.WrongMessages.OnDropped(message.From.Node, entries.Receive(batch));
                 break;
             case StatusReport report:
                 reports.OnReport(report);
@@ -60,13 +55,19 @@ internal sealed class PeerMessageRouter(
     private void OnRaftMessage(Message message)
     {
         string? wrong = MessageRules.Broken(message, context.Options.Understands);
-        if (wrong is null && message is AppendEntries append && version.Refuses(append))
+        if (wrong is null && message is AppendEntries append)
         {
-            return;
+            // The version comes first, because a later version may have other requests.
+            if (version.Refuses(append))
+            {
+                return;
+            }
+
+            wrong = EntryRules.Broken(append.Entries.Span, context.Options.Understands);
         }
 
         bool wasOlderCopy = context.Core.OlderCopy is not null;
-        _wrongMessages.OnDropped(message.From.Node, wrong ?? context.Core.Receive(message));
+        context.WrongMessages.OnDropped(message.From.Node, wrong ?? context.Core.Receive(message));
         if (!wasOlderCopy && context.Core.OlderCopy is { } evidence)
         {
             onOlderCopy(evidence);
@@ -81,9 +82,10 @@ internal sealed class PeerMessageRouter(
             return;
         }
 
-        if (MessageRules.Broken(message.Entry, context.Options.Understands) is { } rule)
+        ClusterVersions understands = context.Options.Understands;
+        if ((MessageRules.Broken(message.Entry, understands) ?? EntryRules.Broken([message.Entry], understands)) is { } rule)
         {
-            _wrongMessages.OnDropped(message.From.Node, rule);
+            context.WrongMessages.OnDropped(message.From.Node, rule);
         }
         else if (!version.Refuses(message.Entry))
         {

@@ -3,7 +3,10 @@ using RaftMQ.Replica.Events;
 
 namespace RaftMQ.Replica.Peers;
 
-/// <summary>Counts and reports invalid messages of peers.</summary>
+/// <summary>
+/// Counts and reports invalid messages of peers. No correct node sends one, so the simulator fails
+/// if the count is not 0.
+/// </summary>
 /// <param name="context">What all parts of the replica share.</param>
 internal sealed class WrongMessages(ReplicaContext context)
 {
@@ -15,22 +18,34 @@ internal sealed class WrongMessages(ReplicaContext context)
 
     private long? _reportedMs;
 
-    /// <summary>How many were dropped.</summary>
+    /// <summary>How many were found.</summary>
     public long Count { get; private set; }
 
     /// <summary>A message was dropped, if there is a reason.</summary>
     public void OnDropped(NodeId from, string? reason)
     {
-        if (reason is null)
+        if (reason is not null && CountAndMayReport())
         {
-            return;
-        }
-
-        Count++;
-        if (_reportedMs is not { } reportedMs || context.NowMs - reportedMs >= BetweenReportsMs)
-        {
-            _reportedMs = context.NowMs;
             context.Ports.Report(new InvalidMessageDropped(from, reason, Count));
         }
+    }
+
+    /// <summary>
+    /// An entry turns out to be wrong when it is applied. It is committed, so it cannot be dropped.
+    /// </summary>
+    public void OnApplied(LogIndex entry, string reason)
+    {
+        if (CountAndMayReport())
+        {
+            context.Ports.Report(new InvalidEntryApplied(entry, reason));
+        }
+    }
+
+    private bool CountAndMayReport()
+    {
+        Count++;
+        bool isDue = _reportedMs is not { } reportedMs || context.NowMs - reportedMs >= BetweenReportsMs;
+        _reportedMs = isDue ? context.NowMs : _reportedMs;
+        return isDue;
     }
 }

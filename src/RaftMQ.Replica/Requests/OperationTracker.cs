@@ -68,10 +68,10 @@ internal sealed class OperationTracker(
     }
 
     /// <summary>An entry was applied: the requests in it have their results.</summary>
-    public void OnApplied(LogIndex index, EngineResults results)
+    public void OnApplied(in LogEntry entry, EngineResults results)
     {
-        uint run = batches.Run;
-        IReadOnlyList<PendingOperation> own = batches.OnApplied(results);
+        (LogIndex index, uint run) = (entry.Index, batches.Run);
+        IReadOnlyList<PendingOperation> own = batches.OnApplied(entry, results);
         int place = 0;
         foreach (PendingOperation operation in own)
         {

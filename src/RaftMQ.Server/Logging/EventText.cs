@@ -106,6 +106,9 @@ internal static class EventText
         InvalidMessageDropped e => Warn(
             $"dropped a message of node {e.From}: {e.Reason}; if this repeats, run the same version of raftmq "
             + $"on both nodes ({e.Dropped} dropped since the start)"),
+        InvalidEntryApplied e => Warn(
+            $"the committed entry {e.Entry} is wrong: {e.Reason}; another node is faulty, or a stranger uses the peer port; "
+            + "check the other nodes and who can reach that port"),
         ConfiguredAddressDiffers { Known: null } e => Warn(
             $"{Configured(e.Configured)}; the cluster knows no such member; correct the configuration file"),
         ConfiguredAddressDiffers e => Warn(

@@ -35,11 +35,12 @@ internal static class PeerSocket
     public static async Task<(Socket? Socket, bool IsRefused)> ConnectAsync(
         EndPoint address, TimeSpan timeout, CancellationToken stopping)
     {
-        Socket socket = address is IPEndPoint ip
-            ? new Socket(ip.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-            : new Socket(SocketType.Stream, ProtocolType.Tcp);
+        Socket? socket = null;
         try
         {
+            socket = address is IPEndPoint ip
+                ? new Socket(ip.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+                : new Socket(SocketType.Stream, ProtocolType.Tcp);
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping);
             limit.CancelAfter(timeout);
             await socket.ConnectAsync(address, limit.Token).ConfigureAwait(false);
@@ -55,9 +56,10 @@ internal static class PeerSocket
             Prepare(socket);
             return (socket, false);
         }
-        catch (Exception failure) when (failure is SocketException or OperationCanceledException or IOException)
+        catch (Exception failure) when (failure is SocketException or OperationCanceledException or IOException or ArgumentException)
         {
-            socket.Dispose();
+            // A peer may have sent the address. The system may not support it, or refuse its name.
+            socket?.Dispose();
             return (null, failure is SocketException { SocketErrorCode: SocketError.ConnectionRefused });
         }
     }

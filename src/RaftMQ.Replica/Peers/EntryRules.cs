@@ -1,0 +1,44 @@
+using RaftMQ.Consensus;
+using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues.Entries;
+
+namespace RaftMQ.Replica.Peers;
+
+/// <summary>
+/// What the queues require of a log entry, in addition to <see cref="MessageRules"/>. An entry that
+/// the queues cannot apply would end the process at every start, so it must never be stored.
+/// </summary>
+internal static class EntryRules
+{
+    /// <summary>Returns the rule that one of the entries breaks, or null.</summary>
+    /// <param name="entries">Entries that keep the <see cref="MessageRules"/>.</param>
+    /// <param name="understands">The cluster versions that this program supports.</param>
+    public static string? Broken(ReadOnlySpan<LogEntry> entries, ClusterVersions understands)
+    {
+        foreach (ref readonly LogEntry entry in entries)
+        {
+            if (!IsValid(entry.Time))
+            {
+                return $"entry {entry.Position} has the time {entry.Time}; the latest valid time is {Queues.Message.MaxTimeMs}";
+            }
+
+            if (!CanBeApplied(entry, understands))
+            {
+                return $"entry {entry.Position} contains requests that this program cannot read";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Whether the queues can store a time.</summary>
+    public static bool IsValid(LogTime time) => time.Milliseconds is >= 0 and <= Queues.Message.MaxTimeMs;
+
+    private static bool CanBeApplied(in LogEntry entry, ClusterVersions understands) => entry.Kind switch
+    {
+        EntryKind.Command => Batch.TryRead(entry.Payload, out _),
+        EntryKind.Bootstrap when ClusterVersions.StatedIn(entry) <= understands.Newest =>
+            Batch.TryRead(BootstrapEntry.Decode(entry.Payload).Settings, out _),
+        _ => true,
+    };
+}
