@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
 using RaftMQ.Replica.Requests;
@@ -16,8 +17,7 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
     /// <summary>Fewer clients than these leave in less time.</summary>
     private const int ManyClients = 100;
 
-    private readonly PublishWindow _publishes = new(options.MaxPublishes, options.MaxPublishBytes);
-    private readonly UnfinishedBytes _unfinished = new(options.MaxUnfinishedBytes);
+    private readonly NodeShares _shares = new(options, options.Access ?? new(queues, new(), NullLogger.Instance));
     private readonly CancellationTokenSource _stopping = new();
     private int _connections;
 
@@ -51,7 +51,7 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
         {
             if (Interlocked.Increment(ref _connections) <= options.MaxConnections)
             {
-                using var client = new AmqpConnection(queues, options, connection, _publishes, _unfinished, logger);
+                using var client = new AmqpConnection(queues, options, connection, _shares, logger);
                 await client.RunAsync(_stopping.Token);
             }
         }

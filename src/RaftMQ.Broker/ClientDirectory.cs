@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -29,6 +30,15 @@ public interface IListedClient
     /// <summary>Its address and ours, for example
     /// <c>127.0.0.1:51738 -> 127.0.0.1:5672</c>.</summary>
     string Name { get; }
+
+    /// <summary>Who it is.</summary>
+    Caller Caller { get; }
+
+    /// <summary>The SASL mechanism of its login.</summary>
+    string Mechanism { get; }
+
+    /// <summary>Whether its connection has TLS.</summary>
+    bool IsEncrypted { get; }
 
     /// <summary>Its own address.</summary>
     IPEndPoint Remote { get; }

@@ -62,6 +62,9 @@ public static class Outcomes
     /// <summary>The problem of a queue that does not exist.</summary>
     public static Problem NoSuchQueue(string queue) => new(Reason.NoSuchQueue, $"\"{queue}\"") { Queue = queue };
 
+    /// <summary>The problem of a user that does not exist.</summary>
+    public static Problem NoSuchUser(string name) => new(Reason.NoSuchUser, $"\"{name}\"");
+
     /// <summary>The problem of a virtual host that does not exist.</summary>
     public static Problem NoSuchVirtualHost(string name) => new(Reason.NoSuchVirtualHost, $"\"{name}\"")
     {
@@ -145,6 +148,10 @@ public static class Outcomes
         {
             Limit = reply.Limit,
         },
+        Refusal.NoSuchUser => NoSuchUser(queue),
+        Refusal.UserExists => new Problem(Reason.UserExists, $"\"{queue}\""),
+        Refusal.NoSuchToken => new Problem(Reason.NoSuchToken),
+        Refusal.TooManyAccounts => new Problem(Reason.TooManyAccounts, $"{reply.Limit}") { Limit = reply.Limit },
         Refusal.KeyReused => new Problem(Reason.RequestKeyReused),
         Refusal.TooManyKeys => OfTheCluster(
             Reason.RequestKeysFull, EngineLimit.MaxKeys, reply.Limit, $"{reply.Limit} keys (limits.maxKeys)") with

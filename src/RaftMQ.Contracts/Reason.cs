@@ -326,6 +326,36 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason CrossSite = new(
         "cross-site", 403, "requests of other web sites are refused", "send the request from a program, or type the address");
 
+    /// <summary>The client has not shown who it is.</summary>
+    public static readonly Reason NotAuthenticated = new(
+        "not-authenticated", 401, "the login is refused", "log in with a user and its password, a token or a certificate");
+
+    /// <summary>The user lacks a role or a permission.</summary>
+    public static readonly Reason NotPermitted = new(
+        "not-permitted", 403, "the user may not do this", "an administrator can change that with raftmq user set");
+
+    /// <summary>The user or the address is blocked for up to a minute.</summary>
+    public static readonly Reason TooManyFailedLogins = new(
+        "too-many-failed-logins", 429, "too many logins have failed",
+        "correct the credentials, and try again later", RetryAfterSeconds: 60);
+
+    /// <summary>No user has this name.</summary>
+    public static readonly Reason NoSuchUser = new(
+        "no-such-user", 404, "the user does not exist", "create it with raftmq user add");
+
+    /// <summary>A user of this name exists already.</summary>
+    public static readonly Reason UserExists = new(
+        "user-exists", 409, "the user already exists", "change it with raftmq user set, or choose another name");
+
+    /// <summary>No token has this id.</summary>
+    public static readonly Reason NoSuchToken = new(
+        "no-such-token", 404, "the token does not exist", "raftmq token list shows all ids");
+
+    /// <summary>There are too many users, permissions or tokens.</summary>
+    public static readonly Reason TooManyAccounts = new(
+        "too-many-accounts", 429, "the cluster has the maximum number of users, permissions or tokens",
+        "delete some first", RetryAfterSeconds: 60);
+
     /// <summary>The route does not know this method.</summary>
     public static readonly Reason MethodNotAllowed = new(
         "method-not-allowed", 405, "this path does not support the method", "use one of the methods in the Allow header");
@@ -406,6 +436,13 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         RequestTimeout,
         UnsupportedMediaType,
         CrossSite,
+        NotAuthenticated,
+        NotPermitted,
+        TooManyFailedLogins,
+        NoSuchUser,
+        UserExists,
+        NoSuchToken,
+        TooManyAccounts,
         MethodNotAllowed,
         NotFound,
         Internal,

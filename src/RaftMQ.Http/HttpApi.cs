@@ -23,11 +23,15 @@ public static class HttpApi
             management => management.Use(ManagementFrame.HandleAsync));
         app.Use(OtherSites.HandleAsync);
         app.UseRouting();
+        var access = new AccessCheck(service);
+        app.Use(access.LogInAsync);
         app.Use(new VirtualHostLookup(service.Queues).HandleAsync);
+        app.Use(access.PermitAsync);
         app.UseEndpoints(routes =>
         {
             Map(routes, service);
             ManagementApi.Map(routes, service);
+            AccessCheck.RequireRows(routes);
         });
         app.Run(RequestFrame.AnswerNotFound);
     }
@@ -39,6 +43,8 @@ public static class HttpApi
         new VirtualHostEndpoints(service).Map(routes);
         MapQueues(VirtualHost.Group(routes), service);
         new ClusterEndpoints(service).Map(routes);
+        new UserEndpoints(service).Map(routes);
+        new TokenEndpoints(service).Map(routes);
         new NodeEndpoints(service).Map(routes);
         new BackupEndpoint(service).Map(routes);
         new OpenApiEndpoint(service).Map(routes);

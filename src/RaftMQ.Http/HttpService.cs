@@ -1,4 +1,6 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
@@ -23,6 +25,10 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     /// <summary>Returns the days until a certificate in force expires; null without TLS.</summary>
     public Func<double?> CertificateDaysLeft { get; init; } = () => null;
 
+    /// <summary>Logs in the clients. By default only the guest and stored users may.</summary>
+    public AccessControl Access { get; init; } = new(queues, new AccessOptions(), NullLogger.Instance);
+
+    /// <summary>The node. Requests of clients go through their <see cref="Caller"/>.</summary>
     internal IQueueService Queues => queues;
 
     internal NodeOptions Options => options;

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
@@ -144,6 +145,12 @@ public sealed record NodeStatus
 
     /// <summary>The limits of the cluster; null before the first entry is applied.</summary>
     public EngineLimits? Limits { get; init; }
+
+    /// <summary>The users, as far as this node has applied the log.</summary>
+    public Accounts Accounts { get; init; } = Accounts.Empty;
+
+    /// <summary>The virtual hosts but the default one, as far as it has applied the log.</summary>
+    public IReadOnlyList<VirtualHostInfo> VirtualHosts { get; init; } = [];
 
     /// <summary>How often the log was synced since the last start.</summary>
     public long LogSyncs { get; init; }

@@ -72,6 +72,8 @@ public sealed partial class RaftNode
                 LogSyncs = disk.Syncs,
                 Gauges = NodeGauges.Of(replica, disk.FolderBytes),
                 Limits = replica.AppliedIndex > LogIndex.Zero ? replica.Machine.Limits : null,
+                Accounts = replica.Machine.Accounts,
+                VirtualHosts = replica.Machine.OtherVirtualHosts,
             },
             isNews);
     }

@@ -3,6 +3,7 @@ using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues;
 
@@ -35,6 +36,9 @@ public sealed class QueueEngine
 
     /// <summary>The limits in force.</summary>
     public EngineLimits Limits => _state.Limits;
+
+    /// <summary>The users, permissions and tokens.</summary>
+    public Accounts Accounts => _state.Accounts;
 
     /// <summary>What happened to the messages of queues that were deleted.</summary>
     public QueueCounters DeletedQueues => _state.Deleted;
@@ -147,6 +151,9 @@ public sealed class QueueEngine
     /// <summary>A run, or null if it is not the last one of its node.</summary>
     public RunInfo? FindRun(uint number) => _state.Runs.FindRun(number);
 
+    /// <summary>The name of a queue, or null if there is none with this number.</summary>
+    public QueueName? NameOfQueue(uint number) => _state.Queues.Find(number)?.Name;
+
     /// <summary>A queue, or null if there is none of this name.</summary>
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 
@@ -207,6 +214,9 @@ public sealed class QueueEngine
     /// <summary>How a message came into its queue; null if by the name of the queue.</summary>
     public Origin? OriginOf(QueueName name, in StoredMessage stored) =>
         _state.Queues.Find(name)?.Messages.OriginOf(stored.Position, stored.Message);
+
+    /// <summary>All virtual hosts but the default one. The list never changes.</summary>
+    public IReadOnlyList<VirtualHostInfo> OtherVirtualHosts => _state.VirtualHosts.Others;
 
     /// <summary>All virtual hosts, the default one first.</summary>
     public IEnumerable<VirtualHostInfo> VirtualHosts() => _state.VirtualHosts.All;

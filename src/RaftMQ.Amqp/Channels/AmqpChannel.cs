@@ -298,6 +298,18 @@ internal sealed class AmqpChannel
 
     private ValueTask PublishAsync(Publish publish)
     {
+        ValueTask check = Session.RequirePermissionAsync(publish);
+        return check.IsCompletedSuccessfully ? PublishPermittedAsync(publish) : PublishAfterAsync(check, publish);
+    }
+
+    private async ValueTask PublishAfterAsync(ValueTask check, Publish publish)
+    {
+        await check;
+        await PublishPermittedAsync(publish);
+    }
+
+    private ValueTask PublishPermittedAsync(Publish publish)
+    {
         if (!_transaction.IsOn)
         {
             return _confirms.PublishAsync(publish);

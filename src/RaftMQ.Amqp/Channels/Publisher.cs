@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues.Entries;
@@ -185,9 +184,10 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
             throw new AmqpException(ReplyCode.SyntaxError, "the properties of a message are not valid");
         }
 
-        return properties.UserId is null or Handshake.User ? PropertyRules.Apply(operation, properties)
+        string user = channel.Session.Caller.Login.User;
+        return properties.UserId is null || properties.UserId == user ? PropertyRules.Apply(operation, properties)
             : throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"user_id property set to '{properties.UserId}' but authenticated user was '{Handshake.User}'");
+                $"user_id property set to '{properties.UserId}' but authenticated user was '{user}'");
     }
 }

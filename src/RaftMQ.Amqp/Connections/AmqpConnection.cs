@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Net;
+using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Amqp.Channels;
@@ -21,6 +21,8 @@ internal sealed class AmqpConnection : IDisposable
     private readonly IConsumerService _queues;
     private readonly AmqpOptions _options;
     private readonly ConnectionContext _client;
+    private readonly NodeShares _shares;
+    private readonly LinkedListNode<ConnectionContext> _unfinished;
     private readonly ILogger _logger;
     private readonly Outbox _outbox = new();
     private readonly ClientSession _session;
@@ -33,6 +35,7 @@ internal sealed class AmqpConnection : IDisposable
     /// <summary>The channels that have had frames since what they collected was sent.</summary>
     private readonly List<AmqpChannel> _used = [];
     private ListedClient? _listed;
+    private LoginWatch? _login;
 
     /// <summary>The method with which the client has ended the connection, if any.</summary>
     private AmqpMethod _lastMethod;
@@ -41,22 +44,32 @@ internal sealed class AmqpConnection : IDisposable
     private bool _isClosedWithoutFault;
 
     public AmqpConnection(
-        IConsumerService queues, AmqpOptions options, ConnectionContext client, PublishWindow publishes,
-        UnfinishedBytes unfinished, ILogger logger)
+        IConsumerService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
     {
-        (_queues, _options, _client, _logger) = (queues, options, client, logger);
-        _session = new ClientSession(queues, _outbox, publishes)
+        (_queues, _options, _client, _shares, _logger) = (queues, options, client, shares, logger);
+        _unfinished = shares.Handshakes.Add(client);
+        _session = new ClientSession(queues, _outbox, shares.Publishes)
         {
             Close = reason => Close(reason, AmqpMethod.None),
             Fail = Fail,
-            Unfinished = unfinished,
+            Unfinished = shares.Unfinished,
             MaxUnsettledGets = options.MaxUnsettledGets,
         };
         _frames = new FrameReader(client.Transport.Input, _session);
         _deadline = new Timer(_ => Abort("the client took too long"), null, options.HandshakeMs, Timeout.Infinite);
     }
 
-    public void Dispose() => _deadline.Dispose();
+    public void Dispose()
+    {
+        _deadline.Dispose();
+        _shares.Handshakes.Remove(_unfinished);
+        if (_login is not null)
+        {
+            _login.Dispose();
+            _shares.Connections.Remove(_session.Caller.Login);
+            _shares.Channels.Remove(_session.Caller.Login, _channels.Count);
+        }
+    }
 
     /// <summary>Serves the client until it has gone.</summary>
     /// <param name="stopping">The node accepts no clients any more.</param>
@@ -112,8 +125,12 @@ internal sealed class AmqpConnection : IDisposable
 
     private async Task ServeAsync()
     {
-        var handshake = new Handshake(_session, _options, _frames, (_client.RemoteEndPoint as IPEndPoint)?.Address);
+        var handshake = new Handshake(_session, _options, _shares.Access, _frames, _client);
         await handshake.RunAsync();
+        _shares.Connections.Add(_session.Caller.Login);
+        _login = new LoginWatch(_session, _shares.Access);
+        _shares.Handshakes.Remove(_unfinished);
+        _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
         SetDeadline(_session.HasEnded ? _options.LeaveMs : Timeout.Infinite);
         _listed = new ListedClient(_session, handshake, _client);
         _options.Clients.Add(_listed);
@@ -165,7 +182,8 @@ internal sealed class AmqpConnection : IDisposable
 
         if (frame.Channel == 0)
         {
-            return HandleOwn(ArgumentReader.MethodOf(frame));
+            AmqpMethod method = ArgumentReader.MethodOf(frame);
+            return method == AmqpMethod.ConnectionUpdateSecret ? await UpdateSecretAsync(frame) : HandleOwn(method);
         }
 
         if (!_channels.TryGetValue(frame.Channel, out AmqpChannel? channel))
@@ -182,6 +200,7 @@ internal sealed class AmqpConnection : IDisposable
         if (!await channel.HandleAsync(frame))
         {
             _channels.Remove(frame.Channel);
+            _shares.Channels.Remove(_session.Caller.Login);
             _listed?.SetChannels(_channels.Keys);
         }
 
@@ -195,12 +214,17 @@ internal sealed class AmqpConnection : IDisposable
             case AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk:
                 _lastMethod = method;
                 return false;
-            case AmqpMethod.ConnectionUpdateSecret:
-                _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUpdateSecretOk));
-                return true;
             default:
                 throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method} on channel 0") { Method = method };
         }
+    }
+
+    private async Task<bool> UpdateSecretAsync(Frame frame)
+    {
+        string secret = Encoding.UTF8.GetString(new ArgumentReader(frame.Payload[sizeof(uint)..]).LongBytes().Span);
+        await _login!.UpdateSecretAsync(secret);
+        _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUpdateSecretOk));
+        return true;
     }
 
     private void Open(in Frame frame)
@@ -222,6 +246,7 @@ internal sealed class AmqpConnection : IDisposable
             throw new AmqpException(ReplyCode.NotAllowed, $"{_options.MaxChannels} channels are open, the limit of a connection");
         }
 
+        _shares.Channels.Add(_session.Caller.Login);
         var channel = new AmqpChannel(frame.Channel, _session);
         _channels.Add(frame.Channel, channel);
         _listed?.SetChannels(_channels.Keys);

@@ -1,4 +1,5 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 
 namespace RaftMQ.Amqp.Connections;
@@ -8,6 +9,9 @@ public sealed record AmqpOptions
 {
     /// <summary>The most connections.</summary>
     public int MaxConnections { get; init; } = 4_096;
+
+    /// <summary>The most connections that have not logged in yet.</summary>
+    public int MaxHandshakes { get; init; } = 1_024;
 
     /// <summary>The most messages of all clients that wait for their confirm.</summary>
     public int MaxPublishes { get; init; } = 8_192;
@@ -51,6 +55,9 @@ public sealed record AmqpOptions
 
     /// <summary>The version of the program, for the client.</summary>
     public string Version { get; init; } = "0";
+
+    /// <summary>Logs in the clients; null for the guest and the stored users.</summary>
+    public AccessControl? Access { get; init; }
 
     /// <summary>Where open connections are listed.</summary>
     public ClientDirectory Clients { get; init; } = new();

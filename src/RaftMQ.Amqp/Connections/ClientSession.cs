@@ -1,5 +1,6 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -22,6 +23,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     private static int _lastNumber;
 
+    private SendPermissions? _sends;
+
     /// <summary>The number of the session within the run of the node.</summary>
     public uint Number { get; } = NextNumber();
 
@@ -35,6 +38,13 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     /// <inheritdoc cref="AmqpOptions.MaxUnsettledGets"/>
     public required int MaxUnsettledGets { get; init; }
+
+    /// <summary>The client, once it has logged in.</summary>
+    public Caller Caller
+    {
+        get;
+        set => (field, _sends) = (value, new SendPermissions(value));
+    } = null!;
 
     /// <summary>The virtual host that the client has opened.</summary>
     public VirtualHostInfo VirtualHost { get; set; }
@@ -78,10 +88,39 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
             request = request with { AddsToQueues = false };
         }
 
-        OperationResult result = await queues.SubmitAsync(request, consumer, CancellationToken.None);
+        OperationResult result;
+        try
+        {
+            result = await Caller.SubmitAsync(request, consumer, CancellationToken.None);
+        }
+        catch (ProblemException refused)
+        {
+            throw Refusals.Of(refused.Problem);
+        }
+
         return result.Outcome != RequestOutcome.Replied ? throw Refusals.Of(result.Outcome)
             : result.Reply.Refusal != Refusal.None ? throw Refusals.Of(result.Reply, $"{what} in vhost '{VirtualHost.Name}'")
             : result;
+    }
+
+    /// <summary>Requires that the client may publish a message.</summary>
+    /// <exception cref="AmqpException">It may not.</exception>
+    public ValueTask RequirePermissionAsync(in Publish publish)
+    {
+        ValueTask check = _sends!.RequireAsync(publish);
+        return check.IsCompletedSuccessfully ? check : AwaitAsync(check);
+
+        static async ValueTask AwaitAsync(ValueTask check)
+        {
+            try
+            {
+                await check;
+            }
+            catch (ProblemException refused)
+            {
+                throw Refusals.Of(refused.Problem);
+            }
+        }
     }
 
     /// <summary>

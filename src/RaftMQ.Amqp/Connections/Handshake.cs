@@ -1,6 +1,8 @@
-using System.Net;
 using System.Text;
+using Microsoft.AspNetCore.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -9,11 +11,9 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>
 /// Opens a connection: capabilities, login, limits and virtual host (AMQP 0-9-1, section 2.2.4).
 /// </summary>
-internal sealed class Handshake(ClientSession session, AmqpOptions options, FrameReader frames, IPAddress? client)
+internal sealed class Handshake(
+    ClientSession session, AmqpOptions options, AccessControl access, FrameReader frames, ConnectionContext client)
 {
-    /// <summary>The only user.</summary>
-    public const string User = "guest";
-
     private const int LowestFrameBytes = 4_096;
 
     /// <summary>What we are able to do. Clients look for these names.</summary>
@@ -23,13 +23,18 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
         "consumer_priorities", "authentication_failure_close", "per_consumer_qos", "direct_reply_to",
     ];
 
+    private readonly Sasl _sasl = new(client);
+
+    /// <summary>How the client has logged in.</summary>
+    public string Mechanism { get; private set; } = "";
+
     /// <summary>How often both sides say that they are alive, in seconds; 0 for never.</summary>
     public int HeartbeatSeconds { get; private set; }
 
     /// <summary>What the client says about itself.</summary>
     public FieldTable ClientProperties { get; private set; }
 
-    /// <summary>Ends when the connection is open.</summary>
+    /// <summary>Ends when the client may have its connection.open-ok.</summary>
     /// <exception cref="AmqpException">The client may not connect.</exception>
     public async Task RunAsync()
     {
@@ -39,10 +44,10 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
             writer.Octet(0);
             writer.Octet(9);
             writer.LongBytes(ServerProperties().Encoded.Span);
-            writer.LongBytes("PLAIN AMQPLAIN"u8);
+            writer.LongBytes(Encoding.ASCII.GetBytes(_sasl.Mechanisms));
             writer.LongBytes("en_US"u8);
         }));
-        LogIn(await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk));
+        await LogInAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk));
         session.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionTune, writer =>
         {
             writer.Short((ushort)options.MaxChannels);
@@ -51,7 +56,6 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
         }));
         Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
         await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
-        session.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
     }
 
     private FieldTable ServerProperties() => FieldTable.Of(
@@ -63,30 +67,30 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
         new("capabilities", FieldTable.Of(Capabilities.Select(name => new KeyValuePair<string, object?>(name, true)))),
     ]);
 
-    private void LogIn(ReadOnlyMemory<byte> arguments)
+    private async Task LogInAsync(ReadOnlyMemory<byte> arguments)
+    {
+        (Credentials shown, bool wantsReason) = ReadLogin(arguments);
+        try
+        {
+            session.Caller = await access.LogInAsync(shown, client.ConnectionClosed);
+        }
+        catch (ProblemException refused)
+        {
+            throw !AccessControl.IsRefusal(refused.Problem) ? Refusals.Of(refused.Problem) : new LoginRefusedException(
+                $"Login was refused using authentication mechanism {Mechanism}: {refused.Problem.What}", wantsReason);
+        }
+    }
+
+    private (Credentials Shown, bool WantsReason) ReadLogin(ReadOnlyMemory<byte> arguments)
     {
         var reader = new ArgumentReader(arguments);
         FieldTable properties = reader.Table();
         ClientProperties = new FieldTable(properties.Encoded.ToArray());
-        string mechanism = reader.ShortText();
+        Mechanism = reader.ShortText();
         ReadOnlyMemory<byte> response = reader.LongBytes();
         session.WantsCancels = HasCapability(properties, "consumer_cancel_notify");
         session.Blocked.IsWanted = HasCapability(properties, "connection.blocked");
-        (string user, string password) = mechanism switch
-        {
-            "PLAIN" => ReadPlain(response),
-            "AMQPLAIN" => ReadAmqPlain(response),
-            _ => throw new AmqpException(
-                ReplyCode.AccessRefused, $"the mechanism {mechanism} is not known; use PLAIN or AMQPLAIN"),
-        };
-
-        bool isLocal = client is null || IPAddress.IsLoopback(client);
-        if (user != User || password != "guest" || !isLocal)
-        {
-            throw new LoginRefusedException(
-                $"Login was refused using authentication mechanism {mechanism}. The user guest can log in from this machine only",
-                HasCapability(properties, "authentication_failure_close"));
-        }
+        return (_sasl.Read(Mechanism, response), HasCapability(properties, "authentication_failure_close"));
     }
 
     private static bool HasCapability(FieldTable properties, string name)
@@ -108,23 +112,6 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
         return false;
     }
 
-    /// <summary>An identity that is not used, the user and the password (RFC 4616).</summary>
-    private static (string User, string Password) ReadPlain(ReadOnlyMemory<byte> response) =>
-        Encoding.UTF8.GetString(response.Span).Split('\0') is [_, var user, var password] ? (user, password) : ("", "");
-
-    private static (string User, string Password) ReadAmqPlain(ReadOnlyMemory<byte> response)
-    {
-        (string user, string password) = ("", "");
-        foreach (Field field in new FieldTable(response))
-        {
-            string value = field.ToObject() as string ?? "";
-            user = field.Name.Span.SequenceEqual("LOGIN"u8) ? value : user;
-            password = field.Name.Span.SequenceEqual("PASSWORD"u8) ? value : password;
-        }
-
-        return (user, password);
-    }
-
     private void Tune(ReadOnlyMemory<byte> arguments)
     {
         var reader = new ArgumentReader(arguments);
@@ -141,5 +128,17 @@ internal sealed class Handshake(ClientSession session, AmqpOptions options, Fram
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
         session.VirtualHost = await session.ReadAsync(state => state.FindVirtualHost(name))
             ?? throw new AmqpException(ReplyCode.NotAllowed, $"vhost {name} not found") { Method = AmqpMethod.ConnectionOpen };
+        try
+        {
+            await session.Caller.RequireVirtualHostAsync(session.VirtualHost.Number, client.ConnectionClosed);
+        }
+        catch (ProblemException refused)
+        {
+            throw !AccessControl.IsRefusal(refused.Problem) ? Refusals.Of(refused.Problem) : new AmqpException(
+                ReplyCode.NotAllowed, $"access to vhost '{name}' refused for user '{session.Caller.Login.User}'")
+            {
+                Method = AmqpMethod.ConnectionOpen,
+            };
+        }
     }
 }

@@ -1,7 +1,9 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -22,9 +24,16 @@ internal sealed class ListedClient : IListedClient
         Remote = client.RemoteEndPoint as IPEndPoint ?? _unknown;
         Local = client.LocalEndPoint as IPEndPoint ?? _unknown;
         Name = $"{Remote} -> {Local}";
+        IsEncrypted = client.Features.Get<ITlsHandshakeFeature>() is not null;
     }
 
     public string Name { get; }
+
+    public Caller Caller => _session.Caller;
+
+    public string Mechanism => _handshake.Mechanism;
+
+    public bool IsEncrypted { get; }
 
     public IPEndPoint Remote { get; }
 

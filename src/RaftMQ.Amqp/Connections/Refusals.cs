@@ -1,4 +1,6 @@
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
@@ -18,6 +20,10 @@ internal static class Refusals
             RequestOutcome.OutcomeUnknown => "no result in time; the last method may have been carried out",
             _ => $"the node cannot do this now ({outcome}); try again",
         });
+
+    /// <summary>Why a client may not do something, or why that cannot be checked now.</summary>
+    public static AmqpException Of(Problem problem) =>
+        new(AccessControl.IsRefusal(problem) ? ReplyCode.AccessRefused : ReplyCode.ConnectionForced, problem.Text);
 
     /// <summary>Why a message of a client without confirms was not stored.</summary>
     public static AmqpException OfLostMessage(in RequestResult result) => result.Refusal == Refusal.NoSuchVirtualHost

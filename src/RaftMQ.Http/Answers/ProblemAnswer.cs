@@ -118,9 +118,15 @@ internal static class ProblemAnswer
 
     private static bool IsOfTheCourse(PathString path) => !path.StartsWithSegments("/v1") && !path.StartsWithSegments("/healthz");
 
-    private static void SetReason(HttpResponse response, Problem problem)
+    /// <summary>Sets the headers that say why, and what a client can do.</summary>
+    public static void SetReason(HttpResponse response, Problem problem)
     {
         response.Headers[HeaderNames.Reason] = problem.Reason.Token;
+        if (problem.Reason == Reason.NotAuthenticated)
+        {
+            response.Headers.WWWAuthenticate = "Basic realm=\"RaftMQ\", charset=\"UTF-8\"";
+        }
+
         if (problem.RetryAfterSeconds > 0)
         {
             response.Headers.RetryAfter = problem.RetryAfterSeconds.ToString(CultureInfo.InvariantCulture);

@@ -88,7 +88,7 @@ internal sealed class BindingEndpoints(HttpService service)
         JsonFields fields = await service.ReadJsonAsync(context.Request, BindingFields.Example, BindingFields.Names);
         Bind bind = BindingFields.Read(fields, VirtualHost.NumberOf(context), exchange);
         QueueRequest request = QueueRequest.Of(bind, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         Problem? problem = result.Reply.Refusal != Refusal.NoSuchExchange ? _results.ProblemOf(result, bind.Target.ToString())
             : bind.ToExchange ? new Problem(Reason.NoSuchExchange, $"\"{exchange}\" or \"{bind.Target}\"")
             {
@@ -162,7 +162,7 @@ internal sealed class BindingEndpoints(HttpService service)
             Arguments = info.Arguments,
             Removes = true,
         };
-        OperationResult result = await service.Queues.SubmitAsync(QueueRequest.Of(remove, key), context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(QueueRequest.Of(remove, key));
         if (_results.TryAccept(context, result, info.Target.ToString()))
         {
             JsonAnswer.Write(context.Response, StatusCodes.Status200OK, result.Index, _ => { });

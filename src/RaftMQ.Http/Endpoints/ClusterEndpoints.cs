@@ -67,8 +67,7 @@ internal sealed class ClusterEndpoints(HttpService service)
     private async Task PutLimitsAsync(HttpContext context)
     {
         LimitChanges changes = await ReadAsync(context, body => LimitFields.Read(body, service.Limits));
-        OperationResult result =
-            await service.Queues.SubmitAsync(QueueRequest.Of(new ChangeLimits(changes)), context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(QueueRequest.Of(new ChangeLimits(changes)));
         if (!_results.TryAccept(context, result, string.Empty))
         {
             return;

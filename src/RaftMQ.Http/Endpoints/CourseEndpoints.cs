@@ -51,7 +51,7 @@ internal sealed class CourseEndpoints(HttpService service)
         byte[] key = RequestKey.Read(context.Request);
         bool hasKey = key.Length > 0;
         var take = new Take(QueueName.Of(topic), 1, Deliveries.LeaseMs(hasKey)) { RemoveAtDeadline = true };
-        OperationResult result = await service.Queues.SubmitAsync(QueueRequest.Of(take, key), context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(QueueRequest.Of(take, key));
         if (!_results.TryAccept(context, result, topic))
         {
             return;
@@ -82,7 +82,7 @@ internal sealed class CourseEndpoints(HttpService service)
     private async Task CarryOutAsync(HttpContext context, BodyKind kind, int status)
     {
         (QueueRequest request, string topic) = await ReadRequestAsync(context, kind);
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, topic))
         {
             CourseAnswer.Done(context.Response, status, result.Index);

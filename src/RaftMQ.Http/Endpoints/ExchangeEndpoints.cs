@@ -63,7 +63,7 @@ internal sealed class ExchangeEndpoints(HttpService service)
         JsonFields fields = await service.ReadJsonAsync(context.Request, ExchangeFields.Example, ExchangeFields.Names);
         var declare = new DeclareExchange(VirtualHost.NumberOf(context), Utf8Text.Of(exchange), ExchangeFields.Read(fields));
         QueueRequest request = QueueRequest.Of(declare, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAcceptOfExchange(context, result, exchange))
         {
             bool isNew = result.Reply.Count > 0;
@@ -109,7 +109,7 @@ internal sealed class ExchangeEndpoints(HttpService service)
             IfUnused = QueryFields.Read(context.Request, "ifUnused").Flag("ifUnused"),
         };
         QueueRequest request = QueueRequest.Of(delete, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAcceptOfExchange(context, result, exchange))
         {
             JsonAnswer.Write(

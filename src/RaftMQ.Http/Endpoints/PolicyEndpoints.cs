@@ -76,7 +76,7 @@ internal sealed class PolicyEndpoints(HttpService service)
             VirtualHost.NumberOf(context), Utf8Text.Of(name), new Utf8Text(pattern),
             (int)(fields.Number(Priority, 0, Policy.MaxPriority) ?? 0), QueueFields.Read(settings));
         QueueRequest request = QueueRequest.Of(new SetPolicy(policy), RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, name))
         {
             JsonAnswer.Write(
@@ -113,7 +113,7 @@ internal sealed class PolicyEndpoints(HttpService service)
         QueryFields.Read(context.Request);
         var delete = new DeletePolicy(VirtualHost.NumberOf(context), Utf8Text.Of(name));
         QueueRequest request = QueueRequest.Of(delete, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, name))
         {
             JsonAnswer.Write(context.Response, StatusCodes.Status200OK, result.Index, _ => { });

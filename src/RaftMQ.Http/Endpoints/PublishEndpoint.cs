@@ -40,6 +40,12 @@ internal sealed class PublishEndpoint(HttpService service)
         query.Flag("raw");
         bool isConfirmed = query.Word("confirm", "committed", "none") != "none";
         QueueRequest[] requests = await ReadAsync(context, target, query);
+        foreach (QueueRequest request in requests)
+        {
+            // All are checked first, so that a refusal publishes none.
+            await context.Caller().RequireAsync(request, context.RequestAborted);
+        }
+
         if (!isConfirmed)
         {
             _ = SubmitAsync(requests, CancellationToken.None);

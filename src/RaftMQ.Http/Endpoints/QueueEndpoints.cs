@@ -37,7 +37,7 @@ internal sealed class QueueEndpoints(HttpService service)
         var declare = new DeclareQueue(
             VirtualHost.QueueOf(context, queue), QueueFields.Read(fields).ApplyTo(QueueSettings.Default));
         QueueRequest request = QueueRequest.Of(declare, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, queue))
         {
             bool isNew = result.Reply.Count > 0;
@@ -64,7 +64,7 @@ internal sealed class QueueEndpoints(HttpService service)
 
         var change = new ChangeQueue(VirtualHost.QueueOf(context, queue), QueueFields.Read(fields));
         QueueRequest request = QueueRequest.Of(change, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, queue))
         {
             JsonAnswer.Write(
@@ -106,7 +106,7 @@ internal sealed class QueueEndpoints(HttpService service)
             IfUnused = query.Flag("ifUnused"),
         };
         QueueRequest request = QueueRequest.Of(delete, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, queue))
         {
             AnswerCount(context, result.Reply.Count, result.Index);
@@ -147,7 +147,7 @@ internal sealed class QueueEndpoints(HttpService service)
         do
         {
             bool hasBegun = result.Reply.ContinueBelow != 0;
-            result = await service.Queues.SubmitAsync(QueueRequest.Of(next(name, result.Reply), key), context.RequestAborted);
+            result = await context.SubmitAsync(QueueRequest.Of(next(name, result.Reply), key));
             if (hasBegun && _results.ProblemOf(result, queue) is { } problem)
             {
                 ProblemAnswer.Write(context, new Problem(Reason.PartlyDone, $"{messages} messages are done; {problem.Text}"));

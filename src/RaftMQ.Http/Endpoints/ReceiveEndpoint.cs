@@ -51,7 +51,7 @@ internal sealed class ReceiveEndpoint(HttpService service)
         };
         var waitMs = (int)(fields.Number("waitMs", 0, MostWaitMs) ?? 0);
         OperationResult result = await LongPoll.TakeAsync(
-            service.Queues, QueueRequest.Of(take, key), waitMs, service.Connections.Draining, context.RequestAborted);
+            context.Caller(), QueueRequest.Of(take, key), waitMs, service.Connections.Draining, context.RequestAborted);
         if (service.Connections.IsDraining)
         {
             context.Response.Headers.Connection = "close";

@@ -34,7 +34,7 @@ internal sealed class SettleEndpoint(HttpService service)
         uint newest = receipts.Max(receipt => receipt.Queue);
         Receipt[] current = [.. receipts.Where(receipt => receipt.Queue == newest).Select(receipt => receipt.Receipt)];
         var settle = new Settle(newest, outcome, ReceiptList.Of(current)) { DelayMs = delayMs };
-        OperationResult result = await service.Queues.SubmitAsync(QueueRequest.Of(settle), context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(QueueRequest.Of(settle));
         if (_results.TryAccept(context, result, queue))
         {
             using IEnumerator<SettleResult> settled = result.Settled.GetEnumerator();

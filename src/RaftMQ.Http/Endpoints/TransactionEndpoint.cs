@@ -55,7 +55,7 @@ internal sealed class TransactionEndpoint(HttpService service)
         var transaction = new Transaction(
             [.. settles.Select(settle => settle.Operation)], [.. publishes.Select(publish => publish.Operation)]);
         QueueRequest request = QueueRequest.Of(transaction, RequestKey.Read(context.Request));
-        OperationResult result = await service.Queues.SubmitAsync(request, context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(request);
         PublishTarget[] targets =
         [
             .. settles.Select(settle => new PublishTarget(host, settle.Name, isExchange: false)),

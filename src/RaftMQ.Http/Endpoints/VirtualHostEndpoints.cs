@@ -1,4 +1,5 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
@@ -39,10 +40,11 @@ internal sealed class VirtualHostEndpoints(HttpService service)
             return;
         }
 
+        Caller caller = context.Caller();
         await JsonAnswer.SendAsync(context, result.Index, writer =>
         {
             writer.WriteStartArray("vhosts");
-            foreach ((VirtualHostInfo host, int queues) in result.Value!)
+            foreach ((VirtualHostInfo host, int queues) in result.Value!.Where(each => caller.MaySee(each.Host.Number)))
             {
                 writer.WriteStartObject();
                 writer.WriteString("vhost", host.Name.ToString());
@@ -82,10 +84,10 @@ internal sealed class VirtualHostEndpoints(HttpService service)
         }
     }
 
-    private ValueTask<OperationResult> SubmitAsync(HttpContext context, QueueRequest request)
+    private static ValueTask<OperationResult> SubmitAsync(HttpContext context, QueueRequest request)
     {
         QueryFields.Read(context.Request);
-        return service.Queues.SubmitAsync(request, context.RequestAborted);
+        return context.SubmitAsync(request);
     }
 
     private bool TryAccept(HttpContext context, in OperationResult result, string name)

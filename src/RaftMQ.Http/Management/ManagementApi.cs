@@ -16,6 +16,8 @@ internal static class ManagementApi
         var queues = new ManagementQueues(service);
         new NodeRoutes(queues).Map(api);
         new VirtualHostRoutes(queues).Map(api);
+        new UserRoutes(queues).Map(api);
+        new PermissionRoutes(queues).Map(api);
         new QueueRoutes(queues).Map(api);
         new MessageRoutes(queues).Map(api);
         new ExchangeRoutes(queues).Map(api);

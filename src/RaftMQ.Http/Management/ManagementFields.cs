@@ -61,6 +61,13 @@ internal readonly struct ManagementFields(JsonElement json)
         : value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().Select(item => new ManagementFields(item))
         : throw Refused(name, "a list");
 
+    /// <summary>A list of texts, or one text with commas; null if it is missing.</summary>
+    /// <exception cref="ProblemException">It is something else.</exception>
+    public string[]? Words(string name) => Find(name) is not { ValueKind: JsonValueKind.Array } list
+        ? Text(name)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+        : [.. list.EnumerateArray().Select(item =>
+            item.ValueKind == JsonValueKind.String ? item.GetString()! : throw Refused(name, "a list of strings"))];
+
     /// <summary>The names of all fields.</summary>
     public IEnumerable<string> Names() =>
         json.ValueKind == JsonValueKind.Object ? json.EnumerateObject().Select(field => field.Name) : [];

@@ -1,28 +1,15 @@
-using System.Net;
-using System.Text;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Answers;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>
-/// What all requests of the management API have in common: the login, and the form of errors.
-/// </summary>
+/// <summary>Gives the errors of the management API their form.</summary>
 internal static class ManagementFrame
 {
-    private const string Scheme = "Basic ";
-    private const string Login = "guest:guest";
-
     /// <summary>Answers a request.</summary>
     public static async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
-        if (WhyNot(context) is { } reason)
-        {
-            context.Response.Headers.WWWAuthenticate = "Basic realm=\"RaftMQ Management\"";
-            Refuse(context, StatusCodes.Status401Unauthorized, "not_authorised", reason);
-            return;
-        }
-
         try
         {
             await next(context);
@@ -38,23 +25,6 @@ internal static class ManagementFrame
         throw new ProblemException(Problem.Of(
             Reason.NotFound, $"{context.Request.Method} {context.Request.Path} is not a request that we know"));
 
-    /// <summary>Why the client may not do this, or null.</summary>
-    private static string? WhyNot(HttpContext context)
-    {
-        string login = context.Request.Headers.Authorization.ToString();
-        return !login.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) || Decode(login[Scheme.Length..]) != Login
-            ? "Login failed; use guest with the password guest"
-            : context.Connection.RemoteIpAddress is { } client && !IPAddress.IsLoopback(client)
-            ? "User can only log in via localhost"
-            : null;
-    }
-
-    private static string Decode(string base64)
-    {
-        Span<byte> bytes = stackalloc byte[Login.Length + 3];
-        return Convert.TryFromBase64String(base64.Trim(), bytes, out int length) ? Encoding.UTF8.GetString(bytes[..length]) : "";
-    }
-
     /// <summary>
     /// RabbitMQ's clients know 400 and 404. Other statuses say when to try again.
     /// </summary>
@@ -64,11 +34,11 @@ internal static class ManagementFrame
         (int known, string error) = status switch
         {
             StatusCodes.Status404NotFound => (status, "not_found"),
-            _ when problem.Reason == Reason.CrossSite => (status, "not_authorised"),
+            StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden => (status, "not_authorised"),
             < StatusCodes.Status413PayloadTooLarge => (StatusCodes.Status400BadRequest, "bad_request"),
             _ => (status, problem.Reason.Token.Replace('-', '_')),
         };
-        context.Response.Headers[Contracts.HeaderNames.Reason] = problem.Reason.Token;
+        ProblemAnswer.SetReason(context.Response, problem);
         string queue = Uri.EscapeDataString(problem.Queue ?? "");
         Refuse(context, known, error, problem.Text.Replace("{queue}", queue, StringComparison.Ordinal));
     }

@@ -1,4 +1,5 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Fields;
@@ -7,13 +8,14 @@ using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// The queues as the management API uses them. A request that cannot be carried out ends with a
-/// <see cref="ProblemException"/>.
+/// The queues as the management API and the routes of users use them. A request that cannot be
+/// carried out ends with a <see cref="ProblemException"/>.
 /// </summary>
 /// <param name="service">The node.</param>
 internal sealed class ManagementQueues(HttpService service)
@@ -21,6 +23,9 @@ internal sealed class ManagementQueues(HttpService service)
     private const string Example = "{}";
 
     public HttpService Service => service;
+
+    /// <summary>Whether this node lets the guest in from any address.</summary>
+    public bool HasGuest => service.Access.Options.Guest != GuestAccess.Off;
 
     /// <summary>The problem of something that does not exist.</summary>
     public static ProblemException NotFound(string what) => new(Problem.Of(Reason.NotFound, what));
@@ -41,7 +46,7 @@ internal sealed class ManagementQueues(HttpService service)
     public async Task<OperationResult> DoAsync<T>(HttpContext context, T operation, string queue)
         where T : IOperation
     {
-        OperationResult result = await service.Queues.SubmitAsync(QueueRequest.Of(operation), context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(QueueRequest.Of(operation));
         context.RequestAborted.ThrowIfCancellationRequested();
         Require(result, queue);
         return result;
@@ -51,10 +56,27 @@ internal sealed class ManagementQueues(HttpService service)
     public async Task<OperationResult> DoWithExchangeAsync<T>(HttpContext context, T operation, string exchange)
         where T : IOperation
     {
-        OperationResult result = await service.Queues.SubmitAsync(QueueRequest.Of(operation), context.RequestAborted);
+        OperationResult result = await context.SubmitAsync(QueueRequest.Of(operation));
         context.RequestAborted.ThrowIfCancellationRequested();
         return Outcomes.ProblemOfExchange(result, exchange, service.Queues.Status) is { } problem
             ? throw new ProblemException(problem) : result;
+    }
+
+    /// <summary>As <see cref="DoAsync"/>, for an operation on a user or its tokens.</summary>
+    public async Task<OperationResult> ChangeUserAsync<T>(HttpContext context, T operation, string user)
+        where T : IOperation
+    {
+        // This creates the first administrator, if nobody has logged in with a password yet.
+        await service.Access.ReadAccountsAsync(context.RequestAborted);
+        return await DoAsync(context, operation, user);
+    }
+
+    /// <summary>All users, and the names of the virtual hosts at the same moment.</summary>
+    public async Task<(Accounts Accounts, Dictionary<uint, string> Hosts)> AccountsAsync(HttpContext context)
+    {
+        await service.Access.ReadAccountsAsync(context.RequestAborted);
+        return await ReadAsync(context, state =>
+            (state.Accounts, state.VirtualHosts().ToDictionary(host => host.Number, host => host.Name.ToString())));
     }
 
     /// <summary>The virtual host in the path.</summary>
@@ -67,10 +89,13 @@ internal sealed class ManagementQueues(HttpService service)
         return await ReadAsync(context, queues => queues.FindVirtualHost(text)) ?? throw NotFound($"no vhost '{name}'");
     }
 
-    /// <summary>The virtual host in the path, or all of them if it has none.</summary>
-    public async Task<VirtualHostInfo[]> HostsAsync(HttpContext context) =>
-        context.Request.RouteValues.ContainsKey("vhost") ? [await HostAsync(context)]
+    /// <summary>The virtual host in the path, or all that the user may see.</summary>
+    public async Task<VirtualHostInfo[]> HostsAsync(HttpContext context)
+    {
+        VirtualHostInfo[] hosts = context.Request.RouteValues.ContainsKey("vhost") ? [await HostAsync(context)]
             : await ReadAsync<VirtualHostInfo[]>(context, queues => [.. queues.VirtualHosts()]);
+        return [.. hosts.Where(host => context.Caller().MaySee(host.Number))];
+    }
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
     public async Task<ManagementFields> ReadBodyAsync(HttpContext context, int maxTokens = HttpLimits.MaxJsonTokens)

@@ -29,6 +29,10 @@ internal static class RouteMethods
         }
     }
 
+    /// <summary>The path of a route, without the slash that a group adds.</summary>
+    public static string PathOf(RouteEndpoint route) =>
+        route.RoutePattern.RawText is "/" ? "/" : route.RoutePattern.RawText!.TrimEnd('/');
+
     /// <summary>The methods of an endpoint.</summary>
     public static IReadOnlyList<string> MethodsOf(Endpoint endpoint) =>
         endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? [];

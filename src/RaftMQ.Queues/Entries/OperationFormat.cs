@@ -86,6 +86,12 @@ internal static class OperationFormat
         OperationKind.DeleteVirtualHost => DeleteVirtualHost.Read(ref reader),
         OperationKind.SetPolicy => SetPolicy.Read(ref reader),
         OperationKind.DeletePolicy => DeletePolicy.Read(ref reader),
+        OperationKind.SetUser => SetUser.Read(ref reader),
+        OperationKind.DeleteUser => DeleteUser.Read(ref reader),
+        OperationKind.SetPermission => SetPermission.Read(ref reader),
+        OperationKind.DeletePermission => DeletePermission.Read(ref reader),
+        OperationKind.AddToken => AddToken.Read(ref reader),
+        OperationKind.DeleteToken => DeleteToken.Read(ref reader),
         _ => null,
     };
 }

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Text;
+using System.Text.Unicode;
 
 namespace RaftMQ.Queues.Entries;
 
@@ -82,6 +84,13 @@ internal ref struct PayloadReader
     public ReadOnlyMemory<byte> ShortBytes() => Bytes(Byte());
 
     public Utf8Text Text() => new(ShortBytes());
+
+    public string String(int maxBytes = byte.MaxValue)
+    {
+        ReadOnlySpan<byte> bytes = Take((int)Number(maxBytes));
+        Require(Utf8.IsValid(bytes));
+        return Encoding.UTF8.GetString(bytes);
+    }
 
     public QueueName Name()
     {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 
 namespace RaftMQ.Queues.Entries;
 
@@ -50,6 +51,14 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     }
 
     public void Text(Utf8Text text) => ShortBytes(text.Bytes.Span);
+
+    /// <summary>A text in UTF-8, after its length.</summary>
+    public void String(string text)
+    {
+        int bytes = Encoding.UTF8.GetByteCount(text);
+        Number(bytes);
+        Encoding.UTF8.GetBytes(text, Reserve(bytes));
+    }
 
     public void Name(QueueName name)
     {

@@ -52,6 +52,13 @@ public readonly struct Request
         return writer.Written.ToArray();
     }
 
+    /// <summary>The operation of a request that <see cref="Encode"/> has made.</summary>
+    public static IOperation Decode(ReadOnlyMemory<byte> encoded)
+    {
+        TryRead(encoded, 0, 0, isChecked: true, out Request request);
+        return request.ReadOperation();
+    }
+
     /// <summary>Writes a request to an empty writer.</summary>
     internal static void Write<T>(PayloadWriter writer, in T operation, ReadOnlySpan<byte> key)
         where T : IOperation

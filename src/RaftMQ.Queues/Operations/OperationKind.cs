@@ -74,4 +74,22 @@ public enum OperationKind : byte
 
     /// <summary><see cref="Operations.DeletePolicy"/>.</summary>
     DeletePolicy = 24,
+
+    /// <summary><see cref="Operations.SetUser"/>.</summary>
+    SetUser = 25,
+
+    /// <summary><see cref="Operations.DeleteUser"/>.</summary>
+    DeleteUser = 26,
+
+    /// <summary><see cref="Operations.SetPermission"/>.</summary>
+    SetPermission = 27,
+
+    /// <summary><see cref="Operations.DeletePermission"/>.</summary>
+    DeletePermission = 28,
+
+    /// <summary><see cref="Operations.AddToken"/>.</summary>
+    AddToken = 29,
+
+    /// <summary><see cref="Operations.DeleteToken"/>.</summary>
+    DeleteToken = 30,
 }

@@ -148,4 +148,19 @@ public enum Refusal : byte
     /// limit.
     /// </summary>
     TooManyRoutedMessages,
+
+    /// <summary>There is no such user.</summary>
+    NoSuchUser,
+
+    /// <summary>A user of this name exists.</summary>
+    UserExists,
+
+    /// <summary>There is no such token.</summary>
+    NoSuchToken,
+
+    /// <summary>
+    /// There are too many users, permissions or tokens. <see cref="RequestResult.Limit"/> is the
+    /// limit.
+    /// </summary>
+    TooManyAccounts,
 }

@@ -44,7 +44,7 @@ public readonly record struct RequestResult
     /// <see cref="First"/> on. Settle: how many results, from <see cref="First"/> on. Delete,
     /// purge, redrive: how many messages. DeleteExchange: how many bindings. Transaction: how many
     /// results of publishes, from <see cref="First"/> on. Declarations and Bind: 1 if something
-    /// changed, 0 if it was so before.
+    /// changed, 0 if it was so before. SetUser, SetPermission: 1 if it is new.
     /// </summary>
     public int Count { get; init; }
 

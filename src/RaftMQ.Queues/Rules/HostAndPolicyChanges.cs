@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Carries out the operations on virtual hosts and policies.</summary>
-internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope)
+internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope, AccountChanges accounts)
 {
     public RequestResult Apply(in CreateVirtualHost create)
     {
@@ -53,6 +53,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             state.Policies.Remove(number, policy.Name);
         }
 
+        accounts.RemovePermissionsIn(number);
         state.VirtualHosts.Remove(number);
         return new RequestResult { Number = number };
     }

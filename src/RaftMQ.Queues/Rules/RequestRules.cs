@@ -21,6 +21,7 @@ internal sealed class RequestRules
     private readonly QueueChanges _changes;
     private readonly TopologyChanges _topology;
     private readonly HostAndPolicyChanges _hosts;
+    private readonly AccountChanges _accounts;
     private readonly Transactions _transactions;
     private readonly Purging _purging;
     private readonly Runs _runs;
@@ -42,7 +43,8 @@ internal sealed class RequestRules
         _subscribing = new Subscribing(state, scope, moves);
         _changes = new QueueChanges(state, scope, removal);
         _topology = new TopologyChanges(state, scope);
-        _hosts = new HostAndPolicyChanges(state, scope);
+        _accounts = new AccountChanges(state);
+        _hosts = new HostAndPolicyChanges(state, scope, _accounts);
         _transactions = new Transactions(state, scope, _settling, _publishing, space);
         _purging = new Purging(state, scope, moves, deadLetters);
         _runs = new Runs(state, scope, _subscribing, removal);
@@ -138,6 +140,12 @@ internal sealed class RequestRules
             DeleteVirtualHost delete => _hosts.Apply(delete),
             SetPolicy set => _hosts.Apply(set),
             DeletePolicy delete => _hosts.Apply(delete),
+            SetUser set => _accounts.Apply(set),
+            DeleteUser delete => _accounts.Apply(delete),
+            SetPermission set => _accounts.Apply(set),
+            DeletePermission delete => _accounts.Apply(delete),
+            AddToken add => _accounts.Apply(add),
+            DeleteToken delete => _accounts.Apply(delete),
             _ => Change((ChangeLimits)operation),
         };
     }

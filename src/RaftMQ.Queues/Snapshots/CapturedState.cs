@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Pages;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Snapshots;
 
@@ -21,6 +22,7 @@ internal sealed class CapturedState
 
         Topology = new TopologyRecord(state);
         RequestKeys = CapturedKeys.Of(state.RequestKeys);
+        Accounts = state.Accounts;
     }
 
     public EngineRecord Engine { get; }
@@ -34,4 +36,6 @@ internal sealed class CapturedState
     public TopologyRecord Topology { get; }
 
     public CapturedKeys[] RequestKeys { get; }
+
+    public Accounts Accounts { get; }
 }

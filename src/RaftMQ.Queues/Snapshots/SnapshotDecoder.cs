@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Snapshots;
 
@@ -73,6 +74,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
         }
 
         ReadKeys(_state.RequestKeys);
+        _state.Accounts = IsAtEnd() ? Accounts.Empty : ReadAccounts();
         Require(IsAtEnd(), "something follows its end");
         RebuildIndexes();
         return _state;
@@ -149,6 +151,32 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
                 generation.Records.Add(place, record);
             }
         }
+    }
+
+    private Accounts ReadAccounts()
+    {
+        Accounts accounts = Accounts.Empty with
+        {
+            Version = NextCount(),
+            HasHadFirstAdmin = Next((ref PayloadReader reader) => reader.Flag()),
+        };
+        (long users, long permissions, long tokens) = (NextCount(), NextCount(), NextCount());
+        for (long i = 0; i < users; i++)
+        {
+            accounts = accounts.With(Next(User.Read));
+        }
+
+        for (long i = 0; i < permissions; i++)
+        {
+            accounts = accounts.With(Next(Permission.ReadFrom));
+        }
+
+        for (long i = 0; i < tokens; i++)
+        {
+            accounts = accounts.With(Next(Token.Read));
+        }
+
+        return accounts;
     }
 
     private void RebuildIndexes()

@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.State;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Snapshots;
 
@@ -7,7 +8,8 @@ namespace RaftMQ.Queues.Snapshots;
 /// Writes a captured state in chunks. The layout: format (1 byte); the engine's record; runs,
 /// virtual hosts, exchanges, policies, consumers, queues, bindings and generations of request keys,
 /// each after their number. After the record of a queue come its ready messages, held ones, origins
-/// and ids. No record crosses the end of a chunk.
+/// and ids. Users, permissions and tokens are last, if there have ever been any. No record crosses
+/// the end of a chunk.
 /// </summary>
 internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 {
@@ -15,6 +17,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 
     // The longest records. A number takes a byte for 7 bits.
     private const int MostHeadBytes = 256;
+    private const int MostAccountHeadBytes = 20;
     private const int MostRunBytes = 27;
     private const int ConsumerBytes = 32;
     private const int MostQueueBytes = 320;
@@ -43,6 +46,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             + (state.VirtualHosts.Others.Count * MostHostBytes)
             + (state.Policies.InOrder.Count * MostPolicyBytes)
             + state.Topology.EncodedBytes
+            + (state.Accounts.Version == 0 ? 0 : MostAccountHeadBytes + state.Accounts.EncodedBytes)
             + memory.EncodedOriginBytes
             + (state.Queues.Count * MostQueueBytes) + state.Queues.NameBytes
             + (memory.Ready.Items * MessageDifference.MostBytes)
@@ -129,9 +133,29 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        foreach (Step step in Records(state.RequestKeys))
+        foreach (Step step in Records(state.RequestKeys).Concat(Records(state.Accounts)))
         {
             yield return step;
+        }
+    }
+
+    private IEnumerable<Step> Records(Accounts accounts)
+    {
+        if (accounts.Version == 0)
+        {
+            yield break;
+        }
+
+        _writer.Number(accounts.Version);
+        _writer.Flag(accounts.HasHadFirstAdmin);
+        _writer.Number(accounts.UserSet.Count);
+        _writer.Number(accounts.PermissionSet.Count);
+        _writer.Number(accounts.TokenSet.Count);
+        yield return default;
+        foreach (IAccountRecord record in accounts.Users.Concat<IAccountRecord>(accounts.Permissions).Concat(accounts.Tokens))
+        {
+            record.Write(_writer);
+            yield return default;
         }
     }
 

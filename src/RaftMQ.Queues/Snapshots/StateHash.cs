@@ -29,7 +29,7 @@ internal sealed class StateHash(EngineState state)
     private ulong OfAllButQueues()
     {
         EngineRecord.Of(state).Write(_writer);
-        ulong hash = TakeHash(Identity.Engine) + state.Consumers.Hash + state.RequestKeys.Hash;
+        ulong hash = TakeHash(Identity.Engine) + state.Consumers.Hash + state.RequestKeys.Hash + state.Accounts.Hash;
         foreach (RunInfo run in state.Runs.InOrder)
         {
             RunFormat.Write(_writer, run);

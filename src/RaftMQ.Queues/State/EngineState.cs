@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Users;
+
 namespace RaftMQ.Queues.State;
 
 /// <summary>The complete state of an engine.</summary>
@@ -26,7 +28,7 @@ internal sealed class EngineState
         BaseMemoryBytes + Memory.Bytes
             + (Queues.Count * QueueMemoryBytes) + Queues.NameBytes
             + (Consumers.Count * ConsumerMemoryBytes)
-            + Topology.MemoryBytes + (Policies.InOrder.Count * PolicyMemoryBytes);
+            + Topology.MemoryBytes + (Policies.InOrder.Count * PolicyMemoryBytes) + Accounts.MemoryBytes;
 
     public EngineLimits Limits { get; set; } = new();
 
@@ -63,6 +65,8 @@ internal sealed class EngineState
     public Topology Topology { get; } = new();
 
     public PolicyTable Policies { get; } = new();
+
+    public Accounts Accounts { get; set; } = Accounts.Empty;
 
     /// <summary>The state of an engine that has applied nothing.</summary>
     public static EngineState New()

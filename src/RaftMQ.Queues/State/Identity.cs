@@ -20,6 +20,9 @@ internal static class Identity
     public const int Exchange = 12;
     public const int Binding = 13;
     public const int Policy = 14;
+    public const int User = 15;
+    public const int Permission = 16;
+    public const int Token = 17;
 
     private const int KindBits = 8;
 

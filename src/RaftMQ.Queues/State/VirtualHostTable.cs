@@ -8,7 +8,8 @@ internal sealed class VirtualHostTable
 
     private static readonly VirtualHostInfo Default = new(0, Utf8Text.Of("/"));
 
-    private readonly List<VirtualHostInfo> _others = [];
+    /// <summary>A change makes a new array, so that other threads can read the old one.</summary>
+    private VirtualHostInfo[] _others = [];
 
     /// <summary>The number of the next virtual host. Numbers are never used again.</summary>
     public uint NextNumber { get; set; } = 1;
@@ -18,11 +19,11 @@ internal sealed class VirtualHostTable
 
     public IEnumerable<VirtualHostInfo> All => _others.Prepend(Default);
 
-    public bool Exists(uint number) => number == 0 || _others.Exists(host => host.Number == number);
+    public bool Exists(uint number) => number == 0 || Array.Exists(_others, host => host.Number == number);
 
     public VirtualHostInfo? Find(Utf8Text name) => All.Cast<VirtualHostInfo?>().FirstOrDefault(host => host!.Value.Name == name);
 
-    public void Add(VirtualHostInfo host) => _others.Add(host);
+    public void Add(VirtualHostInfo host) => _others = [.. _others, host];
 
-    public void Remove(uint number) => _others.RemoveAll(host => host.Number == number);
+    public void Remove(uint number) => _others = [.. _others.Where(host => host.Number != number)];
 }

@@ -1,0 +1,49 @@
+using System.Net;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Amqp.Connections;
+
+/// <summary>The mechanisms with which a client logs in (RFC 4422).</summary>
+/// <param name="client">Its connection.</param>
+internal sealed class Sasl(ConnectionContext client)
+{
+    private readonly Credentials _nothing = new((client.RemoteEndPoint as IPEndPoint)?.Address);
+    private readonly CertificateLogin? _certificate = client.Features.Get<CertificateLogin>();
+
+    /// <summary>The mechanisms that this client can use.</summary>
+    public string Mechanisms => _certificate is null ? "PLAIN AMQPLAIN" : "PLAIN AMQPLAIN EXTERNAL";
+
+    /// <summary>Reads the response of the client.</summary>
+    /// <exception cref="AmqpException">It cannot use this mechanism.</exception>
+    public Credentials Read(string mechanism, ReadOnlyMemory<byte> response) => mechanism switch
+    {
+        "PLAIN" => Of(ReadPlain(response)),
+        "AMQPLAIN" => Of(ReadAmqPlain(response)),
+        "EXTERNAL" when _certificate is not null => _nothing with { Certificate = _certificate },
+        "EXTERNAL" => throw new AmqpException(ReplyCode.AccessRefused, "EXTERNAL needs TLS with a client certificate"),
+        _ => throw new AmqpException(ReplyCode.AccessRefused, $"the mechanism {mechanism} is not known; use PLAIN or AMQPLAIN"),
+    };
+
+    private Credentials Of((string User, string Password) sent) => _nothing with { User = sent.User, Secret = sent.Password };
+
+    /// <summary>An identity that is not used, the user and the password (RFC 4616).</summary>
+    private static (string User, string Password) ReadPlain(ReadOnlyMemory<byte> response) =>
+        Encoding.UTF8.GetString(response.Span).Split('\0') is [_, var user, var password] ? (user, password) : ("", "");
+
+    private static (string User, string Password) ReadAmqPlain(ReadOnlyMemory<byte> response)
+    {
+        (string user, string password) = ("", "");
+        foreach (Field field in new FieldTable(response))
+        {
+            string value = field.ToObject() as string ?? "";
+            user = field.Name.Span.SequenceEqual("LOGIN"u8) ? value : user;
+            password = field.Name.Span.SequenceEqual("PASSWORD"u8) ? value : password;
+        }
+
+        return (user, password);
+    }
+}

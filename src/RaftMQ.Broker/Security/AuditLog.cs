@@ -1,0 +1,109 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>Records who has changed what from where, and what was refused.</summary>
+public sealed partial class AuditLog
+{
+    /// <summary>The category of its log lines.</summary>
+    public const string Category = "RaftMQ.Audit";
+
+    /// <summary>Otherwise a stranger could fill the disk of the log.</summary>
+    private const int MostRefusalsPerSecond = 20;
+
+    private const int LongestText = 4_000;
+
+    private readonly ILogger _logger;
+    private readonly IQueueService _queues;
+    private readonly TimeProvider _clock;
+    private readonly Lock _gate = new();
+    private long _secondBegan;
+    private int _refusals;
+    private long _omitted;
+
+    internal AuditLog(ILogger logger, IQueueService queues, TimeProvider clock) =>
+        (_logger, _queues, _clock) = (logger, queues, clock);
+
+    /// <summary>Records a request that is no operation on the queues.</summary>
+    /// <param name="caller">Its client.</param>
+    /// <param name="action">What it has asked for.</param>
+    /// <param name="target">What that was about.</param>
+    /// <param name="outcome">How it has ended.</param>
+    public void Record(Caller caller, string action, string target, string outcome) =>
+        Write(caller, action, target, "", outcome);
+
+    /// <summary>Records a refusal. The next line counts those beyond 20 in a second.</summary>
+    /// <param name="user">The user of the client.</param>
+    /// <param name="address">Its address.</param>
+    /// <param name="problem">What it was told.</param>
+    public void RecordRefusal(string user, IPAddress address, Problem problem)
+    {
+        long omitted;
+        lock (_gate)
+        {
+            if (_refusals == 0 || _clock.GetElapsedTime(_secondBegan) >= TimeSpan.FromSeconds(1))
+            {
+                (_secondBegan, _refusals) = (_clock.GetTimestamp(), 0);
+            }
+
+            if (++_refusals > MostRefusalsPerSecond)
+            {
+                _omitted++;
+                return;
+            }
+
+            (omitted, _omitted) = (_omitted, 0);
+        }
+
+        (string name, string detail) = (OneLine(user), OneLine(problem.What ?? ""));
+        LogRefusal(_logger, name, address, problem.Reason.Token, detail, omitted);
+    }
+
+    /// <summary>Records an operation that has changed something, or may have.</summary>
+    internal void Record(Caller caller, IOperation operation, in OperationResult result)
+    {
+        string? outcome = result.Outcome switch
+        {
+            RequestOutcome.Replied => ChangeText.ChangedNothing(operation, result.Reply) ? null : "done",
+            RequestOutcome.OutcomeUnknown or RequestOutcome.Cancelled => "unknown",
+            _ => null,
+        };
+        if (outcome is not null)
+        {
+            (string target, uint? host) = ChangeText.TargetOf(operation);
+            Write(caller, ChangeText.ActionOf(operation), target, host is { } number ? NameOf(number) : "", outcome);
+        }
+    }
+
+    private string NameOf(uint virtualHost) =>
+        _queues.Status.VirtualHosts.Cast<VirtualHostInfo?>().FirstOrDefault(host => host!.Value.Number == virtualHost)
+            ?.Name.ToString() ?? (virtualHost == 0 ? "/" : $"number {virtualHost}");
+
+    private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
+    {
+        string login = caller.Login.TokenId is { } id ? $"Token {id}" : caller.Login.Method.ToString();
+        target = OneLine(target);
+        LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
+    }
+
+    /// <summary>Clients choose these texts, and must not write log lines of their own.</summary>
+    private static string OneLine(string text) =>
+        string.Concat(text.Take(LongestText).Select(character => char.IsControl(character) ? '?' : character));
+
+    [LoggerMessage(
+        Level = LogLevel.Information, EventName = "Change",
+        Message = "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{VirtualHost}\"; {Outcome}")]
+    private static partial void LogChange(
+        ILogger logger, string user, IPAddress address, string login, string action, string target, string virtualHost,
+        string outcome);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "Refusal",
+        Message = "audit: {User} from {Address} is refused: {Code}: {Detail} ({Omitted} earlier refusals not logged)")]
+    private static partial void LogRefusal(
+        ILogger logger, string user, IPAddress address, string code, string detail, long omitted);
+}

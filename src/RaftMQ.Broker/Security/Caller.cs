@@ -1,0 +1,124 @@
+using System.Net;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Consumers;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>
+/// A client that has logged in. Protocols send its requests through it, and it checks them with
+/// <see cref="PermissionTable"/>. Each check uses the users as they are then.
+/// </summary>
+public sealed class Caller
+{
+    private readonly AccessControl _access;
+
+    internal Caller(AccessControl access, Login login, IPAddress address) => (_access, Login, Address) = (access, login, address);
+
+    /// <summary>Who it is.</summary>
+    public Login Login { get; }
+
+    /// <summary>Where it is.</summary>
+    public IPAddress Address { get; }
+
+    /// <summary>Its role; null if its login has ended.</summary>
+    public UserRole? Role => Current?.Role;
+
+    /// <summary>Changes whenever the users do. Until then, what was permitted stays so.</summary>
+    public long RightsVersion => _access.Accounts.Latest.Version;
+
+    private Rights? Current => _access.Accounts.Latest is var accounts && Login.RoleIn(accounts, _access.Clock) is { } role
+        ? new Rights(Login.User, role, accounts)
+        : null;
+
+    /// <summary>Whether it has a permission in a virtual host.</summary>
+    public bool MayUse(uint virtualHost) => Current is { } rights && rights.MissingVirtualHost(virtualHost) is null;
+
+    /// <summary>Whether it may see the queues and exchanges of a virtual host.</summary>
+    public bool MaySee(uint virtualHost) => Role >= UserRole.Monitor || MayUse(virtualHost);
+
+    /// <summary>Requires a role.</summary>
+    /// <exception cref="ProblemException">It is refused.</exception>
+    public ValueTask RequireAsync(UserRole role, CancellationToken cancellation) =>
+        RequireAsync(role, static (rights, needed) => rights.MissingRole(needed), cancellation);
+
+    /// <summary>Requires a permission in a virtual host.</summary>
+    /// <exception cref="ProblemException">It is refused.</exception>
+    public ValueTask RequireVirtualHostAsync(uint virtualHost, CancellationToken cancellation) =>
+        RequireAsync(virtualHost, static (rights, host) => rights.MissingVirtualHost(host), cancellation);
+
+    /// <summary>Requires the read permission for a queue.</summary>
+    /// <exception cref="ProblemException">It is refused.</exception>
+    public ValueTask RequireReadAsync(QueueName queue, CancellationToken cancellation) => RequireAsync(
+        queue, static (rights, name) => rights.Missing(Access.Read, "queue", name.VirtualHost, name.Utf8), cancellation);
+
+    /// <summary>Requires what an operation needs.</summary>
+    /// <exception cref="ProblemException">It is refused.</exception>
+    public async ValueTask RequireAsync(IOperation operation, CancellationToken cancellation)
+    {
+        Func<uint, QueueName?> queues = await _access.QueueNumbers.FindAsync(operation, cancellation);
+        await RequireAsync(
+            (operation, queues),
+            static (rights, wanted) => PermissionTable.Missing(rights, wanted.operation, wanted.queues),
+            cancellation);
+    }
+
+    /// <summary>Requires what a request with one operation needs.</summary>
+    /// <exception cref="ProblemException">It is refused.</exception>
+    public ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
+        Role == UserRole.Admin ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
+
+    /// <summary>Checks a request with one operation, carries it out, and records a change.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellation">The client has gone.</param>
+    /// <exception cref="ProblemException">It is refused.</exception>
+    public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
+        Role == UserRole.Admin && !ChangeText.IsChange(request.Kind)
+            ? _access.Queues.SubmitAsync(request, cancellation)
+            : SubmitAsync(request, null, cancellation);
+
+    /// <inheritdoc cref="SubmitAsync(QueueRequest, CancellationToken)"/>
+    /// <param name="request">The request.</param>
+    /// <param name="consumer">The consumer that it subscribes or cancels, or null.</param>
+    /// <param name="cancellation">The client has gone.</param>
+    public async ValueTask<OperationResult> SubmitAsync(
+        QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
+    {
+        await RequireAsync(request, cancellation);
+        OperationResult result = await (consumer is null
+            ? _access.Queues.SubmitAsync(request, cancellation)
+            : ((IConsumerService)_access.Queues).SubmitAsync(request, consumer, cancellation));
+        if (ChangeText.IsChange(request.Kind))
+        {
+            _access.Audit.Record(this, Request.Decode(request.Encoded), result);
+        }
+
+        return result;
+    }
+
+    private ValueTask RequireAsync<T>(T wanted, Func<Rights, T, string?> findMissing, CancellationToken cancellation) =>
+        Current is { } rights && findMissing(rights, wanted) is null ? ValueTask.CompletedTask
+            : RequireWithNewestUsersAsync(wanted, findMissing, cancellation);
+
+    private async ValueTask RequireWithNewestUsersAsync<T>(
+        T wanted, Func<Rights, T, string?> findMissing, CancellationToken cancellation)
+    {
+        if (_access.Accounts.HasLeader)
+        {
+            await _access.Accounts.ReadAsync(cancellation);
+        }
+
+        Problem? problem = Current is not { } rights ? new Problem(Reason.NotAuthenticated, "the login has ended")
+            : findMissing(rights, wanted) is { } missing ? new Problem(Reason.NotPermitted, missing)
+            : null;
+        if (problem is not null)
+        {
+            _access.Audit.RecordRefusal(Login.User, Address, problem);
+            throw new ProblemException(problem);
+        }
+    }
+}

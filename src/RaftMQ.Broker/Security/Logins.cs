@@ -1,0 +1,109 @@
+using System.Net;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>Finds out who a client is.</summary>
+internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Passwords passwords, TimeProvider clock)
+{
+    private readonly FailedLogins _failures = new(options, clock);
+
+    /// <summary>Verifies what a client shows.</summary>
+    /// <exception cref="ProblemException">It is refused, or cannot be verified now.</exception>
+    public ValueTask<Login> VerifyAsync(in Credentials shown, CancellationToken cancellation) => shown switch
+    {
+        { Secret: null, Certificate: { IsNode: true } node } => ValueTask.FromResult(
+            new Login(CertificateLogin.NodeName, LoginMethod.NodeCertificate) { ExpiresAt = node.ExpiresAt }),
+        { Secret: null, Certificate: null } or { User: "guest", Secret: "guest" } => ValueTask.FromResult(GuestFrom(shown)),
+        { User: { } user, Secret: { } secret } when !IsToken(secret) => VerifyPasswordAsync(shown, user, secret, cancellation),
+        _ => VerifyProofAsync(shown, cancellation),
+    };
+
+    private bool IsToken(string secret) =>
+        TokenText.IsToken(secret) || (options.VerifyOpenId is not null && TokenText.IsJwt(secret));
+
+    private Login GuestFrom(in Credentials shown) => options.Guest switch
+    {
+        GuestAccess.Anywhere => Login.Guest,
+        GuestAccess.Loopback when IPAddress.IsLoopback(shown.Address) => Login.Guest,
+        GuestAccess.Loopback => throw Refused("the user guest can log in from this machine only"),
+        _ => throw Refused(shown.Secret is null ? "the request has no credentials" : "this node has no user guest"),
+    };
+
+    private async ValueTask<Login> VerifyPasswordAsync(
+        Credentials shown, string name, string password, CancellationToken cancellation)
+    {
+        // The name is a key of the counted failures, so it must be short.
+        name = name[..Math.Min(name.Length, QueueName.MaxBytes + 1)];
+        _failures.RequireNotBlocked(shown.Address, name);
+        User? user = accounts.Latest.FindUser(name);
+        if (!passwords.IsVerified(user, password) || !MayUseLatest(shown))
+        {
+            user = (await ReadAsync(shown, cancellation)).FindUser(name);
+            if (!passwords.IsVerified(user, password) && !await passwords.VerifyAsync(
+                user, password, () => _failures.RequireNotBlocked(shown.Address, name), cancellation))
+            {
+                _failures.RecordFailure(shown.Address, name);
+                throw Refused("the user or the password is wrong");
+            }
+        }
+
+        _failures.RecordSuccess(shown.Address, name);
+        return new Login(name, LoginMethod.Password) { PasswordHash = user!.PasswordHash };
+    }
+
+    /// <summary>
+    /// Verifies a token, a JWT or a certificate. Nobody can guess these, so a valid one is never
+    /// blocked. A wrong one from a blocked address causes no more work for the cluster.
+    /// </summary>
+    private async ValueTask<Login> VerifyProofAsync(Credentials shown, CancellationToken cancellation)
+    {
+        Login? named = shown.Secret is null
+            ? new Login(shown.Certificate!.Name, LoginMethod.Certificate) { ExpiresAt = shown.Certificate.ExpiresAt }
+            : options.VerifyOpenId is { } verify && TokenText.IsJwt(shown.Secret) && await verify(shown.Secret) is { } jwt
+                ? new Login(jwt.User, LoginMethod.OpenId) { ExpiresAt = jwt.ExpiresAt }
+            : null;
+        Login? login = FindIn(accounts.Latest);
+        if (login is null)
+        {
+            _failures.RequireNotBlocked(shown.Address, null);
+        }
+
+        if (login is null || !MayUseLatest(shown))
+        {
+            login = FindIn(await ReadAsync(shown, cancellation));
+        }
+
+        if (login is null)
+        {
+            _failures.RecordFailure(shown.Address, null);
+            throw Refused(named is null ? "the token is wrong, has expired or was revoked"
+                : named.ExpiresAt <= clock.GetUtcNow() ? $"the certificate or token of \"{named.User}\" has expired"
+                : $"there is no user \"{named.User}\"");
+        }
+
+        return login;
+
+        Login? FindIn(Accounts known) =>
+            (named ?? LoginOfToken(shown.Secret!, known)) is { } found && found.RoleIn(known, clock) is not null ? found : null;
+    }
+
+    private static Login? LoginOfToken(string secret, Accounts known) =>
+        TokenText.IsToken(secret) && TokenText.Find(secret, known) is { } token
+            ? new Login(token.User, LoginMethod.Token)
+            {
+                TokenId = token.Id,
+                ExpiresAt = DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiresMs),
+            }
+            : null;
+
+    private bool MayUseLatest(in Credentials shown) => shown.NeedsNoLeader || accounts.IsRecent;
+
+    private async ValueTask<Accounts> ReadAsync(Credentials shown, CancellationToken cancellation) =>
+        shown.NeedsNoLeader && !accounts.HasLeader && accounts.Latest.Version > 0 ? accounts.Latest
+            : await accounts.ReadAsync(cancellation);
+
+    private static ProblemException Refused(string what) => new(new Problem(Reason.NotAuthenticated, what));
+}

@@ -1,0 +1,83 @@
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using System.Text;
+using System.Threading.RateLimiting;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>
+/// Hashes and verifies passwords, one at a time and on a thread of its own, so that logins never
+/// take more than one core. A password that was right once is recognised at once.
+/// </summary>
+/// <param name="iterations">See <see cref="AccessOptions.PasswordIterations"/>.</param>
+internal sealed class Passwords(int iterations)
+{
+    private const int MostWaiting = 4_096;
+
+    /// <summary>All nodes of a process share its cores.</summary>
+    private static readonly ConcurrencyLimiter _turn = new(new() { PermitLimit = 1, QueueLimit = MostWaiting });
+
+    private readonly string _nothing = PasswordHash.OfNothing(iterations);
+    private readonly byte[] _salt = RandomNumberGenerator.GetBytes(SHA256.HashSizeInBytes);
+
+    /// <summary>
+    /// For each stored hash, a fast hash of its password. An entry goes when the stored hash does.
+    /// </summary>
+    private readonly ConditionalWeakTable<string, byte[]> _verified = [];
+
+    /// <summary>Whether this password of a user was verified before.</summary>
+    public bool IsVerified(User? user, string password)
+    {
+        byte[] fast = FastHashOf(password);
+        return user is not null && _verified.TryGetValue(user.PasswordHash, out byte[]? known)
+            && CryptographicOperations.FixedTimeEquals(fast, known);
+    }
+
+    /// <summary>
+    /// Verifies a password. That takes the same time for an unknown user, one without a password,
+    /// and a wrong password.
+    /// </summary>
+    /// <param name="user">The user; null if it is unknown.</param>
+    /// <param name="password">The password.</param>
+    /// <param name="beforeWork">Is called when the wait is over. It may refuse the login.</param>
+    /// <param name="cancellation">The client has gone.</param>
+    /// <exception cref="ProblemException">Too many logins wait.</exception>
+    public async Task<bool> VerifyAsync(User? user, string password, Action beforeWork, CancellationToken cancellation)
+    {
+        using RateLimitLease turn = await WaitAsync(cancellation);
+        beforeWork();
+        if (IsVerified(user, password))
+        {
+            return true;
+        }
+
+        string hash = user is { PasswordHash.Length: > 0 } ? user.PasswordHash : _nothing;
+        bool fits = await RunAsync(() => PasswordHash.Fits(password, hash));
+        if (fits)
+        {
+            _verified.AddOrUpdate(hash, FastHashOf(password));
+        }
+
+        return fits;
+    }
+
+    /// <summary>Hashes a new password.</summary>
+    /// <exception cref="ProblemException">Too many logins wait.</exception>
+    public async Task<string> HashAsync(string password, CancellationToken cancellation)
+    {
+        using RateLimitLease turn = await WaitAsync(cancellation);
+        return await RunAsync(() => PasswordHash.Of(password, iterations));
+    }
+
+    private static async Task<RateLimitLease> WaitAsync(CancellationToken cancellation) =>
+        await _turn.AcquireAsync(1, cancellation) is { IsAcquired: true } turn ? turn
+            : throw new ProblemException(new Problem(Reason.Overloaded, $"{MostWaiting} passwords wait to be verified"));
+
+    private static Task<T> RunAsync<T>(Func<T> work) => Task.Factory.StartNew(
+        work, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+        TaskScheduler.Default);
+
+    private byte[] FastHashOf(string password) => SHA256.HashData([.. _salt, .. Encoding.UTF8.GetBytes(password)]);
+}

@@ -1,0 +1,78 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.RegularExpressions;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>
+/// What a user may do at one moment. Each method returns what is missing, in words for the client,
+/// or null if nothing is.
+/// </summary>
+/// <param name="User">The name of the user.</param>
+/// <param name="Role">Its role.</param>
+/// <param name="Accounts">Its permissions are among these.</param>
+internal readonly record struct Rights(string User, UserRole Role, Accounts Accounts)
+{
+    /// <summary>A pattern that needs longer for a name does not fit it.</summary>
+    private static readonly TimeSpan _matchTime = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>An entry goes when its pattern leaves the state.</summary>
+    private static readonly ConditionalWeakTable<string, Regex> _compiled = [];
+
+    /// <summary>Compiles a pattern.</summary>
+    /// <exception cref="ArgumentException">It is not a regular expression.</exception>
+    public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, _matchTime);
+
+    public string? MissingRole(UserRole role) => Role >= role ? null : $"\"{User}\" needs the role {UserRules.NameOf(role)}";
+
+    public string? MissingVirtualHost(uint virtualHost) =>
+        Role == UserRole.Admin || Accounts.FindPermission(User, virtualHost) is not null ? null
+            : $"\"{User}\" has no permission in this virtual host";
+
+    /// <param name="access">What it wants to do.</param>
+    /// <param name="kind">"queue" or "exchange".</param>
+    /// <param name="virtualHost">The number of the virtual host.</param>
+    /// <param name="utf8Name">The name of the queue or exchange.</param>
+    public string? Missing(Access access, string kind, uint virtualHost, ReadOnlyMemory<byte> utf8Name)
+    {
+        if (Role == UserRole.Admin)
+        {
+            return null;
+        }
+
+        if (Accounts.FindPermission(User, virtualHost) is not { } permission)
+        {
+            return MissingVirtualHost(virtualHost);
+        }
+
+        string name = Encoding.UTF8.GetString(utf8Name.Span);
+        (string verb, string pattern) = access switch
+        {
+            Access.Configure => ("configure", permission.Configure),
+            Access.Write => ("write", permission.Write),
+            _ => ("read", permission.Read),
+        };
+        return Fits(pattern, name) ? null : $"\"{User}\" has no {verb} permission for the {kind} \"{name}\"";
+    }
+
+    private static bool Fits(string pattern, string name)
+    {
+        try
+        {
+            return pattern.Length > 0 && _compiled.GetValue(pattern, Compile).IsMatch(name);
+        }
+        catch (Exception unusable) when (unusable is RegexMatchTimeoutException or ArgumentException)
+        {
+            return false;
+        }
+    }
+}
+
+/// <summary>The three patterns of a <see cref="Permission"/>.</summary>
+internal enum Access
+{
+    Configure,
+    Write,
+    Read,
+}

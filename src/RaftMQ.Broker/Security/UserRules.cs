@@ -1,0 +1,82 @@
+using System.Text;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>The rules for names, passwords and patterns that administrators choose.</summary>
+public static class UserRules
+{
+    /// <summary>The fewest characters of a password (NIST SP 800-63B, section 3.1.1).</summary>
+    public const int MinPasswordLength = 8;
+
+    /// <summary>The most characters of a password.</summary>
+    public const int MaxPasswordLength = 256;
+
+    /// <summary>The names of the roles, in the order of their numbers.</summary>
+    public static IReadOnlyList<string> RoleNames { get; } = ["none", "monitor", "operator", "admin"];
+
+    /// <summary>The name of a role.</summary>
+    public static string NameOf(UserRole role) => RoleNames[(int)role];
+
+    /// <summary>Requires a name that a stored user may have.</summary>
+    /// <exception cref="ProblemException">It is not allowed.</exception>
+    public static void RequireName(string name)
+    {
+        if (name == Login.Guest.User || name == CertificateLogin.NodeName)
+        {
+            throw Refused("user", $"the user \"{name}\" is built in and cannot be changed", "choose another name");
+        }
+
+        // HTTP's Basic scheme ends the name at a colon (RFC 7617, section 2).
+        if (!QueueName.Of(name).IsValid || name.Contains(':') || name is "." or "..")
+        {
+            throw Refused(
+                "user", "the name of the user is not allowed",
+                $"use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters and colons");
+        }
+    }
+
+    /// <summary>Requires three valid patterns.</summary>
+    /// <exception cref="ProblemException">One is not allowed.</exception>
+    public static void RequirePatterns(Permission permission)
+    {
+        RequirePattern("configure", permission.Configure);
+        RequirePattern("write", permission.Write);
+        RequirePattern("read", permission.Read);
+    }
+
+    internal static void RequirePassword(string password)
+    {
+        if (password.Length is (> 0 and < MinPasswordLength) or > MaxPasswordLength
+            || password.Contains('\0') || TokenText.IsToken(password) || TokenText.IsJwt(password))
+        {
+            throw Refused(
+                "password", "the password is not allowed",
+                $"use {MinPasswordLength} to {MaxPasswordLength} characters, without NUL and not in the form of a token");
+        }
+    }
+
+    private static void RequirePattern(string field, string pattern)
+    {
+        if (Encoding.UTF8.GetByteCount(pattern) > Permission.MaxPatternBytes)
+        {
+            throw Refused(field, $"the pattern for {field} is too long", $"use at most {Permission.MaxPatternBytes} bytes");
+        }
+
+        try
+        {
+            Rights.Compile(pattern);
+        }
+        catch (ArgumentException wrong)
+        {
+            throw Refused(
+                field, $"the pattern for {field} is not a regular expression: {wrong.Message.TrimEnd('.')}",
+                "write for example .* for all names, or ^orders for those that begin with orders");
+        }
+    }
+
+    private static ProblemException Refused(string field, string what, string advice) =>
+        new(Problem.Of(Reason.BadValue, what, advice) with { Field = field });
+}

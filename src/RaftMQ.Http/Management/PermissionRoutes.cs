@@ -1,0 +1,84 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Http.Routing;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary><c>/api/permissions</c>: what users may do in virtual hosts.</summary>
+/// <param name="queues">The queues.</param>
+internal sealed class PermissionRoutes(ManagementQueues queues)
+{
+    private const string OfOneUser = "/permissions/{vhost}/{user}";
+    private const string AllNames = ".*";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        foreach (string path in new[] { "/permissions", "/users/{user}/permissions", "/vhosts/{vhost}/permissions" })
+        {
+            routes.MapRead(path, async context =>
+                await ManagementAnswer.SendAsync(context, await FindAsync(context), each => (string)each["user"]!, each => each));
+        }
+
+        routes.MapRead(OfOneUser, async context => ManagementAnswer.Write(
+            context, (await FindAsync(context)).FirstOrDefault() ?? throw ManagementQueues.NotFound("no such permission")));
+        routes.MapPut(OfOneUser, PutAsync);
+        routes.MapDelete(OfOneUser, DeleteAsync);
+    }
+
+    /// <summary>The permissions of the user and the virtual host in the path, if it has them.</summary>
+    private async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
+    {
+        HashSet<uint> wanted = [.. (await queues.HostsAsync(context)).Select(host => host.Number)];
+        (Accounts accounts, Dictionary<uint, string> hosts) = await queues.AccountsAsync(context);
+        string? user = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user") : null;
+        if (user is not null && accounts.FindUser(user) is null && !IsGuest(user))
+        {
+            throw new ProblemException(Outcomes.NoSuchUser(user));
+        }
+
+        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => queues.HasGuest)
+            .Select(host => new Permission(Login.Guest.User, host, AllNames, AllNames, AllNames));
+        return accounts.Permissions.Concat(ofGuest)
+            .Where(permission => wanted.Contains(permission.VirtualHost) && (user is null || permission.User == user))
+            .Select(permission => new JsonObject
+            {
+                ["user"] = permission.User,
+                ["vhost"] = hosts[permission.VirtualHost],
+                ["configure"] = permission.Configure,
+                ["write"] = permission.Write,
+                ["read"] = permission.Read,
+            });
+    }
+
+    private async Task PutAsync(HttpContext context)
+    {
+        uint host = (await queues.HostAsync(context)).Number;
+        ManagementFields fields = await queues.ReadBodyAsync(context);
+        var permission = new Permission(
+            ExactPaths.TextOf(context, "user"), host, fields.Required("configure"), fields.Required("write"),
+            fields.Required("read"));
+        if (IsGuest(permission.User) && permission is { Configure: AllNames, Write: AllNames, Read: AllNames })
+        {
+            // The guest may do everything already.
+            ManagementAnswer.Done(context);
+            return;
+        }
+
+        UserRules.RequirePatterns(permission);
+        string name = UserRoutes.NameOf(context);
+        bool isNew = (await queues.ChangeUserAsync(context, new SetPermission(permission), name)).Reply.Count > 0;
+        ManagementAnswer.Done(context, isNew);
+    }
+
+    private async Task DeleteAsync(HttpContext context)
+    {
+        string name = UserRoutes.NameOf(context);
+        await queues.ChangeUserAsync(context, new DeletePermission(name, (await queues.HostAsync(context)).Number), name);
+        ManagementAnswer.Done(context);
+    }
+
+    private bool IsGuest(string user) => queues.HasGuest && user == Login.Guest.User;
+}

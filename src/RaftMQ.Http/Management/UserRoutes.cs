@@ -1,0 +1,90 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Routing;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary><c>/api/users</c>. RabbitMQ has tags where we have a role.</summary>
+/// <param name="queues">The queues.</param>
+internal sealed class UserRoutes(ManagementQueues queues)
+{
+    /// <summary>The tag of each role, in the order of their numbers.</summary>
+    private static readonly string[] _tags = ["management", "monitoring", "operator", "administrator"];
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapRead("/whoami", context =>
+        {
+            Caller caller = context.Caller();
+            ManagementAnswer.Write(context, Describe(caller.Login.User, caller.Role ?? UserRole.None));
+            return Task.CompletedTask;
+        });
+        routes.MapRead("/users", async context =>
+            await ManagementAnswer.SendAsync(context, await AllAsync(context), user => user.Name, Describe));
+        routes.MapRead("/users/{user}", GetAsync);
+        routes.MapPut("/users/{user}", PutAsync);
+        routes.MapDelete("/users/{user}", DeleteAsync);
+    }
+
+    /// <summary>The stored user that the path names.</summary>
+    /// <exception cref="ProblemException">No stored user can have this name.</exception>
+    public static string NameOf(HttpContext context)
+    {
+        string name = ExactPaths.TextOf(context, "user");
+        UserRules.RequireName(name);
+        return name;
+    }
+
+    private async Task<IEnumerable<User>> AllAsync(HttpContext context)
+    {
+        Accounts accounts = await queues.Service.Access.ReadAccountsAsync(context.RequestAborted);
+        return queues.HasGuest ? accounts.Users.Append(new User(Login.Guest.User, UserRole.Admin, "")) : accounts.Users;
+    }
+
+    private async Task GetAsync(HttpContext context)
+    {
+        string name = ExactPaths.TextOf(context, "user");
+        User? user = (await AllAsync(context)).FirstOrDefault(each => each.Name == name);
+        ManagementAnswer.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
+    }
+
+    private async Task PutAsync(HttpContext context)
+    {
+        string name = NameOf(context);
+        ManagementFields fields = await queues.ReadBodyAsync(context);
+        string? hash = fields.Text("password_hash");
+        string? password = fields.Text("password") ?? (hash is null or "" ? hash : throw new ProblemException(Problem.Of(
+            Reason.BadValue, "the password hashes of RabbitMQ are too weak to be accepted", "send the field password")));
+        var set = new SetUser(name)
+        {
+            Role = fields.Words("tags")?.Select(RoleOf).DefaultIfEmpty().Max(),
+            PasswordHash = password is null ? null : await queues.Service.Access.HashAsync(password, context.RequestAborted),
+        };
+        ManagementAnswer.Done(context, isNew: (await queues.ChangeUserAsync(context, set, name)).Reply.Count > 0);
+    }
+
+    private async Task DeleteAsync(HttpContext context)
+    {
+        string name = NameOf(context);
+        await queues.ChangeUserAsync(context, new DeleteUser(name), name);
+        ManagementAnswer.Done(context);
+    }
+
+    /// <summary>Other tags, such as policymaker, give no role.</summary>
+    private static UserRole RoleOf(string tag) => (UserRole)Math.Max(0, Array.IndexOf(_tags, tag));
+
+    /// <summary>Some clients need the field of the hash. The real one is never shown.</summary>
+    private static JsonObject Describe(User user)
+    {
+        JsonObject described = Describe(user.Name, user.Role);
+        described["password_hash"] = "";
+        return described;
+    }
+
+    private static JsonObject Describe(string name, UserRole role) =>
+        new() { ["name"] = name, ["tags"] = new JsonArray(_tags[(int)role]) };
+}

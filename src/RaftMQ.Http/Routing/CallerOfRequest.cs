@@ -1,0 +1,17 @@
+using Microsoft.AspNetCore.Http.Features;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Http.Routing;
+
+/// <summary>The client of a request, after <see cref="AccessCheck"/> has logged it in.</summary>
+internal static class CallerOfRequest
+{
+    public static Caller Caller(this HttpContext context) => context.Features.GetRequiredFeature<Caller>();
+
+    /// <summary>Carries out a request to the queues, if the client may do that.</summary>
+    /// <exception cref="ProblemException">It may not.</exception>
+    public static ValueTask<OperationResult> SubmitAsync(this HttpContext context, QueueRequest request) =>
+        context.Caller().SubmitAsync(request, context.RequestAborted);
+}

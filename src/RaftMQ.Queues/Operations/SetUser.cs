@@ -1,0 +1,46 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>Creates a user, or changes one.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Condition">When it is done.</param>
+public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always) : IOperation
+{
+    /// <summary>Its role; null to keep it.</summary>
+    public UserRole? Role { get; init; }
+
+    /// <summary>The hash of its password; empty for none, null to keep it.</summary>
+    public string? PasswordHash { get; init; }
+
+    /// <inheritdoc/>
+    public OperationKind Kind => OperationKind.SetUser;
+
+    /// <summary>Without the hash, so that it gets into no log.</summary>
+    public override string ToString() => $"SetUser {Name}";
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.String(Name);
+        writer.Number((byte)Condition);
+        writer.Flag(Role is not null);
+        if (Role is { } role)
+        {
+            writer.Number((byte)role);
+        }
+
+        writer.Flag(PasswordHash is not null);
+        if (PasswordHash is not null)
+        {
+            writer.String(PasswordHash);
+        }
+    }
+
+    internal static SetUser Read(ref PayloadReader reader) =>
+        new(reader.String(), (UserCondition)reader.Number((byte)UserCondition.IfFirstAdmin))
+        {
+            Role = reader.Flag() ? (UserRole)reader.Number((byte)UserRole.Admin) : null,
+            PasswordHash = reader.Flag() ? reader.String() : null,
+        };
+}

@@ -1,0 +1,17 @@
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>When a <see cref="SetUser"/> is done. The numbers are part of the log format.</summary>
+public enum UserCondition : byte
+{
+    /// <summary>Whether the user exists or not.</summary>
+    Always = 0,
+
+    /// <summary>If the user does not exist.</summary>
+    IfNew = 1,
+
+    /// <summary>If the user exists.</summary>
+    IfExists = 2,
+
+    /// <summary>If there has never been a user <see cref="Users.User.FirstAdmin"/>.</summary>
+    IfFirstAdmin = 3,
+}

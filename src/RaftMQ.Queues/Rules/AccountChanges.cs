@@ -1,0 +1,84 @@
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.State;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>Carries out the operations on users, permissions and tokens.</summary>
+internal sealed class AccountChanges(EngineState state)
+{
+    private Accounts Accounts => state.Accounts;
+
+    public RequestResult Apply(in SetUser set)
+    {
+        User? former = Accounts.FindUser(set.Name);
+        Refusal refusal = set.Condition switch
+        {
+            _ when !QueueName.Of(set.Name).IsValid => Refusal.InvalidName,
+            UserCondition.IfNew when former is not null => Refusal.UserExists,
+            UserCondition.IfExists when former is null => Refusal.NoSuchUser,
+            UserCondition.IfFirstAdmin when Accounts.HasHadFirstAdmin => Refusal.UserExists,
+            _ => Refusal.None,
+        };
+        if (refusal != Refusal.None)
+        {
+            return Refused(refusal);
+        }
+
+        var user = new User(set.Name, set.Role ?? former?.Role ?? UserRole.None, set.PasswordHash ?? former?.PasswordHash ?? "");
+        bool hasHadFirstAdmin = Accounts.HasHadFirstAdmin || set.Name == User.FirstAdmin;
+        return Change(Accounts.With(user) with { HasHadFirstAdmin = hasHadFirstAdmin }, isNew: former is null);
+    }
+
+    public RequestResult Apply(DeleteUser delete) => Accounts.FindUser(delete.Name) is null
+        ? Refused(Refusal.NoSuchUser)
+        : Change(Accounts.WithoutPermissions(permission => permission.User == delete.Name) with
+        {
+            UserSet = Accounts.UserSet.Without(delete.Name),
+            TokenSet = Accounts.TokenSet.Without(token => token.User == delete.Name),
+        });
+
+    public RequestResult Apply(in SetPermission set)
+    {
+        Permission permission = set.Permission;
+        return Accounts.FindUser(permission.User) is null ? Refused(Refusal.NoSuchUser)
+            : !state.VirtualHosts.Exists(permission.VirtualHost) ? Refused(Refusal.NoSuchVirtualHost)
+            : Change(Accounts.With(permission), isNew: Accounts.FindPermission(permission.User, permission.VirtualHost) is null);
+    }
+
+    public RequestResult Apply(DeletePermission delete) => Accounts.FindUser(delete.User) is null
+        ? Refused(Refusal.NoSuchUser)
+        : Change(Accounts.WithoutPermissions(each => each.User == delete.User && each.VirtualHost == delete.VirtualHost));
+
+    public RequestResult Apply(in AddToken add) => Accounts.FindUser(add.Token.User) is null
+        ? Refused(Refusal.NoSuchUser)
+        : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < state.NowMs) }).With(add.Token));
+
+    public RequestResult Apply(in DeleteToken delete) => Accounts.FindToken(delete.Id) is null
+        ? Refused(Refusal.NoSuchToken)
+        : Change(Accounts with { TokenSet = Accounts.TokenSet.Without(delete.Id) });
+
+    /// <summary>A virtual host was deleted.</summary>
+    public void RemovePermissionsIn(uint virtualHost)
+    {
+        Accounts rest = Accounts.WithoutPermissions(permission => permission.VirtualHost == virtualHost);
+        if (rest.PermissionSet.Count != Accounts.PermissionSet.Count)
+        {
+            Change(rest);
+        }
+    }
+
+    private RequestResult Change(Accounts changed, bool isNew = false)
+    {
+        if (Math.Max(changed.UserSet.Count, Math.Max(changed.PermissionSet.Count, changed.TokenSet.Count)) > Accounts.MostOfEach)
+        {
+            return new RequestResult { Refusal = Refusal.TooManyAccounts, Limit = Accounts.MostOfEach };
+        }
+
+        state.Accounts = changed with { Version = Accounts.Version + 1 };
+        return new RequestResult { Count = isNew ? 1 : 0 };
+    }
+
+    private static RequestResult Refused(Refusal refusal) => new() { Refusal = refusal };
+}

@@ -1,0 +1,20 @@
+namespace RaftMQ.Queues.Users;
+
+/// <summary>
+/// What a user may do beside its permissions. Each role includes the ones before it. The numbers
+/// are part of the log format.
+/// </summary>
+public enum UserRole : byte
+{
+    /// <summary>Only its permissions.</summary>
+    None = 0,
+
+    /// <summary>Sees the cluster and all virtual hosts, but no message.</summary>
+    Monitor = 1,
+
+    /// <summary>Changes members, limits and policies, and closes connections.</summary>
+    Operator = 2,
+
+    /// <summary>May do everything.</summary>
+    Admin = 3,
+}
