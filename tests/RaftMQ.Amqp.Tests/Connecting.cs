@@ -43,13 +43,15 @@ public sealed class Connecting : ChannelTest
         (await LogInAsync("AMQPLAIN", response.Encoded.ToArray())).ShouldStartWith(answer);
     }
 
-    [Fact]
-    public async Task A_new_secret_is_confirmed()
+    [Theory]
+    [InlineData("guest", "ConnectionUpdateSecretOk")]
+    [InlineData("wrong", "ConnectionClose 530")]
+    public async Task A_new_secret_is_verified(string secret, string answer)
     {
         FrameWriter frames = RawClient.WithChannel();
-        frames.Add(0, AmqpMethod.ConnectionUpdateSecret, "secret"u8.ToArray(), "the old one expires");
+        frames.Add(0, AmqpMethod.ConnectionUpdateSecret, System.Text.Encoding.UTF8.GetBytes(secret), "the old one expires");
 
-        (await RawClient.SendAsync(Cluster, frames.Written.ToArray())).ShouldBe("ConnectionUpdateSecretOk");
+        (await RawClient.SendAsync(Cluster, frames.Written.ToArray())).ShouldStartWith(answer);
     }
 
     private Task<string> LogInAsync(string mechanism, byte[] response)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Net;
+using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
@@ -116,6 +117,9 @@ internal static class ClassroomCommand
             },
             DataFolder = Path.Combine(Path.GetTempPath(), $"raftmq-classroom-{configuration.StateName}-{index}"),
             RemoveDataAtStop = true,
+
+            // The assignment has no users.
+            Access = new AccessOptions { Guest = GuestAccess.Anywhere },
         };
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
@@ -123,6 +124,13 @@ internal static partial class ServeCommand
             PlainClients = listen.PlainClients,
             PlainAmqp = listen.PlainAmqp,
             MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
+
+            // A proxy on the same machine would make every client a guest.
+            Access = configuration.Access with
+            {
+                Guest = configuration.Guest ?? (configuration.TlsFolder is null ? GuestAccess.Loopback : GuestAccess.Off),
+            },
+            OpenId = configuration.OpenId,
             AllowsInsecure = configuration.AllowInsecure,
             ListenWarning = listen.Warning,
             Peers = new PeerNetworkOptions

@@ -20,6 +20,9 @@ internal static class ConfigurationRules
     {
         CheckMembers(configuration);
         CheckTls(configuration);
+        Require(
+            configuration.OpenId.Issuer is null == configuration.OpenId.Audience is null, "oidc",
+            "it needs both issuer and audience; without the audience, tokens for other services would log in here");
         CheckTimeouts(configuration.Timeouts);
         CheckSizes(configuration);
         CheckBudgets(configuration.Budgets, configuration.Wal);

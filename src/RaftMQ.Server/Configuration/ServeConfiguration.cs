@@ -1,4 +1,5 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
@@ -70,6 +71,14 @@ internal sealed record ServeConfiguration
     /// Whether the node may listen without encryption on an address that other machines can reach.
     /// </summary>
     public bool AllowInsecure { get; init; }
+
+    /// <summary>From where the guest may log in; null for the default.</summary>
+    public GuestAccess? Guest { get; init; }
+
+    /// <summary>The limits of logins.</summary>
+    public AccessOptions Access { get; init; } = new();
+
+    public OpenIdSettings OpenId { get; init; } = new();
 
     /// <summary>The limits of a new cluster.</summary>
     public EngineLimits Limits { get; init; } = new() { MaxMessageBytes = MemoryShares.MessageBytes };

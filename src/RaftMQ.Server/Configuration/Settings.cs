@@ -41,6 +41,7 @@ internal static class Settings
         new TextSetting("managementListen", (c, v) => c with { ManagementListen = HostPort.Parse(v, ExampleManagementPort) }),
         new SwitchSetting("allowInsecure", (c, v) => c with { AllowInsecure = v }),
         .. TlsSettings(),
+        .. LoginSettings.All,
         .. LimitSettings(),
         .. BudgetSettings(),
         .. HttpSettings(),

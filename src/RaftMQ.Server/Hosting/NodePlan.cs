@@ -1,4 +1,5 @@
 using System.Net;
+using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Server.Configuration;
@@ -33,6 +34,12 @@ internal sealed record NodePlan
 
     /// <summary>The most connections of clients from one remote address.</summary>
     public int MaxConnectionsPerAddress { get; init; } = ServeConfiguration.DefaultConnectionsPerAddress;
+
+    /// <summary>Who may log in beside the stored users, and the limits of logins.</summary>
+    public AccessOptions Access { get; init; } = new();
+
+    /// <summary>The provider of JWTs, if it has an issuer.</summary>
+    public OpenIdSettings OpenId { get; init; } = new();
 
     /// <summary>Whether clear text may cross the network.</summary>
     public bool AllowsInsecure { get; init; }

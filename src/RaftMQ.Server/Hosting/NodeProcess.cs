@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using RaftMQ.Amqp;
 using RaftMQ.Amqp.Connections;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
@@ -8,6 +9,7 @@ using RaftMQ.Node;
 using RaftMQ.Server.Commands;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Logging;
+using RaftMQ.Server.Security;
 using RaftMQ.Storage.Files;
 using RaftMQ.Transport;
 
@@ -58,6 +60,7 @@ internal static partial class NodeProcess
         var connections = new ClientConnections(plan.Http);
         var service = new HttpService(startingNode, plan.Node, connections, ProgramVersion.Number)
         {
+            Access = new AccessControl(startingNode, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category)),
             Scheme = plan.Scheme,
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
         };
@@ -74,6 +77,7 @@ internal static partial class NodeProcess
             {
                 Node = plan.Node.Node,
                 Version = ProgramVersion.Number,
+                Access = service.Access,
                 Clients = service.Clients,
                 MaxConnections = connections.Options.MaxConnections,
                 MaxPublishBytes = plan.Node.MaxRequestBytes / 2,
@@ -126,6 +130,12 @@ internal static partial class NodeProcess
             HttpApi.Use(app, service, logger);
         }
     }
+
+    private static AccessOptions AccessOptionsOf(NodePlan plan, ILogger logger) => plan.Access with
+    {
+        AdminPasswordHash = plan.AdminPasswordHash,
+        VerifyOpenId = plan.OpenId.Issuer is null ? null : OpenIdProvider.VerifierOf(plan.OpenId, logger),
+    };
 
     /// <summary>Asks the clients to leave while the node still answers them.</summary>
     /// <returns>A task that ends with the last client connection; it is limited in time.</returns>

@@ -53,6 +53,9 @@ internal sealed class FakeNode : IQueueService
     /// <summary>Ends when a take waits for a message.</summary>
     public Task Polled => _polled.Task;
 
+    /// <summary>Whether its status keeps the old users, as that of a slow follower does.</summary>
+    public bool Lags { get; set; }
+
     /// <summary>Requests that were submitted.</summary>
     public int Submitted { get; private set; }
 
@@ -202,7 +205,13 @@ internal sealed class FakeNode : IQueueService
         lock (_gate)
         {
             OperationResult result = Queues.Apply(request);
-            Status = Status with { AppliedIndex = new LogIndex(Queues.LastIndex), Limits = Queues.Limits };
+            Status = Status with
+            {
+                AppliedIndex = new LogIndex(Queues.LastIndex),
+                Limits = Queues.Limits,
+                Accounts = Lags ? Status.Accounts : Queues.Read(queues => queues.Accounts),
+                VirtualHosts = Queues.Read(queues => queues.OtherVirtualHosts),
+            };
             TakenBytes += BytesOf(result);
             return (result, Queues.Changed);
         }

@@ -17,27 +17,27 @@ internal static class Routes
     /// <summary>
     /// Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.
     /// </summary>
-    public static IReadOnlyList<(string Method, string Path)> All { get; } = Find();
+    public static IReadOnlyList<(string Method, string Path)> All { get; } = Find(HttpApi.Map);
 
-    private static (string Method, string Path)[] Find()
+    /// <summary>The same of the management API.</summary>
+    public static IReadOnlyList<(string Method, string Path)> Management { get; } =
+        Find(RaftMQ.Http.Management.ManagementApi.Map);
+
+    private static (string Method, string Path)[] Find(Action<IEndpointRouteBuilder, HttpService> map)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddRoutingCore();
         builder.WebHost.UseKestrelCore();
         IEndpointRouteBuilder routes = builder.Build();
         var options = new NodeOptions { Node = new NodeId(1), Members = [] };
-        HttpApi.Map(
+        map(
             routes,
             new HttpService(new FakeNode(new EngineLimits()), options, new ClientConnections(new HttpOptions()), "0.0.0"));
         return
         [
             .. routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()
-                .SelectMany(endpoint => RouteMethods.MethodsOf(endpoint).Select(method => (method, PathOf(endpoint))))
+                .SelectMany(route => RouteMethods.MethodsOf(route).Select(method => (method, RouteMethods.PathOf(route))))
                 .Where(route => route.method is not ("HEAD" or "OPTIONS")),
         ];
     }
-
-    /// <summary>A group of routes adds a slash.</summary>
-    private static string PathOf(RouteEndpoint endpoint) =>
-        endpoint.RoutePattern.RawText is "/" ? "/" : endpoint.RoutePattern.RawText!.TrimEnd('/');
 }

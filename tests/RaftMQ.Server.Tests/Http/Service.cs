@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
@@ -40,13 +41,16 @@ internal sealed class Service : IAsyncDisposable
 
     public IPEndPoint Address => new(IPAddress.Loopback, _listener.Address.Port);
 
-    public static async Task<Service> StartAsync(EngineLimits? limits = null, HttpOptions? http = null)
+    public static Task<Service> StartAsync(EngineLimits? limits = null, HttpOptions? http = null) =>
+        StartAsync(limits, http, node => new AccessControl(node, new AccessOptions(), NullLogger.Instance));
+
+    public static async Task<Service> StartAsync(EngineLimits? limits, HttpOptions? http, Func<FakeNode, AccessControl> access)
     {
         limits ??= SmallLimits;
         var node = new FakeNode(limits);
         var options = new NodeOptions { Node = new NodeId(1), Members = [], Limits = limits, MemoryBudgetBytes = 7_000_000 };
         var connections = new ClientConnections(http ?? new HttpOptions());
-        var api = new HttpService(node, options, connections, "0.0.0");
+        var api = new HttpService(node, options, connections, "0.0.0") { Access = access(node) };
         ClientListener listener = await ClientListener.StartAsync(
             new IPEndPoint(IPAddress.Loopback, 0), connections, app => HttpApi.Use(app, api, NullLogger.Instance),
             NullLoggerFactory.Instance);
@@ -58,6 +62,12 @@ internal sealed class Service : IAsyncDisposable
     {
         set => _client.DefaultRequestHeaders.Authorization =
             new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(value)));
+    }
+
+    /// <summary>The header Authorization of each request from now on; null for none.</summary>
+    public AuthenticationHeaderValue? Authorization
+    {
+        set => _client.DefaultRequestHeaders.Authorization = value;
     }
 
     public Task<Reply> PutTopic(string json, string? key = null) => Send(HttpMethod.Put, "/topic", json, key);

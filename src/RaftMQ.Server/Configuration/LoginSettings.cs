@@ -1,0 +1,41 @@
+using RaftMQ.Broker.Security;
+
+namespace RaftMQ.Server.Configuration;
+
+/// <summary>The keys of the configuration that concern logins.</summary>
+internal static class LoginSettings
+{
+    private const int Most = 1_000_000;
+
+    public static IEnumerable<Setting> All { get; } =
+    [
+        new TextSetting("security.guest", (c, v) => c with { Guest = GuestOf(v) }),
+        Limit("maxFailedLogins", a => a.MaxFailedLogins, (a, v) => a with { MaxFailedLogins = v }),
+        Limit("maxFailedLoginsPerAddress", a => a.MaxFailedLoginsPerAddress, (a, v) => a with { MaxFailedLoginsPerAddress = v }),
+        Limit("maxFailedLoginsPerUser", a => a.MaxFailedLoginsPerUser, (a, v) => a with { MaxFailedLoginsPerUser = v }),
+        Limit("maxConnectionsPerUser", a => a.MaxConnectionsPerUser, (a, v) => a with { MaxConnectionsPerUser = v }),
+        Limit("maxChannelsPerUser", a => a.MaxChannelsPerUser, (a, v) => a with { MaxChannelsPerUser = v }),
+        new TextSetting("oidc.issuer", (c, v) => c with { OpenId = c.OpenId with { Issuer = IssuerOf(v) } }),
+        new TextSetting("oidc.audience", (c, v) => c with { OpenId = c.OpenId with { Audience = NotEmpty(v) } }),
+        new TextSetting("oidc.userClaim", (c, v) => c with { OpenId = c.OpenId with { UserClaim = NotEmpty(v) } }),
+    ];
+
+    private static NumberSetting Limit(string name, Func<AccessOptions, long> get, Func<AccessOptions, int, AccessOptions> put) =>
+        new("security." + name, 1, Most, c => get(c.Access), (c, v) => c with { Access = put(c.Access, (int)v) });
+
+    private static GuestAccess GuestOf(string text) => text switch
+    {
+        "loopback" => GuestAccess.Loopback,
+        "off" => GuestAccess.Off,
+        "anywhere" => GuestAccess.Anywhere,
+        _ => throw new FormatException($"\"{text}\" is not loopback, off or anywhere"),
+    };
+
+    /// <summary>Whoever can change the keys of the provider on their way can log in.</summary>
+    private static string IssuerOf(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.Scheme == "https" || (url.Scheme == "http" && url.IsLoopback))
+            ? text
+            : throw new FormatException($"\"{text}\" is not an https:// address; write the issuer as its tokens name it");
+
+    private static string NotEmpty(string text) => text.Length > 0 ? text : throw new FormatException("it must not be empty");
+}
