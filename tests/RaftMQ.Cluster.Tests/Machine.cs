@@ -20,6 +20,9 @@ internal sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     /// <summary>The HTTP client for this network, if the machine has its own.</summary>
     public HttpClient? Http { get; init; }
 
+    /// <summary>The scheme of the address for clients.</summary>
+    public string Scheme { get; init; } = Uri.UriSchemeHttp;
+
     /// <summary>The disk with the data, if the machine has its own.</summary>
     public MountedDisk? Disk { get; init; }
 

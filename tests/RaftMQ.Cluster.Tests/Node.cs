@@ -51,7 +51,8 @@ internal sealed record Members(int? Leader, ulong Term, int ElectionTimeoutMs);
 /// <param name="id">The node id.</param>
 /// <param name="address">The address for clients.</param>
 /// <param name="http">The HTTP client, or null for the default one.</param>
-internal sealed class Node(int id, IPEndPoint address, HttpClient? http = null)
+/// <param name="scheme">The scheme of the address.</param>
+internal sealed class Node(int id, IPEndPoint address, HttpClient? http = null, string scheme = "http")
 {
     private static readonly HttpClient Usual = new(
         new SocketsHttpHandler { PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5) })
@@ -69,7 +70,7 @@ internal sealed class Node(int id, IPEndPoint address, HttpClient? http = null)
 
     public IPEndPoint Address { get; } = address;
 
-    public Uri Url { get; } = new($"http://{address}");
+    public Uri Url { get; } = new($"{scheme}://{address}");
 
     public Task<Answer> CreateAsync(string topic, string? key = null) => PutAsync("/topic", new { topic }, key);
 

@@ -37,7 +37,7 @@ internal sealed class ServeCluster : IDisposable
         (_limits, _wal, _repair, _budgets) = (limits ?? new { }, wal ?? new { }, repair ?? new { }, budgets ?? new { });
         _machines = machines ?? Machine.OnLoopback(nodes);
         _processes = new RaftMqProcess?[nodes];
-        Nodes = [.. Enumerable.Range(1, nodes).Select(id => new Node(id, _machines[id - 1].Client, _machines[id - 1].Http))];
+        Nodes = [.. _machines.Take(nodes).Select((machine, i) => new Node(i + 1, machine.Client, machine.Http, machine.Scheme))];
         foreach (Node node in Nodes)
         {
             WriteConfiguration(node.Id, node.Id);

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using RaftMQ.Bench.Load;
 
 namespace RaftMQ.Bench.Clusters;
 
@@ -32,10 +33,11 @@ internal sealed class NodeSet : IStarted
     /// <param name="server">The path of raftmq.dll.</param>
     /// <param name="count">How many nodes.</param>
     /// <param name="folder">Where their data and configurations are put.</param>
-    public static NodeSet Start(string server, int count, string folder)
+    /// <param name="tlsFolder">The certificates of all nodes; null for clear text.</param>
+    public static NodeSet Start(string server, int count, string folder, string? tlsFolder = null)
     {
         Cluster.RequireServer(server);
-        var set = new NodeSet(Configure(Path.ChangeExtension(server, null), count, folder));
+        var set = new NodeSet(Configure(Path.ChangeExtension(server, null), count, folder, tlsFolder));
         try
         {
             foreach (ServedNode node in set.Nodes)
@@ -77,7 +79,7 @@ internal sealed class NodeSet : IStarted
         }
     }
 
-    private static ServedNode[] Configure(string program, int count, string folder)
+    private static ServedNode[] Configure(string program, int count, string folder, string? tlsFolder)
     {
         using var ports = new ReservedPorts(2 * count);
         var members = Enumerable
@@ -101,7 +103,15 @@ internal sealed class NodeSet : IStarted
             string home = Directory.CreateDirectory(Path.Combine(folder, $"node{id}")).FullName;
             string configuration = Path.Combine(home, "node.json");
             string data = Path.Combine(home, "data");
-            File.WriteAllText(configuration, JsonSerializer.Serialize(new { nodeId = id, dataFolder = data, members, limits }));
+            object tls = new { };
+            if (tlsFolder is not null)
+            {
+                tls = new { folder = tlsFolder };
+                TlsPorts.Add(ports.Ports[id - 1], tlsFolder);
+            }
+
+            File.WriteAllText(
+                configuration, JsonSerializer.Serialize(new { nodeId = id, dataFolder = data, members, limits, tls }));
             nodes[id - 1] = new ServedNode(program, id, ports.Ports[id - 1], configuration, data);
         }
 

@@ -50,16 +50,24 @@ internal static class HttpCommand
             Description = "The node that gets the requests.",
             DefaultValueFactory = _ => Target.Leader,
         };
+        var tls = new Option<bool>("--tls") { Description = "Only compare clear text with TLS, on two new clusters." };
 
         var command = new Command("http", "Measure PUT /message over HTTP against the disk and the HTTP round trip.")
         {
-            connections, seconds, warmUp, target, nodes, server, data, url, json,
+            connections, seconds, warmUp, target, nodes, server, data, url, json, tls,
         };
         command.SetAction(arguments =>
         {
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
             var report = new Report(
                 $"http --connections {arguments.GetValue(connections)} --target {arguments.GetValue(target)}");
+            if (arguments.GetValue(tls))
+            {
+                new TlsComparison(arguments.GetRequiredValue(server), arguments.GetValue(nodes), folder.Path).Run(report, Load);
+                report.Save(arguments.GetValue(json));
+                return;
+            }
+
             double floor = MeasureFloor(report, folder.Path, arguments.GetValue(connections), arguments.GetValue(nodes));
             using Cluster cluster = arguments.GetValue(url) is { } running
                 ? Cluster.Attach(running, arguments.GetValue(nodes))
@@ -68,6 +76,14 @@ internal static class HttpCommand
                 report, cluster, arguments.GetValue(target), arguments.GetValue(connections),
                 TimeSpan.FromSeconds(arguments.GetValue(warmUp)), TimeSpan.FromSeconds(arguments.GetValue(seconds)), floor);
             report.Save(arguments.GetValue(json));
+
+            LoadResult Load(Cluster loaded, string headerLines)
+            {
+                loaded.CreateTopic(Topic);
+                return ClosedLoop.Run(
+                    PortsOf(loaded, arguments.GetValue(target)), Put(headerLines), 200, arguments.GetValue(connections),
+                    TimeSpan.FromSeconds(arguments.GetValue(warmUp)), TimeSpan.FromSeconds(arguments.GetValue(seconds)));
+            }
         });
         return command;
     }
@@ -148,6 +164,6 @@ internal static class HttpCommand
         return url;
     }
 
-    private static byte[] Put() =>
-        HttpConnection.Request("PUT", "/message", $$"""{"topic":"{{Topic}}","message":"{{new string('m', MessageBytes)}}"}""");
+    private static byte[] Put(string headerLines = "") => HttpConnection.Request(
+        "PUT", "/message", $$"""{"topic":"{{Topic}}","message":"{{new string('m', MessageBytes)}}"}""", null, headerLines);
 }

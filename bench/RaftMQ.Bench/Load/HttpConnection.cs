@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 
@@ -18,6 +19,7 @@ internal readonly record struct HttpAnswer(int Status, ReadOnlyMemory<byte> Body
 internal sealed class HttpConnection : IDisposable
 {
     private readonly Socket _socket;
+    private readonly SslStream? _tls;
     private byte[] _buffer = new byte[16 * 1024];
     private int _end;
 
@@ -34,6 +36,7 @@ internal sealed class HttpConnection : IDisposable
         try
         {
             _socket.Connect(new IPEndPoint(IPAddress.Loopback, port));
+            _tls = TlsPorts.Open(_socket, port);
         }
         catch
         {
@@ -43,12 +46,14 @@ internal sealed class HttpConnection : IDisposable
     }
 
     /// <summary>A request as it goes over the wire.</summary>
-    public static byte[] Request(string method, string target, string? json = null, string? idempotencyKey = null)
+    public static byte[] Request(
+        string method, string target, string? json = null, string? idempotencyKey = null, string headerLines = "")
     {
         byte[] body = Encoding.UTF8.GetBytes(json ?? "");
         string key = idempotencyKey is null ? "" : $"Idempotency-Key: {idempotencyKey}\r\n";
         string content = json is null ? "" : $"Content-Type: application/json\r\nContent-Length: {body.Length}\r\n";
-        return [.. Encoding.ASCII.GetBytes($"{method} {target} HTTP/1.1\r\nHost: localhost\r\n{key}{content}\r\n"), .. body];
+        string head = $"{method} {target} HTTP/1.1\r\nHost: localhost\r\n{headerLines}{key}{content}\r\n";
+        return [.. Encoding.ASCII.GetBytes(head), .. body];
     }
 
     /// <summary>Sends a request and waits for its answer.</summary>
@@ -58,7 +63,8 @@ internal sealed class HttpConnection : IDisposable
     /// understood here.</exception>
     public HttpAnswer Exchange(ReadOnlySpan<byte> request)
     {
-        while (!request.IsEmpty)
+        _tls?.Write(request);
+        while (_tls is null && !request.IsEmpty)
         {
             request = request[_socket.Send(request)..];
         }
@@ -87,7 +93,11 @@ internal sealed class HttpConnection : IDisposable
     /// <summary>Whether the server has closed the connection since the last answer.</summary>
     public bool IsClosed => _socket.Poll(0, SelectMode.SelectRead) && _socket.Available == 0;
 
-    public void Dispose() => _socket.Dispose();
+    public void Dispose()
+    {
+        _tls?.Dispose();
+        _socket.Dispose();
+    }
 
     private int ReceiveHead()
     {
@@ -116,7 +126,7 @@ internal sealed class HttpConnection : IDisposable
             Array.Resize(ref _buffer, _buffer.Length * 2);
         }
 
-        int received = _socket.Receive(_buffer.AsSpan(_end));
+        int received = _tls?.Read(_buffer.AsSpan(_end)) ?? _socket.Receive(_buffer.AsSpan(_end));
         if (received == 0)
         {
             throw new IOException("the server closed the connection");

@@ -17,7 +17,7 @@ internal sealed class NodeCertificates : IAsyncDisposable
     private readonly TlsFolder _node;
     private readonly TlsFolder? _public;
     private readonly Meter _meter = new("RaftMQ");
-    private readonly PeriodicTimer _timer = new(PollInterval);
+    private readonly CancellationTokenSource _stopping = new();
     private readonly Task _polling;
 
     /// <summary>Loads the folders.</summary>
@@ -56,8 +56,8 @@ internal sealed class NodeCertificates : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _timer.Dispose();
         _meter.Dispose();
+        await _stopping.CancelAsync();
         await _polling;
     }
 
@@ -83,8 +83,10 @@ internal sealed class NodeCertificates : IAsyncDisposable
 
     private async Task PollAsync()
     {
-        while (await _timer.WaitForNextTickAsync())
+        while (!_stopping.IsCancellationRequested)
         {
+            // After a late tick of a periodic timer, two polls could see the same unfinished copy.
+            await Task.Delay(PollInterval, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _node.Poll();
             _public?.Poll();
         }

@@ -146,7 +146,8 @@ public sealed class CommandLines
 
         code.ShouldBe(2);
         error.ShouldStartWith($"raftmq: {word}");
-        error.ShouldContain("--allow-insecure");
+        error.ShouldContain("raftmq secure init");
+        error.ShouldContain("raftmq serve --allow-insecure");
         Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
     }
 

@@ -75,6 +75,24 @@ public sealed class ListenAddresses
         listen.Warning.ShouldNotBeNull().ShouldContain("peerListen");
     }
 
+    [Fact]
+    public async Task With_TLS_only_clear_text_is_limited_to_loopback()
+    {
+        var secure = new ServeConfiguration
+        {
+            NodeId = 1,
+            Members = [new MemberAddresses(1, new HostPort("10.0.0.1", 8080), new HostPort("10.0.0.1", 7000))],
+            TlsFolder = "tls",
+            PlainClientListen = new HostPort("localhost", 8081),
+        };
+        ServeConfiguration open = secure with { PlainAmqpListen = new HostPort("10.0.0.1", 5672) };
+
+        (await ServeAddresses.FindAsync(secure)).PlainClients.ShouldBe(IPEndPoint.Parse("127.0.0.1:8081"));
+        (await Should.ThrowAsync<CommandFailedException>(() => ServeAddresses.FindAsync(open))).Message
+            .ShouldStartWith("plainAmqpListen: other machines can reach 10.0.0.1:5672");
+        (await ServeAddresses.FindAsync(open with { AllowInsecure = true })).PlainAmqp.ShouldNotBeNull();
+    }
+
     private static Task<ServeAddresses> FindAsync(string self, string other, bool allowInsecure) => ServeAddresses.FindAsync(
         new ServeConfiguration
         {

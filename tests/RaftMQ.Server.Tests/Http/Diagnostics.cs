@@ -49,6 +49,7 @@ public sealed class Diagnostics
                 "acceptsPublishes",
                 "roomBytes",
                 "logSyncs",
+                "certificateDaysLeft",
                 "limits",
                 "waitingFor",
                 "members",

@@ -28,6 +28,9 @@ internal sealed class TestAuthority
             ?? request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-10), DateTimeOffset.UtcNow.AddDays(days));
     }
 
+    /// <summary>Uses an existing authority with its key of ECDSA.</summary>
+    public TestAuthority(X509Certificate2 certificate) => Certificate = certificate;
+
     /// <summary>Its own certificate, with its key.</summary>
     public X509Certificate2 Certificate { get; }
 

@@ -38,6 +38,9 @@ internal sealed class RecordedEvents : IPeerEvents
     /// <summary>How long the receiver works on each message.</summary>
     public int SpinsPerMessage { get; set; }
 
+    /// <summary>The name of the thread that delivered the last message.</summary>
+    public string? LastReceivingThread { get; private set; }
+
     public IReadOnlyList<PeerMessage> Messages => [.. Of<Received>().Select(got => got.Message)];
 
     public Task UntilUp(ServerId server, int times = 1) =>
@@ -95,6 +98,7 @@ internal sealed class RecordedEvents : IPeerEvents
 
     public void OnMessage(ClusterId cluster, PeerMessage message)
     {
+        LastReceivingThread = Thread.CurrentThread.Name;
         Thread.SpinWait(SpinsPerMessage);
         Add(new Received(cluster, message));
     }
