@@ -5,9 +5,11 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -46,7 +48,8 @@ internal sealed class AmqpCluster : IAsyncDisposable
     public System.Net.EndPoint? ClientAddress { get; set; }
 
     public static async Task<AmqpCluster> StartAsync(
-        int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null)
+        int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null,
+        AccessOptions? access = null)
     {
         // Some tests send messages that are larger than the usual entries of a test cluster.
         configure ??= options => options;
@@ -55,7 +58,7 @@ internal sealed class AmqpCluster : IAsyncDisposable
         await cluster._nodes.StartAllAsync();
         foreach (uint id in cluster._nodes.Ids)
         {
-            await cluster.ListenAsync(id, limits ?? (options => options));
+            await cluster.ListenAsync(id, limits ?? (options => options), access ?? new AccessOptions());
         }
 
         return cluster;
@@ -114,10 +117,16 @@ internal sealed class AmqpCluster : IAsyncDisposable
         await _nodes.DisposeAsync();
     }
 
-    private async Task ListenAsync(uint id, Func<AmqpOptions, AmqpOptions> limits)
+    private async Task ListenAsync(uint id, Func<AmqpOptions, AmqpOptions> limits, AccessOptions access)
     {
         Queues = new NodeQueues(_nodes[id]);
-        var handler = new AmqpHandler(Queues, limits(new AmqpOptions { Node = new NodeId(id), Clients = Clients }), Logs);
+        var options = new AmqpOptions
+        {
+            Node = new NodeId(id),
+            Clients = Clients,
+            Access = new AccessControl(Queues, access, NullLogger.Instance),
+        };
+        var handler = new AmqpHandler(Queues, limits(options), Logs);
         _handlers.Add(id, handler);
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();

@@ -72,7 +72,7 @@ internal sealed class Handshake(
         (Credentials shown, bool wantsReason) = ReadLogin(arguments);
         try
         {
-            session.Caller = await access.LogInAsync(shown, client.ConnectionClosed);
+            session.Caller = await access.LogInAsync(shown, CancellationToken.None);
         }
         catch (ProblemException refused)
         {
@@ -130,7 +130,7 @@ internal sealed class Handshake(
             ?? throw new AmqpException(ReplyCode.NotAllowed, $"vhost {name} not found") { Method = AmqpMethod.ConnectionOpen };
         try
         {
-            await session.Caller.RequireVirtualHostAsync(session.VirtualHost.Number, client.ConnectionClosed);
+            await session.Caller.RequireVirtualHostAsync(session.VirtualHost.Number, CancellationToken.None);
         }
         catch (ProblemException refused)
         {

@@ -43,9 +43,9 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         {
             user = (await ReadAsync(shown, cancellation)).FindUser(name);
             if (!passwords.IsVerified(user, password) && !await passwords.VerifyAsync(
-                user, password, () => _failures.RequireNotBlocked(shown.Address, name), cancellation))
+                user, password, () => _failures.RequireNotBlocked(shown.Address, name),
+                () => _failures.RecordFailure(shown.Address, name), cancellation))
             {
-                _failures.RecordFailure(shown.Address, name);
                 throw Refused("the user or the password is wrong");
             }
         }

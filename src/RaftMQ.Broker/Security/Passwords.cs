@@ -41,13 +41,15 @@ internal sealed class Passwords(int iterations)
     /// </summary>
     /// <param name="user">The user; null if it is unknown.</param>
     /// <param name="password">The password.</param>
-    /// <param name="beforeWork">Is called when the wait is over. It may refuse the login.</param>
+    /// <param name="requireNotBlocked">Is called when the wait is over.</param>
+    /// <param name="recordFailure">Is called before the next password has its turn.</param>
     /// <param name="cancellation">The client has gone.</param>
     /// <exception cref="ProblemException">Too many logins wait.</exception>
-    public async Task<bool> VerifyAsync(User? user, string password, Action beforeWork, CancellationToken cancellation)
+    public async Task<bool> VerifyAsync(
+        User? user, string password, Action requireNotBlocked, Action recordFailure, CancellationToken cancellation)
     {
         using RateLimitLease turn = await WaitAsync(cancellation);
-        beforeWork();
+        requireNotBlocked();
         if (IsVerified(user, password))
         {
             return true;
@@ -58,6 +60,10 @@ internal sealed class Passwords(int iterations)
         if (fits)
         {
             _verified.AddOrUpdate(hash, FastHashOf(password));
+        }
+        else
+        {
+            recordFailure();
         }
 
         return fits;

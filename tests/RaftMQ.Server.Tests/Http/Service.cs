@@ -82,6 +82,8 @@ internal sealed class Service : IAsyncDisposable
 
     public Task<Reply> Get(string path, string? key = null) => Send(HttpMethod.Get, path, null, key);
 
+    public Task<Reply> Delete(string path) => Send(HttpMethod.Delete, path);
+
     /// <summary>Receives up to ten messages of a queue.</summary>
     public async Task<string?[]> BodiesOf(string queue)
     {
