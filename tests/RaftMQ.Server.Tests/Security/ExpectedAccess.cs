@@ -132,7 +132,7 @@ internal static class ExpectedAccess
             PUT /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
             PATCH /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
             DELETE /v1/cluster/members/{node}
-            PUT /v1/policies/{policy} | {"pattern": "new*"}
+            PUT /v1/policies/{policy} | {"pattern": "new*", "settings": {}}
             DELETE /v1/policies/{policy}
             PUT /api/policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
             DELETE /api/policies/{vhost}/{policy}

@@ -32,7 +32,7 @@ public sealed class Permissions : IAsyncLifetime
     [InlineData("POST", "/v1/queues/secret/receive", """{"waitMs": 10}""", "read permission for the queue \"secret\"")]
     [InlineData("PUT", "/v1/queues/shop.new", """{"deadLetterQueue": "secret"}""", "write permission for the queue \"secret\"")]
     [InlineData("PATCH", "/v1/queues/shop.orders", """{"deadLetterExchange": "secrets"}""", "exchange \"secrets\"")]
-    [InlineData("PUT", "/v1/exchanges/shop.x", """{"type": "direct", "alternate": "secrets"}""", "exchange \"secrets\"")]
+    [InlineData("PUT", "/v1/exchanges/shop.x", """{"type": "direct", "alternateExchange": "secrets"}""", "exchange \"secrets\"")]
     [InlineData("POST", "/v1/exchanges/secrets/bindings", """{"queue": "shop.orders"}""", "read permission")]
     [InlineData("POST", "/v1/exchanges/shop.x/bindings", """{"queue": "secret"}""", "write permission")]
     [InlineData("POST", "/v1/transactions",
@@ -97,7 +97,7 @@ public sealed class Permissions : IAsyncLifetime
     {
         await Admin.Put("/v1/vhosts/hidden");
         await Admin.Put("/v1/queues/q?vhost=hidden");
-        await Admin.Put("/v1/policies/p?vhost=hidden", """{"pattern": "*"}""");
+        await Admin.Put("/v1/policies/p?vhost=hidden", """{"pattern": "*", "settings": {}}""");
 
         (await Admin.Get(path)).Body.ShouldContain("hidden");
         (await Shop.Get(path)).Body.ShouldNotContain("hidden");
