@@ -17,10 +17,6 @@ internal static partial class ErrorText
         ("PATCH /v1/queues/", "raftmq queue set "),
         ("PUT /v1/exchanges/", "raftmq exchange create "),
         ("PUT /v1/vhosts/", "raftmq vhost create "),
-        ("PUT /v1/users/", "raftmq user add "),
-        ("PATCH /v1/users/", "raftmq user set "),
-        ("GET /v1/users", "raftmq user list"),
-        ("GET /v1/tokens", "raftmq token list"),
         ("GET /v1/cluster/limits", "raftmq cluster limits"),
         ("GET /v1/cluster", "raftmq cluster status"),
     ];

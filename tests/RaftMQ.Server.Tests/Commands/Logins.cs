@@ -64,11 +64,11 @@ public sealed class Logins
 
     [Theory]
     [InlineData(401, "not-authenticated", "refuses the token in RAFTMQ_TOKEN")]
-    [InlineData(403, "not-permitted", "raftmq user set")]
+    [InlineData(403, "not-permitted", "refused; it needs the role admin")]
     [InlineData(429, "too-many-failed-logins", "check the password or the token, and wait")]
     public async Task No_command_repeats_a_refused_login(int status, string reason, string words)
     {
-        string problem = $$"""{"title":"Refused","code":"{{reason}}"}""";
+        string problem = $$"""{"title":"Refused","detail":"It needs the role admin.","code":"{{reason}}"}""";
         using FakeApi api = new FakeApi()
             .On("GET /v1/vhosts", problem, status).On("GET /v1/cluster", problem, status).On("GET /v1/node", problem, status);
         string file = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());

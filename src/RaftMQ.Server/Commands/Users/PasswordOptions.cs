@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands.Queues;
 
@@ -8,8 +9,8 @@ namespace RaftMQ.Server.Commands.Users;
 /// <summary>The options that say where the new password of a user comes from.</summary>
 internal sealed class PasswordOptions
 {
-    private const int LeastCharacters = 8;
-    private const int MostCharacters = 256;
+    private const int LeastCharacters = UserRules.MinPasswordLength;
+    private const int MostCharacters = UserRules.MaxPasswordLength;
 
     /// <summary>With this alphabet, that is 142 bits. No character needs quoting.</summary>
     private const int GeneratedCharacters = 24;

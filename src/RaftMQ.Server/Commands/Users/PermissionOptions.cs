@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Queues.Users;
 using RaftMQ.Server.Commands.Queues;
 
 namespace RaftMQ.Server.Commands.Users;
@@ -61,9 +63,10 @@ internal sealed class PermissionOptions
         var patterns = new JsonObject();
         foreach (Field field in _patterns.Where(each => isAll || named.ContainsKey(each.Name)))
         {
-            patterns[field.Name] = isAll ? ".*" : Checked(field, (string?)named[field.Name] ?? "");
+            patterns[field.Name] = isAll ? ".*" : (string?)named[field.Name] ?? "";
         }
 
+        Check(patterns);
         return patterns.Count > 0 ? patterns : null;
     }
 
@@ -96,18 +99,16 @@ internal sealed class PermissionOptions
     private static Field Pattern(string name, string verbs) =>
         Field.Text(name, $"Regular expression for the queues and exchanges that the user may {verbs}.", "RE", mayBeNone: true);
 
-    private static string Checked(Field field, string pattern)
+    private static void Check(JsonObject patterns)
     {
+        string TextOf(string field) => (string?)patterns[field] ?? "";
         try
         {
-            _ = new Regex(pattern, RegexOptions.NonBacktracking);
-            return pattern;
+            UserRules.RequirePatterns(new Permission("", 0, TextOf("configure"), TextOf("write"), TextOf("read")));
         }
-        catch (Exception wrong) when (wrong is ArgumentException or NotSupportedException)
+        catch (ProblemException wrong)
         {
-            throw new CommandFailedException(
-                ExitCode.Configuration,
-                $"{field.Option.Name}: {wrong.Message.TrimEnd('.')}; write a regular expression, such as '^orders$' or '.*'");
+            throw new CommandFailedException(ExitCode.Configuration, $"--{wrong.Problem.Field}: {wrong.Message}");
         }
     }
 }

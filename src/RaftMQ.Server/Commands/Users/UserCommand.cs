@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands.Queues;
 using RaftMQ.Server.Operation.Api;
@@ -10,7 +11,7 @@ namespace RaftMQ.Server.Commands.Users;
 /// <summary><c>raftmq user</c>: adds, lists, changes and removes users.</summary>
 internal static class UserCommand
 {
-    private static readonly string[] Roles = ["none", "monitor", "operator", "admin"];
+    private static readonly string[] Roles = [.. UserRules.RoleNames];
 
     public static Command Build() => new CommandWithExample(
         "user", "Add, list, change and remove users, with their roles and permissions.",

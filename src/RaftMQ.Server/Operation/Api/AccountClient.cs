@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Contracts;
 using RaftMQ.Server.Commands;
 using RaftMQ.Server.Commands.Queues;
 
@@ -13,8 +14,6 @@ namespace RaftMQ.Server.Operation.Api;
 /// <param name="cancellation">Ends the wait.</param>
 internal sealed class AccountClient(ApiClient api, CancellationToken cancellation)
 {
-    private const string UserExists = "user-exists";
-
     /// <summary>The path of a user.</summary>
     public static string PathOf(string user) => $"users/{ApiCommand.SegmentOf(user)}";
 
@@ -27,7 +26,7 @@ internal sealed class AccountClient(ApiClient api, CancellationToken cancellatio
         ApiReply reply = await AskAsync(HttpMethod.Put, PathOf(user), fields);
 
         // Another administrator may have been faster. This makes sure that the password is ours.
-        return reply is { FollowsUnknown: true, Code: UserExists }
+        return reply.FollowsUnknown && reply.Code == Reason.UserExists.Token
             ? await ChangeUserAsync(user, fields) with { FollowsUnknown = true }
             : reply;
     }

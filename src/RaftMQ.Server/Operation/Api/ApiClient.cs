@@ -111,7 +111,8 @@ internal sealed class ApiClient(Uri url, ClientCredentials credentials, Action<s
 
     private ApiReply NoAnswer(bool wasSent, string why) => new(
         wasSent ? ReplyKind.Unknown : ReplyKind.Unavailable, default,
-        $"{_node} cannot be asked: {why}; start a cluster with `raftmq dev`, or name another node with --url");
+        $"{_node} cannot be asked: {why}; {(url.Scheme == Uri.UriSchemeHttp ? "start a cluster with `raftmq dev`, " : "")}"
+        + "or name another node with --url");
 
     private HttpRequestMessage MessageOf(ApiRequest request)
     {

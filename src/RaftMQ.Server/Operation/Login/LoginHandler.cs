@@ -46,6 +46,12 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
             throw new CommandFailedException(untrusted.ExitCode, $"{node} is not trusted: {untrusted.Message}");
         }
 
+        if (await AsksForTlsAsync(answer, cancellationToken))
+        {
+            answer.Dispose();
+            throw new CommandFailedException(ExitCode.Configuration, $"{node} uses TLS; write https://{url.Authority}");
+        }
+
         if (await RefusalOfAsync(answer, node, cancellationToken) is { } refusal)
         {
             answer.Dispose();
@@ -53,6 +59,19 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         }
 
         return answer;
+    }
+
+    /// <summary>A port with TLS answers a request in clear text with one line of advice.</summary>
+    private async Task<bool> AsksForTlsAsync(HttpResponseMessage answer, CancellationToken cancellation)
+    {
+        if (scheme != Uri.UriSchemeHttp || answer.StatusCode != HttpStatusCode.BadRequest
+            || answer.Content.Headers.ContentType?.MediaType != "text/plain")
+        {
+            return false;
+        }
+
+        await answer.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
+        return (await answer.Content.ReadAsByteArrayAsync(cancellation)).AsSpan().IndexOf("https://"u8) >= 0;
     }
 
     private async Task<string?> RefusalOfAsync(HttpResponseMessage answer, string node, CancellationToken cancellation)
@@ -71,13 +90,11 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         await answer.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
         JsonElement problem = ApiJson.Parse(await answer.Content.ReadAsByteArrayAsync(cancellation));
         string wait = answer.Headers.RetryAfter?.Delta is { } time ? $"{time.TotalSeconds} s" : "a while";
-        return ErrorText.CodeOf(problem) switch
-        {
-            "not-permitted" => $"{ErrorText.Of(problem)}; an administrator can change that with raftmq user set",
-            "too-many-failed-logins" =>
-                $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}",
-            _ => null,
-        };
+        string? code = ErrorText.CodeOf(problem);
+        return code == Reason.NotPermitted.Token ? ErrorText.Of(problem) ?? Reason.NotPermitted.Title
+            : code == Reason.TooManyFailedLogins.Token
+                ? $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}"
+            : null;
     }
 
     private string NotAuthenticated() => credentials switch
