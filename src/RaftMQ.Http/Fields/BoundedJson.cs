@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Unicode;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
@@ -33,6 +34,30 @@ internal static class BoundedJson
         catch (JsonException wrong)
         {
             throw JsonErrors.Refused(wrong, example);
+        }
+    }
+
+    /// <summary>Checks all names and strings of a parsed body. The parser does not.</summary>
+    /// <exception cref="ProblemException">One of them is not valid Unicode.</exception>
+    public static void RequireUnicode(ReadOnlySpan<byte> body, string example)
+    {
+        bool isValid = Utf8.IsValid(body);
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });
+        try
+        {
+            while (isValid && reader.Read())
+            {
+                _ = reader.ValueIsEscaped ? reader.GetString() : null;
+            }
+        }
+        catch (InvalidOperationException)
+        {
+            isValid = false;
+        }
+
+        if (!isValid)
+        {
+            throw new ProblemException(Problem.Of(Reason.BadJson, "a string is not valid Unicode", $"send {example}"));
         }
     }
 

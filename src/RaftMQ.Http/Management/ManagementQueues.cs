@@ -46,7 +46,7 @@ internal sealed class ManagementQueues(HttpService service)
     public async Task<OperationResult> DoAsync<T>(HttpContext context, T operation, string queue)
         where T : IOperation
     {
-        OperationResult result = await context.SubmitAsync(QueueRequest.Of(operation));
+        OperationResult result = await context.SubmitAsync(RequestOf(operation));
         context.RequestAborted.ThrowIfCancellationRequested();
         Require(result, queue);
         return result;
@@ -56,7 +56,7 @@ internal sealed class ManagementQueues(HttpService service)
     public async Task<OperationResult> DoWithExchangeAsync<T>(HttpContext context, T operation, string exchange)
         where T : IOperation
     {
-        OperationResult result = await context.SubmitAsync(QueueRequest.Of(operation));
+        OperationResult result = await context.SubmitAsync(RequestOf(operation));
         context.RequestAborted.ThrowIfCancellationRequested();
         return Outcomes.ProblemOfExchange(result, exchange, service.Queues.Status) is { } problem
             ? throw new ProblemException(problem) : result;
@@ -101,7 +101,29 @@ internal sealed class ManagementQueues(HttpService service)
     public async Task<ManagementFields> ReadBodyAsync(HttpContext context, int maxTokens = HttpLimits.MaxJsonTokens)
     {
         using RequestBody body = await service.Bodies.ReadAsync(context.Request, HttpLimits.MaxBodyBytes(service.Limits));
-        return body.Bytes.IsEmpty ? default : new ManagementFields(BoundedJson.Parse(body.Bytes, Example, maxTokens));
+        if (body.Bytes.IsEmpty)
+        {
+            return default;
+        }
+
+        var fields = new ManagementFields(BoundedJson.Parse(body.Bytes, Example, maxTokens));
+        BoundedJson.RequireUnicode(body.Bytes, Example);
+        return fields;
+    }
+
+    /// <summary>The encoding checks the limits of all fields.</summary>
+    private static QueueRequest RequestOf<T>(T operation)
+        where T : IOperation
+    {
+        try
+        {
+            return QueueRequest.Of(operation);
+        }
+        catch (ArgumentException)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, "a field is outside its limits", "names, routing keys and patterns have at most 255 bytes"));
+        }
     }
 
     private void Require(in OperationResult result, string queue)

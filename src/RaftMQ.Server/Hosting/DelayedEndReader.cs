@@ -15,15 +15,18 @@ internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) :
     private ReadOnlySequence<byte> _lastBytes;
     private bool _hasEnded;
     private bool _isSeen;
+    private bool _isReadingEnd;
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
+        FinishAbandonedRead();
         ValueTask<ReadResult> reading = input.ReadAsync(cancellationToken);
         return reading.IsCompletedSuccessfully ? ValueTask.FromResult(WithoutEarlyEnd(reading.Result)) : WaitAsync(reading);
     }
 
     public override bool TryRead(out ReadResult result)
     {
+        FinishAbandonedRead();
         bool hasRead = input.TryRead(out result);
         result = hasRead ? WithoutEarlyEnd(result) : result;
         return hasRead;
@@ -34,7 +37,7 @@ internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) :
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         _isSeen = _hasEnded && _lastBytes.Slice(examined).IsEmpty;
-        _lastBytes = default;
+        (_lastBytes, _isReadingEnd) = (default, false);
         input.AdvanceTo(consumed, examined);
         output.ExpectAnswer();
     }
@@ -46,6 +49,18 @@ internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) :
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> reading) => WithoutEarlyEnd(await reading);
 
+    /// <summary>
+    /// If the input ends within a body, Kestrel does not finish its read, and then reads again. It
+    /// would log that as a failure. The part of the body is dropped.
+    /// </summary>
+    private void FinishAbandonedRead()
+    {
+        if (_isReadingEnd)
+        {
+            AdvanceTo(_lastBytes.End);
+        }
+    }
+
     private ReadResult WithoutEarlyEnd(ReadResult result)
     {
         if (!result.IsCompleted)
@@ -55,6 +70,8 @@ internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) :
 
         _hasEnded = true;
         _lastBytes = result.Buffer;
-        return result.Buffer.IsEmpty || _isSeen ? result : new ReadResult(result.Buffer, result.IsCanceled, isCompleted: false);
+        bool reportsEnd = result.Buffer.IsEmpty || _isSeen;
+        _isReadingEnd = reportsEnd && !result.IsCanceled;
+        return reportsEnd ? result : new ReadResult(result.Buffer, result.IsCanceled, isCompleted: false);
     }
 }

@@ -24,11 +24,33 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
     /// <summary>Adds TLS to a port.</summary>
     /// <param name="listen">The port.</param>
     /// <param name="protocol">Its name in ALPN (RFC 7301), for clients that offer names.</param>
-    public void Use(ListenOptions listen, SslApplicationProtocol protocol) => listen.UseHttps(new TlsHandshakeCallbackOptions
+    public void Use(ListenOptions listen, SslApplicationProtocol protocol)
     {
-        HandshakeTimeout = HandshakeTimeout,
-        OnConnection = handshake => ValueTask.FromResult(OptionsFor(handshake.Connection, protocol)),
-    });
+        listen.Use(CloseUnreadableHello);
+        listen.UseHttps(new TlsHandshakeCallbackOptions
+        {
+            HandshakeTimeout = HandshakeTimeout,
+            OnConnection = handshake => ValueTask.FromResult(OptionsFor(handshake.Connection, protocol)),
+        });
+        listen.Use(next => connection =>
+        {
+            connection.Features.Set(new HandshakeDone());
+            return next(connection);
+        });
+    }
+
+    /// <summary>Kestrel would log an error for each of these connections.</summary>
+    private static ConnectionDelegate CloseUnreadableHello(ConnectionDelegate next) => async connection =>
+    {
+        try
+        {
+            await next(connection);
+        }
+        catch (Exception failure) when (HelloFailure.Is(failure) && connection.Features.Get<HandshakeDone>() is null)
+        {
+            // The connection ends like any other with a failed handshake.
+        }
+    };
 
     private SslServerAuthenticationOptions OptionsFor(ConnectionContext connection, SslApplicationProtocol protocol)
     {
@@ -92,4 +114,6 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
         Message = "refused a client at {Remote}: its certificate {Problem}; `raftmq secure client` creates a valid one "
             + "({Suppressed} similar lines were left out before this one)")]
     private static partial void LogRefused(ILogger logger, System.Net.EndPoint? remote, string problem, int suppressed);
+
+    private sealed class HandshakeDone;
 }

@@ -25,7 +25,7 @@ internal sealed class PeerTls(PeerCertificates certificates)
                 : stream.AuthenticateAsClientAsync(ClientOptions(), cancellation)).ConfigureAwait(false);
             return null;
         }
-        catch (Exception failure) when (failure is AuthenticationException or CryptographicException or NotSupportedException)
+        catch (Exception failure) when (failure is AuthenticationException or CryptographicException || HelloFailure.Is(failure))
         {
             return _problem ?? "it did not complete a handshake of TLS 1.3; if it is a node, set tls.folder on all nodes";
         }
