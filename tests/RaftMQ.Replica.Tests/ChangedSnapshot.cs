@@ -10,19 +10,20 @@ namespace RaftMQ.Replica.Tests;
 /// </summary>
 internal static class ChangedSnapshot
 {
-    public const byte HeaderFrame = 1;
-    public const byte BodyFrame = 3;
+    private const byte HeaderFrame = 1;
+    private const byte BodyFrame = 3;
+    private const int FrameHeaderBytes = 9;
 
     /// <summary>Where the header has the index, the term and the time of the last entry.</summary>
-    public const int IndexAt = 16, TermAt = 24, TimeAt = 32;
+    private const int IndexAt = 16, TermAt = 24, TimeAt = 32;
 
-    private const int FrameHeaderBytes = 9;
+    /// <summary>The fields of a message body before its content: entry and offset.</summary>
+    private const int BodyFieldBytes = 12;
 
     /// <summary>Returns the message with one changed frame. It announces the new header.</summary>
     /// <param name="whole">A real message with the whole snapshot.</param>
-    /// <param name="choose">Chooses a frame, given the number of frames.</param>
-    /// <param name="change">Changes the payload of a frame of a type.</param>
-    public static InstallSnapshot Of(InstallSnapshot whole, Func<int, int> choose, Action<byte, byte[]> change)
+    /// <param name="random">The random source.</param>
+    public static InstallSnapshot Of(InstallSnapshot whole, Random random)
     {
         List<(byte Type, byte[] Payload)> frames = [];
         for (ReadOnlySpan<byte> rest = whole.Data.Span; !rest.IsEmpty;)
@@ -32,13 +33,34 @@ internal static class ChangedSnapshot
             rest = rest[end..];
         }
 
-        (byte type, byte[] payload) = frames[choose(frames.Count)];
-        change(type, payload);
+        // The first two frames are the header and the state.
+        (byte type, byte[] payload) = frames[random.Next(random.Next(4) == 0 ? frames.Count : 2)];
+        Change(type, payload, random);
         byte[] header = frames[0].Payload;
         BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(^4), Checksum(0, header.AsSpan(..^4)));
         var last = new LogPosition(
             new LogIndex(BitConverter.ToUInt64(header, IndexAt)), new Term(BitConverter.ToUInt64(header, TermAt)));
         return whole with { Snapshot = last, Data = Join(frames) };
+    }
+
+    /// <summary>
+    /// The contents of messages are not changed. A node checks them only by their checksums.
+    /// </summary>
+    private static void Change(byte type, byte[] payload, Random random)
+    {
+        var changes = new FieldChanges(random);
+        if (type == HeaderFrame && random.Next(2) == 0)
+        {
+            int field = random.GetItems([IndexAt, TermAt, TimeAt], 1)[0];
+            BitConverter.GetBytes(changes.Other(BitConverter.ToInt64(payload, field))).CopyTo(payload, field);
+            return;
+        }
+
+        for (int i = random.Next(1, 4); i > 0; i--)
+        {
+            int at = random.Next(type == BodyFrame ? BodyFieldBytes : payload.Length);
+            payload[at] = (byte)changes.Other((long)payload[at]);
+        }
     }
 
     private static byte[] Join(List<(byte Type, byte[] Payload)> frames)

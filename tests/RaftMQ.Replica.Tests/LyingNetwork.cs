@@ -13,9 +13,6 @@ namespace RaftMQ.Replica.Tests;
 /// often.</param>
 internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
 {
-    /// <summary>The fields of a message body before its content: entry and offset.</summary>
-    private const int BodyFieldBytes = 12;
-
     private readonly Random _random = cluster.Random;
     private readonly FieldChanges _changes = new(cluster.Random);
     private readonly Dictionary<Type, PeerMessage> _lastOfKind = [];
@@ -39,7 +36,7 @@ internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
         PeerMessage wrong = real switch
         {
             RaftPeerMessage { Message: InstallSnapshot { Offset: 0, IsLast: true } whole } when _random.Next(8) > 0 =>
-                new RaftPeerMessage(ChangedSnapshot.Of(whole, count => _random.Next(2) * _random.Next(count), ChangeFrame)),
+                new RaftPeerMessage(ChangedSnapshot.Of(whole, _random)),
             RaftPeerMessage { Message: AppendEntries append } when _entries.Count > 0 && _random.Next(4) == 0 =>
                 WithAnotherEntry(append),
             _ => (PeerMessage)_changes.To(_random.Next(3) == 0 ? AnyOld(real) : real),
@@ -85,21 +82,5 @@ internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
         };
         LogEntry[] entries = [.. append.Entries.Span, added];
         return new RaftPeerMessage(append with { Entries = entries, LeaderCommit = _random.Next(2) == 0 ? index : default });
-    }
-
-    /// <summary>
-    /// The contents of messages are not changed. A node checks them only by their checksums.
-    /// </summary>
-    private void ChangeFrame(byte type, byte[] payload)
-    {
-        if (type == ChangedSnapshot.HeaderFrame && _random.Next(2) == 0)
-        {
-            int at = _random.GetItems([ChangedSnapshot.IndexAt, ChangedSnapshot.TermAt, ChangedSnapshot.TimeAt], 1)[0];
-            BitConverter.GetBytes(_changes.Other(BitConverter.ToInt64(payload, at))).CopyTo(payload, at);
-            return;
-        }
-
-        int place = _random.Next(type == ChangedSnapshot.BodyFrame ? BodyFieldBytes : payload.Length);
-        payload[place] = (byte)_changes.Other((long)payload[place]);
     }
 }

@@ -19,7 +19,7 @@ public static class MessageRules
     /// </summary>
     public const int MaxConfigurationBytes = 16 * 1024;
 
-    /// <summary>No log ever reaches this index. The limit prevents an overflow of indexes.</summary>
+    /// <summary>No log ever reaches this index. The limit prevents an overflow.</summary>
     private static readonly LogIndex MaxIndex = new(ulong.MaxValue >> 8);
 
     /// <summary>

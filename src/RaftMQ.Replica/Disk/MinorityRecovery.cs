@@ -68,7 +68,8 @@ public sealed record MinorityRecovery(
         LogEntry[] configurations = known.Count > 1 ? [known[0], known[^1]] : [.. known];
         Term lastTerm = recovered.Terms.Count > 0 ? recovered.Terms[^1].Term : recovered.Base.Term;
         var last = new LogPosition(recovered.LastIndex, lastTerm);
-        var metadata = new SnapshotMetadata(last, AppliedEntry.TimeFor(machine, recovered.LastTime), state.StateHash, configurations);
+        LogTime time = AppliedEntry.TimeFor(machine, recovered.LastTime);
+        var metadata = new SnapshotMetadata(last, time, state.StateHash, configurations);
         IEnumerable<byte[]> frames = SnapshotFrames.Of(
             metadata, state.Encode(ChunkBytes), RestoredState.LiveIn(state), folder.ReadParts);
         return new MinorityRecovery(machine, last, recovered.CommittedIndex, Combine(frames));

@@ -56,6 +56,9 @@ internal sealed class FakeNode : IQueueService
     /// <summary>Whether its status keeps the old users, as that of a slow follower does.</summary>
     public bool Lags { get; set; }
 
+    /// <summary>Whether a take from an empty queue ends at once.</summary>
+    public bool IgnoresWaits { get; init; }
+
     /// <summary>Requests that were submitted.</summary>
     public int Submitted { get; private set; }
 
@@ -178,7 +181,7 @@ internal sealed class FakeNode : IQueueService
 
     private async ValueTask<OperationResult> ApplyAsync(QueueRequest request, CancellationToken cancellation)
     {
-        long until = Environment.TickCount64 + request.WaitMs;
+        long until = Environment.TickCount64 + (IgnoresWaits ? 0 : request.WaitMs);
         while (true)
         {
             (OperationResult result, Task changed) = Apply(request);

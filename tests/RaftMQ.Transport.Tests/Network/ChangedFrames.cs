@@ -49,7 +49,7 @@ public sealed class ChangedFrames
             allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
             if (!served.IsCompletedSuccessfully || !stream.IsDisposed || (i > 0 && allocated > MostAllocatedBytes))
             {
-                Assert.Fail($"input {i} of seed {seed} takes {allocated} bytes: {served.Exception}\n{Convert.ToHexString(input)}");
+                Assert.Fail($"input {i} of seed {seed}, {allocated} bytes: {served.Exception}\n{Convert.ToHexString(input)}");
             }
         }
 
