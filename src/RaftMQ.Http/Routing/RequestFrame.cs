@@ -59,6 +59,11 @@ internal sealed partial class RequestFrame(ClientConnections connections, ILogge
                     _ => new Problem(Reason.BadRequest, wrong.Message.TrimEnd('.')),
                 });
         }
+        catch (IOException wrong) when (wrong.InnerException is OverflowException)
+        {
+            // Kestrel reports only this error of a chunked body with another type.
+            RefuseLate(context, new Problem(Reason.BadRequest, "a chunk of the body is too large"));
+        }
         catch (Exception gone)
             when (gone is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested)
         {

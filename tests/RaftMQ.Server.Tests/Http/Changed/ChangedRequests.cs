@@ -64,6 +64,21 @@ public sealed partial class ChangedRequests
             _ => Task.Run(() => new ChangedRequests().SendAsync((inputs + parts - 1) / parts, Random.Shared.Next()))));
     }
 
+    [Theory]
+    [InlineData("PUT /topic", "Transfer-Encoding: chunked\r\n\r\nfffffffff\r\n\r\n", "HTTP/1.1 400")]
+    [InlineData("PUT /topic", "Content-Length: 50\r\n\r\n{", "")]
+    [InlineData("PUT /api/exchanges/%2F/a", "Content-Length: 17\r\n\r\n{\"type\":\"\\ud800\"}", "HTTP/1.1 400")]
+    public async Task A_request_that_once_caused_an_internal_error_is_refused(string line, string rest, string begins)
+    {
+        await using MemoryPort port = await MemoryPort.StartAsync(Access);
+
+        string answer = await port.ExchangeAsync(
+            Encoding.ASCII.GetBytes($"{line} HTTP/1.1\r\nHost: test\r\nAuthorization: {Guest}\r\n{rest}"));
+
+        port.Errors.ShouldBeEmpty();
+        answer[..Math.Min(answer.Length, 12)].ShouldBe(begins);
+    }
+
     private async Task SendAsync(int inputs, int seed)
     {
         var random = new Random(seed);
