@@ -68,6 +68,13 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     private void Unsigned(ulong value)
     {
+        // Nearly all numbers of a snapshot are small.
+        if (value < 0x80 && Count < _bytes.Length)
+        {
+            _bytes[Count++] = (byte)value;
+            return;
+        }
+
         for (; value >= 0x80; value >>= 7)
         {
             Byte((byte)(value | 0x80));

@@ -32,7 +32,8 @@ internal sealed class LivePage(ulong first)
     public void Add(in EntryPart part)
     {
         var added = new LivePart((int)(part.Entry.Value - First), part.Offset, part.End);
-        int from = PositionOf(added.Entry, added.Offset);
+        int from = Count > 0 && IsBefore(_parts[Count - 1], added.Entry, added.Offset) ? Count
+            : PositionOf(added.Entry, added.Offset);
         if (from > 0 && _parts[from - 1].IsCloseTo(added))
         {
             from--;
@@ -85,13 +86,14 @@ internal sealed class LivePage(ulong first)
         while (low < high)
         {
             int middle = (low + high) / 2;
-            LivePart part = _parts[middle];
-            bool isBefore = part.Entry < entry || (part.Entry == entry && part.Offset < offset);
-            (low, high) = isBefore ? (middle + 1, high) : (low, middle);
+            (low, high) = IsBefore(_parts[middle], entry, offset) ? (middle + 1, high) : (low, middle);
         }
 
         return low;
     }
+
+    private static bool IsBefore(in LivePart part, int entry, int offset) =>
+        part.Entry < entry || (part.Entry == entry && part.Offset < offset);
 
     /// <summary>Puts one part in the place of those from one position to another.</summary>
     private void Replace(int from, int to, in LivePart part)
@@ -103,7 +105,7 @@ internal sealed class LivePage(ulong first)
             Array.Resize(ref _parts, count + Math.Max(3, count / 8));
         }
 
-        Array.Copy(_parts, to, _parts, from + 1, Count - to);
+        _parts.AsSpan(to, Count - to).CopyTo(_parts.AsSpan(from + 1));
         _parts[from] = part;
         Count = count;
     }
