@@ -44,6 +44,9 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
         await _stopping.CancelAsync();
     }
 
+    /// <summary>Applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
+    public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => _shares.Handshakes.Count(next);
+
     /// <summary>Serves one client until it has gone. One too many is closed at once.</summary>
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {

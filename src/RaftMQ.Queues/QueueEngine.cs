@@ -46,6 +46,9 @@ public sealed class QueueEngine
     /// <summary>How many queues there are.</summary>
     public int QueueCount => _state.Queues.Count;
 
+    /// <summary>The number that the next new queue gets.</summary>
+    public uint NextQueueNumber => _state.Queues.NextNumber;
+
     /// <summary>The messages of all queues, whoever holds them.</summary>
     public long MessageCount => _state.Memory.Messages;
 

@@ -132,7 +132,7 @@ internal sealed class AmqpCluster : IAsyncDisposable
         builder.Logging.ClearProviders();
         builder.WebHost.UseSockets(transport => transport.UnsafePreferInlineScheduling = true);
         builder.WebHost.ConfigureKestrel(kestrel =>
-            kestrel.Listen(System.Net.IPAddress.Loopback, 0, listen => listen.Run(connection =>
+            kestrel.Listen(System.Net.IPAddress.Loopback, 0, listen => listen.Use(handler.LimitHandshakes).Run(connection =>
             {
                 connection.RemoteEndPoint = ClientAddress ?? connection.RemoteEndPoint;
                 return handler.OnConnectedAsync(connection);

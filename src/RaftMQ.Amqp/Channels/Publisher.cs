@@ -75,7 +75,11 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
 
         if (_received < _size)
         {
-            return ValueTask.CompletedTask;
+            // Only a client that may publish this message may keep memory for its parts.
+            var target = new MessageContent(_exchange, _routingKey, default);
+            return _received == 0 ? ValueTask.CompletedTask
+                : channel.Session.RequirePermissionAsync(
+                    new Publish(target) { VirtualHost = channel.Session.VirtualHost.Number });
         }
 
         _next = FrameType.Method;

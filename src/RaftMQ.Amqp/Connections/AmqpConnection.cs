@@ -22,7 +22,6 @@ internal sealed class AmqpConnection : IDisposable
     private readonly AmqpOptions _options;
     private readonly ConnectionContext _client;
     private readonly NodeShares _shares;
-    private readonly LinkedListNode<ConnectionContext> _unfinished;
     private readonly ILogger _logger;
     private readonly Outbox _outbox = new();
     private readonly ClientSession _session;
@@ -47,7 +46,6 @@ internal sealed class AmqpConnection : IDisposable
         IConsumerService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
     {
         (_queues, _options, _client, _shares, _logger) = (queues, options, client, shares, logger);
-        _unfinished = shares.Handshakes.Add(client);
         _session = new ClientSession(queues, _outbox, shares.Publishes)
         {
             Close = reason => Close(reason, AmqpMethod.None),
@@ -62,7 +60,6 @@ internal sealed class AmqpConnection : IDisposable
     public void Dispose()
     {
         _deadline.Dispose();
-        _shares.Handshakes.Remove(_unfinished);
         if (_login is not null)
         {
             _login.Dispose();
@@ -129,7 +126,7 @@ internal sealed class AmqpConnection : IDisposable
         await handshake.RunAsync();
         _shares.Connections.Add(_session.Caller.Login);
         _login = new LoginWatch(_session, _shares.Access);
-        _shares.Handshakes.Remove(_unfinished);
+        _shares.Handshakes.Remove(_client);
         _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
         SetDeadline(_session.HasEnded ? _options.LeaveMs : Timeout.Infinite);
         _listed = new ListedClient(_session, handshake, _client);

@@ -12,14 +12,13 @@ internal sealed class UnfinishedHandshakes(int limit)
     private readonly Lock _gate = new();
     private readonly LinkedList<ConnectionContext> _oldestFirst = [];
 
-    /// <summary>Counts a connection until it is given to <see cref="Remove"/>.</summary>
-    public LinkedListNode<ConnectionContext> Add(ConnectionContext connection)
+    /// <summary>Counts each connection from its first byte until it has logged in.</summary>
+    public ConnectionDelegate Count(ConnectionDelegate next) => async connection =>
     {
-        LinkedListNode<ConnectionContext> added;
         ConnectionContext? oldest = null;
         lock (_gate)
         {
-            added = _oldestFirst.AddLast(connection);
+            connection.Features.Set(_oldestFirst.AddLast(connection));
             if (_oldestFirst.Count > limit)
             {
                 oldest = _oldestFirst.First!.Value;
@@ -28,15 +27,25 @@ internal sealed class UnfinishedHandshakes(int limit)
         }
 
         oldest?.Abort(new ConnectionAbortedException("too many clients have not logged in"));
-        return added;
-    }
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            Remove(connection);
+        }
+    };
 
-    /// <summary>The client has logged in, or has gone. May be called twice.</summary>
-    public void Remove(LinkedListNode<ConnectionContext> added)
+    /// <summary>The client has logged in, or has gone.</summary>
+    public void Remove(ConnectionContext connection)
     {
         lock (_gate)
         {
-            added.List?.Remove(added);
+            if (connection.Features.Get<LinkedListNode<ConnectionContext>>() is { List: not null } counted)
+            {
+                _oldestFirst.Remove(counted);
+            }
         }
     }
 }

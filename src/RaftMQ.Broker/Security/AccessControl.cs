@@ -18,9 +18,9 @@ public sealed class AccessControl
     public AccessControl(IQueueService queues, AccessOptions options, ILogger auditLog, TimeProvider? clock = null)
     {
         (Queues, Options, Clock) = (queues, options, clock ?? TimeProvider.System);
-        Accounts = new KnownAccounts(queues, options.AdminPasswordHash);
-        QueueNumbers = new QueueNumbers(Accounts);
         Audit = new AuditLog(auditLog, queues, Clock);
+        Accounts = new KnownAccounts(queues, options.AdminPasswordHash, Audit);
+        QueueNumbers = new QueueNumbers(Accounts);
         _passwords = new Passwords(options.PasswordIterations);
         _logins = new Logins(options, Accounts, _passwords, Clock);
     }
@@ -53,7 +53,7 @@ public sealed class AccessControl
             // A name that no user has may be a password that was typed in the wrong place.
             string? name = shown.User ?? shown.Certificate?.Name;
             bool isKnown = name is not null && (name == Login.Guest.User || Accounts.Latest.FindUser(name) is not null);
-            Audit.RecordRefusal(isKnown ? name! : "(unknown)", shown.Address, refused.Problem);
+            Audit.RecordRefusal(isKnown ? name : null, shown.Address, refused.Problem);
             throw;
         }
     }
@@ -67,7 +67,7 @@ public sealed class AccessControl
     public ValueTask<Accounts> ReadAccountsAsync(CancellationToken cancellation) => Accounts.ReadAsync(cancellation);
 
     /// <summary>Hashes a new password. An empty one stands for none, and has an empty hash.</summary>
-    /// <exception cref="ProblemException">It is not allowed, or too many logins wait.</exception>
+    /// <exception cref="ProblemException">It is not allowed.</exception>
     public async Task<string> HashAsync(string password, CancellationToken cancellation)
     {
         UserRules.RequirePassword(password);

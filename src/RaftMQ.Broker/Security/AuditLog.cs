@@ -12,21 +12,17 @@ public sealed partial class AuditLog
     /// <summary>The category of its log lines.</summary>
     public const string Category = "RaftMQ.Audit";
 
-    /// <summary>Otherwise a stranger could fill the disk of the log.</summary>
-    private const int MostRefusalsPerSecond = 20;
-
     private const int LongestText = 4_000;
 
     private readonly ILogger _logger;
     private readonly IQueueService _queues;
-    private readonly TimeProvider _clock;
-    private readonly Lock _gate = new();
-    private long _secondBegan;
-    private int _refusals;
-    private long _omitted;
+
+    /// <summary>Two limits, so that a flood of strangers does not hide attacks on users.</summary>
+    private readonly LineLimit _ofStrangers;
+    private readonly LineLimit _ofUsers;
 
     internal AuditLog(ILogger logger, IQueueService queues, TimeProvider clock) =>
-        (_logger, _queues, _clock) = (logger, queues, clock);
+        (_logger, _queues, _ofStrangers, _ofUsers) = (logger, queues, new LineLimit(clock), new LineLimit(clock));
 
     /// <summary>Records a request that is no operation on the queues.</summary>
     /// <param name="caller">Its client.</param>
@@ -37,31 +33,21 @@ public sealed partial class AuditLog
         Write(caller, action, target, "", outcome);
 
     /// <summary>Records a refusal. The next line counts those beyond 20 in a second.</summary>
-    /// <param name="user">The user of the client.</param>
+    /// <param name="user">The user that the client names; null if there is none.</param>
     /// <param name="address">Its address.</param>
     /// <param name="problem">What it was told.</param>
-    public void RecordRefusal(string user, IPAddress address, Problem problem)
+    public void RecordRefusal(string? user, IPAddress address, Problem problem)
     {
-        long omitted;
-        lock (_gate)
+        if ((user is null ? _ofStrangers : _ofUsers).TryTake(out long omitted))
         {
-            if (_refusals == 0 || _clock.GetElapsedTime(_secondBegan) >= TimeSpan.FromSeconds(1))
-            {
-                (_secondBegan, _refusals) = (_clock.GetTimestamp(), 0);
-            }
-
-            if (++_refusals > MostRefusalsPerSecond)
-            {
-                _omitted++;
-                return;
-            }
-
-            (omitted, _omitted) = (_omitted, 0);
+            (string name, string detail) = (OneLine(user ?? "(unknown)"), OneLine(problem.What ?? ""));
+            LogRefusal(_logger, name, address, problem.Reason.Token, detail, omitted);
         }
-
-        (string name, string detail) = (OneLine(user), OneLine(problem.What ?? ""));
-        LogRefusal(_logger, name, address, problem.Reason.Token, detail, omitted);
     }
+
+    /// <summary>Records that the node has created the first administrator.</summary>
+    internal void RecordFirstAdmin() => LogChange(
+        _logger, CertificateLogin.NodeName, IPAddress.Loopback, "admin.hash", "SetUser", "admin, role admin", "", "done");
 
     /// <summary>Records an operation that has changed something, or may have.</summary>
     internal void Record(Caller caller, IOperation operation, in OperationResult result)

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Security.Cryptography;
+using System.Text;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
@@ -28,12 +30,20 @@ public sealed class Caller
     /// <summary>Its role; null if its login has ended.</summary>
     public UserRole? Role => Current?.Role;
 
-    /// <summary>Changes whenever the users do. Until then, what was permitted stays so.</summary>
+    /// <summary>Changes whenever a user, a permission or a token does.</summary>
     public long RightsVersion => _access.Accounts.Latest.Version;
 
     private Rights? Current => _access.Accounts.Latest is var accounts && Login.RoleIn(accounts, _access.Clock) is { } role
         ? new Rights(Login.User, role, accounts)
         : null;
+
+    /// <summary>
+    /// The request key as the cluster stores it. Each user has keys of its own, because a key gives
+    /// access to the result of its request.
+    /// </summary>
+    /// <param name="key">The key that the client has sent.</param>
+    public byte[] KeyOf(byte[] key) =>
+        Login.Method == LoginMethod.Guest ? key : SHA256.HashData([.. Encoding.UTF8.GetBytes(Login.User), 0, .. key]);
 
     /// <summary>Whether it has a permission in a virtual host.</summary>
     public bool MayUse(uint virtualHost) => Current is { } rights && rights.MissingVirtualHost(virtualHost) is null;

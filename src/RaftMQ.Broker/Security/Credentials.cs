@@ -20,6 +20,12 @@ public readonly struct Credentials(IPAddress? address)
     public CertificateLogin? Certificate { get; init; }
 
     /// <summary>
+    /// Whether it addresses this node by a name that somebody else may own. A web page can point
+    /// its own name at the loopback address (DNS rebinding), and a proxy passes on such names.
+    /// </summary>
+    public bool NamesForeignHost { get; init; }
+
+    /// <summary>
     /// Whether the login must work while the cluster has no leader. The node then uses the users
     /// that it knows. That is for requests that only show its state.
     /// </summary>

@@ -8,7 +8,7 @@ namespace RaftMQ.Broker.Security;
 /// <summary>
 /// Limits how fast passwords can be guessed. It counts the failed logins of each minute: for each
 /// address, for each user, and for each pair of both. A pair that has logged in before is only
-/// blocked by its own failures. So a stranger cannot lock a user out.
+/// blocked by its own failures, so strangers elsewhere cannot lock it out.
 /// </summary>
 internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
@@ -49,7 +49,27 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    public void RecordFailure(IPAddress address, string? user)
+    public void RecordFailure(IPAddress address, string? user) => Add(address, user, 1);
+
+    /// <param name="address">The address of the client.</param>
+    /// <param name="user">Its user.</param>
+    /// <param name="wasCountedAsFailure">Whether the node first took its new password for a wrong
+    /// one.</param>
+    public void RecordSuccess(IPAddress address, string user, bool wasCountedAsFailure)
+    {
+        if (wasCountedAsFailure)
+        {
+            Add(address, user, -1);
+        }
+
+        (IPAddress, string) pair = (NetworkOf(address), user);
+        if (!_succeeded.ContainsKey(pair) && _succeeded.TryAdd(pair, true) && _succeeded.Count > MostEntries)
+        {
+            _succeeded.Clear();
+        }
+    }
+
+    private void Add(IPAddress address, string? user, int failures)
     {
         IPAddress network = NetworkOf(address);
         lock (_gate)
@@ -64,16 +84,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             }
         }
 
-        void Count((IPAddress?, string?) key) => _failures[key] = _failures.GetValueOrDefault(key) + 1;
-    }
-
-    public void RecordSuccess(IPAddress address, string user)
-    {
-        (IPAddress, string) pair = (NetworkOf(address), user);
-        if (!_succeeded.ContainsKey(pair) && _succeeded.TryAdd(pair, true) && _succeeded.Count > MostEntries)
-        {
-            _succeeded.Clear();
-        }
+        void Count((IPAddress?, string?) key) => _failures[key] = Math.Max(0, _failures.GetValueOrDefault(key) + failures);
     }
 
     private (string Setting, int Limit)? ReachedLimit(IPAddress network, string? user)
@@ -105,7 +116,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     }
 
     /// <summary>One IPv6 client can choose among all addresses of its /64 network.</summary>
-    private static IPAddress NetworkOf(IPAddress address)
+    public static IPAddress NetworkOf(IPAddress address)
     {
         if (address.AddressFamily != AddressFamily.InterNetworkV6)
         {

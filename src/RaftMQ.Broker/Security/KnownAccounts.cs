@@ -12,7 +12,8 @@ namespace RaftMQ.Broker.Security;
 /// </summary>
 /// <param name="queues">The node.</param>
 /// <param name="adminPasswordHash">See <see cref="AccessOptions.AdminPasswordHash"/>.</param>
-internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordHash)
+/// <param name="audit">Is told of the first administrator.</param>
+internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordHash, AuditLog audit)
 {
     /// <summary>
     /// How long after it was last caught up a node trusts its state. A node that is cut off, or
@@ -52,7 +53,11 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
                 Role = UserRole.Admin,
                 PasswordHash = adminPasswordHash,
             };
-            await queues.SubmitAsync(QueueRequest.Of(admin), cancellation);
+            if ((await queues.SubmitAsync(QueueRequest.Of(admin), cancellation)).Reply.Count > 0)
+            {
+                audit.RecordFirstAdmin();
+            }
+
             accounts = await ReadAsync(state => state.Accounts, cancellation);
         }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Threading.RateLimiting;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
@@ -8,6 +9,9 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Finds out who a client is.</summary>
 internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Passwords passwords, TimeProvider clock)
 {
+    private static readonly PartitionedRateLimiter<IPAddress> _turns = PartitionedRateLimiter.Create<IPAddress, IPAddress>(
+        network => RateLimitPartition.GetConcurrencyLimiter(network, _ => new() { PermitLimit = 1, QueueLimit = int.MaxValue }));
+
     private readonly FailedLogins _failures = new(options, clock);
 
     /// <summary>Verifies what a client shows.</summary>
@@ -27,6 +31,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private Login GuestFrom(in Credentials shown) => options.Guest switch
     {
         GuestAccess.Anywhere => Login.Guest,
+        GuestAccess.Loopback when shown.NamesForeignHost =>
+            throw Refused("the user guest must address this node as localhost or by its IP address"),
         GuestAccess.Loopback when IPAddress.IsLoopback(shown.Address) => Login.Guest,
         GuestAccess.Loopback => throw Refused("the user guest can log in from this machine only"),
         _ => throw Refused(shown.Secret is null ? "the request has no credentials" : "this node has no user guest"),
@@ -39,19 +45,48 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         name = name[..Math.Min(name.Length, QueueName.MaxBytes + 1)];
         _failures.RequireNotBlocked(shown.Address, name);
         User? user = accounts.Latest.FindUser(name);
-        if (!passwords.IsVerified(user, password) || !MayUseLatest(shown))
+        bool? isRight = passwords.IsVerified(user, password);
+        if (isRight == false)
+        {
+            // The client can see that the answer does not come at once, so it need not wait for it.
+            _failures.RecordFailure(shown.Address, name);
+        }
+
+        if (isRight != true || !MayUseLatest(shown))
         {
             user = (await ReadAsync(shown, cancellation)).FindUser(name);
-            if (!passwords.IsVerified(user, password) && !await passwords.VerifyAsync(
-                user, password, () => _failures.RequireNotBlocked(shown.Address, name),
-                () => _failures.RecordFailure(shown.Address, name), cancellation))
+            if (isRight != true || passwords.IsVerified(user, password) != true)
             {
-                throw Refused("the user or the password is wrong");
+                await VerifyInTurnAsync(shown.Address, name, user, password, isCounted: isRight == false, cancellation);
             }
         }
 
-        _failures.RecordSuccess(shown.Address, name);
+        _failures.RecordSuccess(shown.Address, name, wasCountedAsFailure: isRight == false);
         return new Login(name, LoginMethod.Password) { PasswordHash = user!.PasswordHash };
+    }
+
+    /// <summary>
+    /// Verifies one password of each network at a time. So a failure counts before the next guess,
+    /// and a stranger with many connections delays others by one hash.
+    /// </summary>
+    private async Task VerifyInTurnAsync(
+        IPAddress address, string name, User? user, string password, bool isCounted, CancellationToken cancellation)
+    {
+        using RateLimitLease turn = await _turns.AcquireAsync(FailedLogins.NetworkOf(address), 1, cancellation);
+        if (!isCounted)
+        {
+            _failures.RequireNotBlocked(address, name);
+        }
+
+        if (!await passwords.VerifyAsync(user, password, cancellation))
+        {
+            if (!isCounted)
+            {
+                _failures.RecordFailure(address, name);
+            }
+
+            throw Refused("the user or the password is wrong");
+        }
     }
 
     /// <summary>

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Threading.RateLimiting;
-using RaftMQ.Contracts;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
@@ -14,10 +13,8 @@ namespace RaftMQ.Broker.Security;
 /// <param name="iterations">See <see cref="AccessOptions.PasswordIterations"/>.</param>
 internal sealed class Passwords(int iterations)
 {
-    private const int MostWaiting = 4_096;
-
-    /// <summary>All nodes of a process share its cores.</summary>
-    private static readonly ConcurrencyLimiter _turn = new(new() { PermitLimit = 1, QueueLimit = MostWaiting });
+    /// <summary>The limits of connections bound how many wait.</summary>
+    private static readonly ConcurrencyLimiter _turn = new(new() { PermitLimit = 1, QueueLimit = int.MaxValue });
 
     private readonly string _nothing = PasswordHash.OfNothing(iterations);
     private readonly byte[] _salt = RandomNumberGenerator.GetBytes(SHA256.HashSizeInBytes);
@@ -27,12 +24,15 @@ internal sealed class Passwords(int iterations)
     /// </summary>
     private readonly ConditionalWeakTable<string, byte[]> _verified = [];
 
-    /// <summary>Whether this password of a user was verified before.</summary>
-    public bool IsVerified(User? user, string password)
+    /// <summary>
+    /// Compares a password with the one that was verified for a user; null if none was.
+    /// </summary>
+    public bool? IsVerified(User? user, string password)
     {
         byte[] fast = FastHashOf(password);
         return user is not null && _verified.TryGetValue(user.PasswordHash, out byte[]? known)
-            && CryptographicOperations.FixedTimeEquals(fast, known);
+            ? CryptographicOperations.FixedTimeEquals(fast, known)
+            : null;
     }
 
     /// <summary>
@@ -41,16 +41,11 @@ internal sealed class Passwords(int iterations)
     /// </summary>
     /// <param name="user">The user; null if it is unknown.</param>
     /// <param name="password">The password.</param>
-    /// <param name="requireNotBlocked">Is called when the wait is over.</param>
-    /// <param name="recordFailure">Is called before the next password has its turn.</param>
     /// <param name="cancellation">The client has gone.</param>
-    /// <exception cref="ProblemException">Too many logins wait.</exception>
-    public async Task<bool> VerifyAsync(
-        User? user, string password, Action requireNotBlocked, Action recordFailure, CancellationToken cancellation)
+    public async Task<bool> VerifyAsync(User? user, string password, CancellationToken cancellation)
     {
-        using RateLimitLease turn = await WaitAsync(cancellation);
-        requireNotBlocked();
-        if (IsVerified(user, password))
+        using RateLimitLease turn = await _turn.AcquireAsync(1, cancellation);
+        if (IsVerified(user, password) == true)
         {
             return true;
         }
@@ -61,25 +56,16 @@ internal sealed class Passwords(int iterations)
         {
             _verified.AddOrUpdate(hash, FastHashOf(password));
         }
-        else
-        {
-            recordFailure();
-        }
 
         return fits;
     }
 
     /// <summary>Hashes a new password.</summary>
-    /// <exception cref="ProblemException">Too many logins wait.</exception>
     public async Task<string> HashAsync(string password, CancellationToken cancellation)
     {
-        using RateLimitLease turn = await WaitAsync(cancellation);
+        using RateLimitLease turn = await _turn.AcquireAsync(1, cancellation);
         return await RunAsync(() => PasswordHash.Of(password, iterations));
     }
-
-    private static async Task<RateLimitLease> WaitAsync(CancellationToken cancellation) =>
-        await _turn.AcquireAsync(1, cancellation) is { IsAcquired: true } turn ? turn
-            : throw new ProblemException(new Problem(Reason.Overloaded, $"{MostWaiting} passwords wait to be verified"));
 
     private static Task<T> RunAsync<T>(Func<T> work) => Task.Factory.StartNew(
         work, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,

@@ -26,7 +26,10 @@ public static partial class PermissionTable
         Transaction transaction => transaction.Settles.Cast<IOperation>().Concat(transaction.Publishes.Cast<IOperation>())
             .Select(part => Missing(rights, part, queueNames)).FirstOrDefault(missing => missing is not null),
         PurgeQueue purge => OnQueue(rights, Read, purge.Queue),
-        RedriveQueue redrive => OnQueue(rights, Read, redrive.Queue),
+
+        // The sources of dead letters may be any queues.
+        RedriveQueue redrive => OnQueue(rights, Read, redrive.Queue)
+            ?? (redrive.ToSource ? MissingToSend(rights, redrive.Queue.VirtualHost, default, default) : null),
         DeclareQueue declare => MissingToSet(rights, declare.Queue, declare.Settings),
 
         // An empty change is a passive declaration.

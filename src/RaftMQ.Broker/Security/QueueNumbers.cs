@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 
@@ -30,23 +31,34 @@ internal sealed class QueueNumbers(KnownAccounts accounts)
             return _ => null;
         }
 
-        var names = new Dictionary<uint, QueueName?>();
-        foreach (uint number in settles.Select(settle => settle.Queue).Distinct())
+        Dictionary<uint, QueueName?> names = settles.Select(settle => settle.Queue).Distinct()
+            .ToDictionary(number => number, number => _kept.TryGetValue(number, out QueueName kept) ? kept : (QueueName?)null);
+        if (names.ContainsValue(null))
         {
-            names[number] = _kept.TryGetValue(number, out QueueName kept) ? kept : await ReadAsync(number, cancellation);
+            names = await ReadAsync([.. names.Keys], cancellation);
         }
 
         return number => names[number];
     }
 
-    private async Task<QueueName?> ReadAsync(uint number, CancellationToken cancellation)
+    private async Task<Dictionary<uint, QueueName?>> ReadAsync(uint[] numbers, CancellationToken cancellation)
     {
-        QueueName? found = await accounts.ReadAsync(state => state.NameOfQueue(number), cancellation);
-        if (found is { } name && _kept.TryAdd(number, name) && _kept.Count > MostKept)
+        (Dictionary<uint, QueueName?> names, uint next) = await accounts.ReadAsync(
+            state => (numbers.ToDictionary(number => number, state.NameOfQueue), state.NextQueueNumber), cancellation);
+        if (numbers.Max() >= next)
         {
-            _kept.Clear();
+            // Somebody else could create this queue before the request is carried out.
+            throw new ProblemException(new Problem(Reason.BadReceipt, "its queue has never existed"));
         }
 
-        return found;
+        foreach ((uint number, QueueName? name) in names)
+        {
+            if (name is { } found && _kept.TryAdd(number, found) && _kept.Count > MostKept)
+            {
+                _kept.Clear();
+            }
+        }
+
+        return names;
     }
 }

@@ -24,7 +24,7 @@ internal sealed class ManagementQueues(HttpService service)
 
     public HttpService Service => service;
 
-    /// <summary>Whether this node lets the guest in from any address.</summary>
+    /// <summary>Whether the guest may log in on this node, from wherever.</summary>
     public bool HasGuest => service.Access.Options.Guest != GuestAccess.Off;
 
     /// <summary>The problem of something that does not exist.</summary>

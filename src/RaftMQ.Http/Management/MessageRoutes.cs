@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
@@ -33,6 +34,11 @@ internal sealed class MessageRoutes(ManagementQueues queues)
         Utf8Text exchange = ExchangeRoutes.NameOf(context);
         ManagementFields fields = await queues.ReadBodyAsync(context);
         MessageProperties properties = MessagePropertiesJson.Read(fields.Object("properties"));
+        if (properties.UserId is { } named && context.Caller().Login.User is var user && named != user)
+        {
+            throw new ProblemException(Problem.Of(Reason.BadValue, $"user_id is '{named}', but the user is '{user}'"));
+        }
+
         string payload = fields.Required("payload");
         byte[] body = fields.Text("payload_encoding") == "base64" ? Decode(payload) : Encoding.UTF8.GetBytes(payload);
         var content = new MessageContent(exchange.Bytes, Utf8Text.Of(fields.Text("routing_key") ?? "").Bytes, body)

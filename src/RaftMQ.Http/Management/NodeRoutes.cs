@@ -28,7 +28,6 @@ internal sealed class NodeRoutes(ManagementQueues queues)
     private static readonly string[] _checks =
     [
         "alarms", "local-alarms", "virtual-hosts", "node-is-quorum-critical", "node-is-mirror-sync-critical",
-        "certificate-expiration/{count}/{unit}",
     ];
 
     /// <summary>Features that RaftMQ lacks. Clients get an empty list.</summary>
@@ -58,6 +57,7 @@ internal sealed class NodeRoutes(ManagementQueues queues)
             await CheckHealth(context);
         });
         routes.MapRead("/healthchecks/node", CheckHealth);
+        routes.MapRead("/health/checks/certificate-expiration/{count}/{unit}", CheckCertificates);
         foreach (string check in _checks)
         {
             routes.MapRead("/health/checks/" + check, CheckHealth);
@@ -86,15 +86,41 @@ internal sealed class NodeRoutes(ManagementQueues queues)
                 StatusCodes.Status503ServiceUnavailable);
     }
 
+    private Task CheckCertificates(HttpContext context)
+    {
+        int unitDays = ExactPaths.TextOf(context, "unit") switch
+        {
+            "days" => 1,
+            "weeks" => 7,
+            "months" => 30,
+            "years" => 365,
+            _ => 0,
+        };
+        if (unitDays == 0 || !ushort.TryParse(ExactPaths.TextOf(context, "count"), out ushort count))
+        {
+            throw new ProblemException(Problem.Of(
+                Contracts.Reason.BadValue, "the time is wrong", "write a number, then days, weeks, months or years"));
+        }
+
+        return Service.CertificateDaysLeft() < count * unitDays
+            ? Answer(
+                context,
+                new JsonObject { ["status"] = "failed", ["reason"] = "a certificate expires within this time" },
+                StatusCodes.Status503ServiceUnavailable)
+            : Answer(context, new JsonObject { ["status"] = "ok" });
+    }
+
     private string ClusterName() => Service.Queues.Status.Cluster is { IsSet: true } cluster ? cluster.ToString() : "";
 
     private async Task OverviewAsync(HttpContext context)
     {
-        (QueueInfo[] all, int exchanges) = await queues.ReadAsync(
-            context, state => (state.Queues().ToArray(), state.Exchanges().Count()));
+        HashSet<uint> hosts = [.. (await queues.HostsAsync(context)).Select(host => host.Number)];
+        (QueueInfo[] all, int exchanges) = await queues.ReadAsync(context, state => (
+            state.Queues().Where(queue => hosts.Contains(queue.Name.VirtualHost)).ToArray(),
+            state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
         long ready = all.Sum(queue => queue.Ready + queue.Isolated);
         long held = all.Sum(queue => queue.Held);
-        IReadOnlyList<IListedClient> clients = Service.Clients.All;
+        IReadOnlyList<IListedClient> clients = [.. Service.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Number))];
         ManagementAnswer.Write(context, new JsonObject
         {
             ["management_version"] = RabbitMqVersion,

@@ -17,7 +17,7 @@ internal static class AuthorizationHeader
     /// <exception cref="ProblemException">The header has another form.</exception>
     public static Credentials Read(HttpContext context)
     {
-        var client = new Credentials(context.Connection.RemoteIpAddress);
+        var client = new Credentials(context.Connection.RemoteIpAddress) { NamesForeignHost = IsForeign(context.Request) };
         StringValues values = context.Request.Headers.Authorization;
         if (values.Count == 0)
         {
@@ -35,5 +35,13 @@ internal static class AuthorizationHeader
                 ? client with { User = user, Secret = password }
                 : throw new ProblemException(new Problem(
                     Reason.NotAuthenticated, "the header Authorization must be there once, with the scheme Basic or Bearer"));
+    }
+
+    /// <summary>Nobody can register an IP address, a name without a dot, or localhost.</summary>
+    private static bool IsForeign(HttpRequest request)
+    {
+        ReadOnlySpan<char> host = request.Headers.Host.ToString();
+        host = host.IndexOf(':') is >= 0 and var colon ? host[..colon] : host;
+        return host.Contains('.') && host.ContainsAnyExcept("0123456789.") && !host.EndsWith(".localhost");
     }
 }

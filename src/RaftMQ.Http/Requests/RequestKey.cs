@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.Extensions.Primitives;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Routing;
 using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Http.Requests;
@@ -39,7 +40,7 @@ internal static class RequestKey
             }
         }
 
-        return Encoding.ASCII.GetBytes(value);
+        return request.HttpContext.Caller().KeyOf(Encoding.ASCII.GetBytes(value));
     }
 
     /// <summary>Refuses a key.</summary>

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Net;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
@@ -35,17 +37,23 @@ internal sealed class AccessCheck(HttpService service)
     {
         if (RequirementOf(context) is { Role: not null } requirement)
         {
-            Credentials shown = AuthorizationHeader.Read(context) with { NeedsNoLeader = requirement.NeedsNoLeader };
-            if (shown is { Secret: null, Certificate: null } && IsManagement(context))
-            {
-                // Some of RabbitMQ's clients send their credentials only when they are asked.
-                throw new ProblemException(new Problem(Reason.NotAuthenticated, "the request has no credentials"));
-            }
-
-            context.Features.Set(await service.Access.LogInAsync(shown, context.RequestAborted));
+            context.Features.Set(await service.Access.LogInAsync(ReadCredentials(context, requirement), context.RequestAborted));
         }
 
         await next(context);
+    }
+
+    /// <summary>
+    /// Ends the connection of another machine after a request without a login. Otherwise strangers
+    /// could keep all connections of a node open.
+    /// </summary>
+    public static void CloseIfStranger(HttpContext context)
+    {
+        if (context.Features.Get<Caller>() is null && context.Connection.RemoteIpAddress is { } address
+            && !IPAddress.IsLoopback(address))
+        {
+            context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        }
     }
 
     /// <summary>Continues if the caller has what the route needs.</summary>
@@ -54,6 +62,24 @@ internal sealed class AccessCheck(HttpService service)
         && (requirement.IsAudited || context.Caller().Role != UserRole.Admin)
             ? PermitAsync(context, requirement, role, next)
             : next(context);
+
+    private Credentials ReadCredentials(HttpContext context, Requirement requirement)
+    {
+        try
+        {
+            // Some of RabbitMQ's clients send their credentials only when they are asked.
+            Credentials shown = AuthorizationHeader.Read(context) with { NeedsNoLeader = requirement.NeedsNoLeader };
+            return shown is { Secret: null, Certificate: null } && IsManagement(context)
+                ? throw new ProblemException(new Problem(Reason.NotAuthenticated, "the request has no credentials"))
+                : shown;
+        }
+        catch (ProblemException refused)
+        {
+            var client = new Credentials(context.Connection.RemoteIpAddress);
+            service.Access.Audit.RecordRefusal(null, client.Address, refused.Problem);
+            throw;
+        }
+    }
 
     private async Task PermitAsync(HttpContext context, Requirement requirement, UserRole role, RequestDelegate next)
     {
@@ -84,7 +110,8 @@ internal sealed class AccessCheck(HttpService service)
         {
             await next(context);
             outcome = context.RequestAborted.IsCancellationRequested ? outcome
-                : context.Response.Headers[HeaderNames.Reason].FirstOrDefault() ?? "done";
+                : context.Response.StatusCode < StatusCodes.Status300MultipleChoices ? "done"
+                : context.Response.Headers[HeaderNames.Reason].FirstOrDefault() ?? Reason.NotLeader.Token;
         }
         catch (ProblemException refused)
         {

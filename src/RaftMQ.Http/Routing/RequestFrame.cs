@@ -75,6 +75,7 @@ internal sealed partial class RequestFrame(ClientConnections connections, ILogge
             RefuseLate(context, new Problem(Reason.Internal));
         }
 
+        AccessCheck.CloseIfStranger(context);
         await UnreadBody.DropAsync(context);
     }
 

@@ -77,9 +77,7 @@ public readonly struct Request
         }
     }
 
-    /// <summary>
-    /// The operation, for tests and tools. The engine reads it without allocating.
-    /// </summary>
+    /// <summary>The operation. The engine reads the frequent ones without allocating.</summary>
     public IOperation ReadOperation()
     {
         PayloadReader reader = Reader;

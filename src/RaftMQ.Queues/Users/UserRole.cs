@@ -12,7 +12,7 @@ public enum UserRole : byte
     /// <summary>Sees the cluster and all virtual hosts, but no message.</summary>
     Monitor = 1,
 
-    /// <summary>Changes members, limits and policies, and closes connections.</summary>
+    /// <summary>Changes leader, limits and policies, removes members, closes connections.</summary>
     Operator = 2,
 
     /// <summary>May do everything.</summary>

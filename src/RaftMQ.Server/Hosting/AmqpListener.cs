@@ -44,6 +44,7 @@ internal sealed class AmqpListener : IAsyncDisposable
             addresses, address => ListenAddress.Listen(kestrel, address, listen =>
             {
                 listen.Use(security.LimitPerAddress);
+                listen.Use(handler.LimitHandshakes);
                 if (security.Tls is { } tls && ReferenceEquals(address, plan.Amqp))
                 {
                     AmqpsOutput.Use(listen, tls);

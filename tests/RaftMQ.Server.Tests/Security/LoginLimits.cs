@@ -56,6 +56,37 @@ public sealed class LoginLimits
     }
 
     [Fact]
+    public async Task Guesses_count_although_the_client_does_not_wait_for_the_answer()
+    {
+        await using SecuredService node = await StartAsync();
+        (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("ok");
+        var guess = new Credentials(System.Net.IPAddress.Parse("192.0.2.1")) { User = "admin", Secret = "guess" };
+        for (int i = 0; i < 10; i++)
+        {
+            await Should.ThrowAsync<OperationCanceledException>(node.Access.LogInAsync(guess, new(canceled: true)).AsTask());
+        }
+
+        (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("security.maxFailedLogins");
+    }
+
+    [Theory]
+    [InlineData("localhost:8080", 200)]
+    [InlineData("127.0.0.1:8080", 200)]
+    [InlineData("[::1]:8080", 200)]
+    [InlineData("rebound.example:8080", 401)]
+    [InlineData("127.0.0.1.example", 401)]
+    public async Task A_web_page_that_points_its_name_at_this_machine_is_no_guest(string host, int status)
+    {
+        await using SecuredService node = await StartAsync(options => options with { Guest = GuestAccess.Loopback });
+        using var browser = new HttpClient { DefaultRequestHeaders = { Host = host } };
+
+        using HttpResponseMessage answer =
+            await browser.GetAsync($"http://{node.Http.Address}/v1/whoami", TestContext.Current.CancellationToken);
+
+        ((int)answer.StatusCode).ShouldBe(status);
+    }
+
+    [Fact]
     public async Task Many_addresses_cannot_guess_and_cannot_lock_the_user_out()
     {
         await using SecuredService node = await StartAsync();

@@ -35,6 +35,7 @@ public sealed class Permissions : IAsyncLifetime
     [InlineData("PUT", "/v1/exchanges/shop.x", """{"type": "direct", "alternateExchange": "secrets"}""", "exchange \"secrets\"")]
     [InlineData("POST", "/v1/exchanges/secrets/bindings", """{"queue": "shop.orders"}""", "read permission")]
     [InlineData("POST", "/v1/exchanges/shop.x/bindings", """{"queue": "secret"}""", "write permission")]
+    [InlineData("POST", "/v1/queues/shop.orders/redrive?toSource=true", "", "amq.default")]
     [InlineData("POST", "/v1/transactions",
         """{"publish": [{"queue": "shop.orders", "body": "m"}, {"queue": "secret", "body": "m"}]}""", "\"secret\"")]
     public async Task Each_name_of_a_request_is_checked(string method, string path, string body, string missing)
@@ -67,6 +68,34 @@ public sealed class Permissions : IAsyncLifetime
         (await Shop.Post("/v1/queues/shop.orders/settle", $$"""{"outcome": "accept", "receipts": ["{{own}}"]}"""))
             .Status.ShouldBe(200);
     }
+
+    [Fact]
+    public async Task A_receipt_of_a_future_queue_is_refused()
+    {
+        byte[] forged = await ReceiveAsync("shop.orders");
+        forged[0] = 3;
+        string body = $$"""{"outcome": "accept", "receipts": ["{{Base64Url.EncodeToString(forged)}}"]}""";
+
+        (await Shop.Post("/v1/queues/shop.orders/settle", body)).ShouldBeProblem(Reason.BadReceipt, "never existed");
+    }
+
+    [Fact]
+    public async Task Each_user_has_its_own_request_keys()
+    {
+        await Admin.Post("/v1/queues/secret/messages", """{"body": "m"}""", key: "1");
+
+        (await Shop.Post("/v1/queues/shop.orders/messages", """{"body": "m"}""", key: "1"))
+            .Body.ShouldContain("\"duplicate\":false");
+        (await Shop.Post("/v1/queues/shop.orders/messages", """{"body": "m"}""", key: "1"))
+            .Body.ShouldContain("\"duplicate\":true");
+    }
+
+    [Theory]
+    [InlineData("shop", 200)]
+    [InlineData("admin", 400)]
+    public async Task A_message_names_only_its_own_user(string user, int status) => (await Shop.Post(
+        "/api/exchanges/%2F/amq.default/publish",
+        $$"""{"routing_key": "shop.orders", "properties": {"user_id": "{{user}}"}, "payload": "m"}""")).Status.ShouldBe(status);
 
     [Fact]
     public async Task The_default_exchange_opens_all_queues_as_in_RabbitMQ()

@@ -105,6 +105,7 @@ public sealed class Users : IAsyncLifetime
         const string Wrong = "is refused: not-authenticated: the user or the password is wrong (0 earlier refusals not logged)";
         _node.Audit.ShouldBe(
         [
+            "audit: raftmq-node from 127.0.0.1 (admin.hash): SetUser admin, role admin; vhost \"\"; done",
             $"{Change} SetUser shop, role none, new password; vhost \"\"; done",
             $"{Change} AddToken {id} for shop; vhost \"\"; done",
             $"{Change} CreateVirtualHost test; vhost \"\"; done",
