@@ -52,7 +52,7 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
         "the cluster did not respond, or refused the request",
         NeedsPerson: false);
 
-    /// <summary>A login or a certificate was refused. A node never ends with this code.</summary>
+    /// <summary>A login or a certificate was refused, also that of a node that joins.</summary>
     public static readonly ExitCode AccessRefused = new(
         7,
         "access-refused",

@@ -31,7 +31,9 @@ public sealed class MethodsAndCredentials
         [AmqpMethod.TxCommit] = ("write", CommitAsync),
     };
 
-    /// <summary>These concern only the client's own connection and deliveries, or come from us.</summary>
+    /// <summary>
+    /// These concern only the client's own connection and deliveries, or come from us.
+    /// </summary>
     private static readonly AmqpMethod[] _withoutName =
     [
         AmqpMethod.None, AmqpMethod.BasicQos, AmqpMethod.BasicCancel, AmqpMethod.BasicAck, AmqpMethod.BasicReject,

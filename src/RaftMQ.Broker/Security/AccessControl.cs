@@ -66,7 +66,9 @@ public sealed class AccessControl
     /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
     public ValueTask<Accounts> ReadAccountsAsync(CancellationToken cancellation) => Accounts.ReadAsync(cancellation);
 
-    /// <summary>Hashes a new password. An empty one stands for none, and has an empty hash.</summary>
+    /// <summary>
+    /// Hashes a new password. An empty one stands for none, and has an empty hash.
+    /// </summary>
     /// <exception cref="ProblemException">It is not allowed.</exception>
     public async Task<string> HashAsync(string password, CancellationToken cancellation)
     {

@@ -1,6 +1,8 @@
 namespace RaftMQ.Broker.Security;
 
-/// <summary>Who may log in on this node beside the stored users, and the limits of logins.</summary>
+/// <summary>
+/// Who may log in on this node beside the stored users, and the limits of logins.
+/// </summary>
 public sealed record AccessOptions
 {
     /// <summary>From where <see cref="Login.Guest"/> may log in.</summary>

@@ -82,7 +82,9 @@ public sealed class Caller
     public ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
         Role == UserRole.Admin ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
 
-    /// <summary>Checks a request with one operation, carries it out, and records a change.</summary>
+    /// <summary>
+    /// Checks a request with one operation, carries it out, and records a change.
+    /// </summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellation">The client has gone.</param>
     /// <exception cref="ProblemException">It is refused.</exception>

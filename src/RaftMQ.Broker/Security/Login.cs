@@ -2,7 +2,9 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
 
-/// <summary>The proof that a client is a user. It ends when its secret is no longer valid.</summary>
+/// <summary>
+/// The proof that a client is a user. It ends when its secret is no longer valid.
+/// </summary>
 /// <param name="User">The name of the user.</param>
 /// <param name="Method">How the client has proved it.</param>
 public sealed record Login(string User, LoginMethod Method)

@@ -81,7 +81,9 @@ public static partial class PermissionTable
             "DELETE /api/permissions/{vhost}/{user}"]),
     ];
 
-    /// <summary>The requirement of each route, by its method and path. <c>*</c> is any method.</summary>
+    /// <summary>
+    /// The requirement of each route, by its method and path. <c>*</c> is any method.
+    /// </summary>
     public static IReadOnlyDictionary<string, Requirement> Routes { get; } =
         _rows.SelectMany(row => row.Routes.Select(route => (route, row.Requirement))).ToDictionary();
 

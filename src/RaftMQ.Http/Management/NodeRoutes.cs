@@ -120,7 +120,8 @@ internal sealed class NodeRoutes(ManagementQueues queues)
             state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
         long ready = all.Sum(queue => queue.Ready + queue.Isolated);
         long held = all.Sum(queue => queue.Held);
-        IReadOnlyList<IListedClient> clients = [.. Service.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Number))];
+        IReadOnlyList<IListedClient> clients =
+            [.. Service.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Number))];
         ManagementAnswer.Write(context, new JsonObject
         {
             ["management_version"] = RabbitMqVersion,

@@ -28,7 +28,9 @@ internal sealed class PermissionRoutes(ManagementQueues queues)
         routes.MapDelete(OfOneUser, DeleteAsync);
     }
 
-    /// <summary>The permissions of the user and the virtual host in the path, if it has them.</summary>
+    /// <summary>
+    /// The permissions of the user and the virtual host in the path, if it has them.
+    /// </summary>
     private async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
         HashSet<uint> wanted = [.. (await queues.HostsAsync(context)).Select(host => host.Number)];

@@ -53,7 +53,8 @@ internal sealed class AccountChanges(EngineState state)
 
     public RequestResult Apply(in AddToken add) => Accounts.FindUser(add.Token.User) is null
         ? Refused(Refusal.NoSuchUser)
-        : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < state.NowMs) }).With(add.Token));
+        : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < state.NowMs) })
+            .With(add.Token));
 
     public RequestResult Apply(in DeleteToken delete) => Accounts.FindToken(delete.Id) is null
         ? Refused(Refusal.NoSuchToken)

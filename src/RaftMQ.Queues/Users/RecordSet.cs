@@ -4,7 +4,9 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Users;
 
-/// <summary>Records in the order of their keys, with their hash and size. It never changes.</summary>
+/// <summary>
+/// Records in the order of their keys, with their hash and size. It never changes.
+/// </summary>
 /// <param name="Kind">What they are, see <see cref="Identity"/>.</param>
 internal sealed record RecordSet<T>(int Kind)
     where T : class, IAccountRecord

@@ -46,7 +46,9 @@ internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
 
     public IDisposable? OnChange(Action<JwtBearerOptions, string?> listener) => null;
 
-    /// <summary>A method of its own, so that only a node with a provider loads the library.</summary>
+    /// <summary>
+    /// A method of its own, so that only a node with a provider loads the library.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public static Func<string, Task<OpenIdLogin?>> VerifierOf(OpenIdSettings settings, ILogger logger) =>
         new OpenIdProvider(settings, logger).VerifyAsync;

@@ -56,7 +56,8 @@ internal static class PeerSocket
             Prepare(socket);
             return (socket, false);
         }
-        catch (Exception failure) when (failure is SocketException or OperationCanceledException or IOException or ArgumentException)
+        catch (Exception failure)
+            when (failure is SocketException or OperationCanceledException or IOException or ArgumentException)
         {
             // A peer may have sent the address. The system may not support it, or refuse its name.
             socket?.Dispose();

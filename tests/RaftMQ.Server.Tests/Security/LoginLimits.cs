@@ -6,7 +6,9 @@ using static RaftMQ.Server.Tests.Security.SecuredService;
 
 namespace RaftMQ.Server.Tests.Security;
 
-/// <summary>Who may log in from where, and how often. The addresses are never connected to.</summary>
+/// <summary>
+/// Who may log in from where, and how often. The addresses are never connected to.
+/// </summary>
 public sealed class LoginLimits
 {
     private const string Refused = "not-authenticated";

@@ -14,7 +14,9 @@ public sealed partial class RoutesAndCredentials
     private static readonly string[] _routes =
         [.. Routes.All.Concat(Routes.Management).Select(route => $"{route.Method} {route.Path}")];
 
-    /// <summary>Requests that are permitted, but name something that is not there or may not change.</summary>
+    /// <summary>
+    /// Requests that are permitted, but name something that is not there or may not change.
+    /// </summary>
     private static readonly string[] _unsuccessful =
     [
         "GET /api/nodes/{node}", "GET /api/connections/{connection}", "GET /api/connections/{connection}/channels",
@@ -84,7 +86,8 @@ public sealed partial class RoutesAndCredentials
             node.Http.Node.State.ShouldBe(before, route);
             node.Http.Node.Changes.ShouldBeEmpty(route);
 
-            // The first one must succeed, which shows that the others were refused for their rights.
+            // The first one must succeed, which shows that the others were refused for their
+            // rights.
             Reply first = await SendAsync(node, route, permitted[0]);
             (first.Status < 300).ShouldBe(!_unsuccessful.Contains(route), $"{route}: {first.Status} {first.Body}");
             foreach (string credential in permitted)
