@@ -101,9 +101,9 @@ public sealed class Caller
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         await RequireAsync(request, cancellation);
-        OperationResult result = await (consumer is null
-            ? _access.Queues.SubmitAsync(request, cancellation)
-            : ((IConsumerService)_access.Queues).SubmitAsync(request, consumer, cancellation));
+        OperationResult result = await (_access.Queues is IConsumerService node
+            ? node.SubmitAsync(request, consumer, cancellation)
+            : _access.Queues.SubmitAsync(request, cancellation));
         if (ChangeText.IsChange(request.Kind))
         {
             _access.Audit.Record(this, Request.Decode(request.Encoded), result);

@@ -27,6 +27,18 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private const int SmallStateShare = 4;
 
     /// <summary>
+    /// Each snapshot lists all waiting messages again. One of its bytes takes about as much
+    /// processor time as this many bytes of large messages. So a large backlog is saved less often.
+    /// </summary>
+    private const int BacklogShare = 64;
+
+    /// <summary>
+    /// The most log between two snapshots of a large backlog, as a multiple of
+    /// <see cref="ReplicaOptions.SnapshotLogBytes"/>. It limits the time of a start.
+    /// </summary>
+    private const int MostBacklogFactor = 4;
+
+    /// <summary>
     /// Each batch begins on a new page of the log, so small batches leave most of the log empty.
     /// Empty bytes take disk space, but hardly any time at a start. So they count for a quarter
     /// when a snapshot is due.
@@ -121,7 +133,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             long bytes = Math.Min(_lastSnapshotBytes, SnapshotStore.FileBytesOf(context.Machine.MostSnapshotBytes));
             long usual = context.Options.SnapshotLogBytes;
             long soonest = usual / SmallStateShare;
-            return Math.Max(bytes, Math.Clamp(SmallStateShare * bytes, soonest, Math.Max(soonest, usual)));
+            long ofBacklog = Math.Min(Math.Min(LiveBytes / 2, BacklogShare * bytes), MostBacklogFactor * usual);
+            return Math.Max(Math.Max(bytes, ofBacklog), Math.Clamp(SmallStateShare * bytes, soonest, Math.Max(soonest, usual)));
         }
     }
 

@@ -20,7 +20,7 @@ public sealed class Histories
     {
         var reached = new Reached();
         var failures = new ConcurrentBag<(int Seed, HistoryRun Run)>();
-        Parallel.For(0, count, (seed, loop) =>
+        Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, (seed, loop) =>
         {
             var run = new HistoryRun(seed);
             run.Run(reached);

@@ -49,6 +49,26 @@ public sealed class SnapshotSchedulerTests
     }
 
     [Fact]
+    public void A_large_backlog_is_saved_less_often_but_after_four_times_the_configured_log()
+    {
+        for (int i = 0; i < 500; i++)
+        {
+            Apply(Ask.Publish("orders", new byte[1_000]));
+        }
+
+        Save();
+        _snapshots.OnSaved(new SnapshotSavedInput(4_000));
+        int published = 0;
+        for (; Saves().Count == 1 && published < 500; published++)
+        {
+            Apply(Ask.Publish("orders", new byte[1_000]));
+            _snapshots.Update(isWanted: false);
+        }
+
+        (published * 1_000).ShouldBeInRange(3 * SnapshotLogBytes, 4 * SnapshotLogBytes);
+    }
+
+    [Fact]
     public void The_next_snapshot_waits_until_the_one_before_is_saved()
     {
         Save();

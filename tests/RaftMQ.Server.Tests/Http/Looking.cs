@@ -17,11 +17,13 @@ public sealed class Looking
         await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
         await service.Put("/v1/exchanges/news", """{"type":"fanout"}""");
         await service.Put("/v1/policies/limits", """{"pattern":"*","settings":{"maxMessages":9}}""");
+        await service.Put("/v1/users/shop");
         (ulong Hash, ulong Index) before = service.Node.State;
 
         Reply reply = await service.Get(
             path.Replace("{queue}", "jobs", StringComparison.Ordinal)
                 .Replace("{exchange}", "news", StringComparison.Ordinal)
+                .Replace("{user}", "shop", StringComparison.Ordinal)
                 .Replace("{policy}", "limits", StringComparison.Ordinal));
 
         reply.Status.ShouldBe(200);
