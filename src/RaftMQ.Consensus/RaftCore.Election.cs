@@ -26,6 +26,12 @@ public sealed partial class RaftCore
     private bool _isPreVote;
 
     /// <summary>
+    /// Whether this server has refused a pre-vote that cannot win without it, since it last heard a
+    /// leader. Then it does not wait for that candidate.
+    /// </summary>
+    private bool _hasStoppedCandidate;
+
+    /// <summary>
     /// The shortest election timeout in force, in ticks. A leader measures it. A follower uses the
     /// value that its leader announced.
     /// </summary>
@@ -89,7 +95,7 @@ public sealed partial class RaftCore
         {
             _suspectsLeader = true;
             _leaderBefore = server;
-            _campaignInTicks = IsStopping ? -1 : CampaignDelayTicks;
+            _campaignInTicks = IsStopping ? -1 : _hasStoppedCandidate ? 0 : CampaignDelayTicks;
             _preVoteRetriesLeft = PreVoteRetries;
         }
     }
@@ -193,6 +199,11 @@ public sealed partial class RaftCore
         if (request.PreVote)
         {
             bool wouldGrant = !isDisruptive && isUpToDate && request.Term > CurrentTerm;
+            if (!wouldGrant)
+            {
+                OnPreVoteRefused();
+            }
+
             Term term = wouldGrant ? request.Term : CurrentTerm;
             Reply(new RequestVoteResponse(_options.Self, request.From, term, true, wouldGrant));
             return;
@@ -220,6 +231,19 @@ public sealed partial class RaftCore
         }
 
         Reply(new RequestVoteResponse(_options.Self, request.From, CurrentTerm, false, false));
+    }
+
+    /// <summary>
+    /// Without the leader, a candidate among three voters needs this server. In larger clusters it
+    /// may still win, and several servers that began at once would split the vote.
+    /// </summary>
+    private void OnPreVoteRefused()
+    {
+        if (Role == Role.Follower && Membership?.Voters.Count == 3)
+        {
+            _hasStoppedCandidate = true;
+            _campaignInTicks = Math.Min(_campaignInTicks, 0);
+        }
     }
 
     private void OnRequestVoteResponse(RequestVoteResponse response)
@@ -288,6 +312,7 @@ public sealed partial class RaftCore
         }
 
         Invariant.Require(Leader is null || Leader == request.From, "a term has one leader (§5.2)");
+        _hasStoppedCandidate = false;
         SetLeader(request.From);
         _campaignInTicks = -1;
         ResetElectionTimer();

@@ -101,6 +101,30 @@ public sealed class Thesis
         }
     }
 
+    [Theory]
+    [InlineData(true, false, true)]
+    [InlineData(false, false, true)]
+    [InlineData(false, true, false)]
+    public void A_server_does_not_wait_for_a_candidate_that_it_has_refused(bool noticesFirst, bool hearsLeader, bool campaigns)
+    {
+        Server second = WithLog(1, 1);
+        second.Receive(Replicates(S2, 1, At(2, 1), 0));
+        if (noticesFirst)
+        {
+            second.Core.OnLinkDown(S2);
+        }
+
+        second.Receive(new RequestVote(S3, S1, new Term(2), true, At(1, 1), false));
+        if (hearsLeader)
+        {
+            second.Receive(Replicates(S2, 1, At(2, 1), 0));
+        }
+
+        second.Core.OnLinkDown(S2);
+
+        second.Ticks(1).Sent<RequestVote>().Any().ShouldBe(campaigns);
+    }
+
     [Fact]
     public void A_lost_election_is_followed_by_another_one_soon()
     {
