@@ -209,6 +209,7 @@ internal sealed class ServeCluster : IDisposable
         {
             configuration["peerListen"] = listens.ToString();
             configuration["allowInsecure"] = true;
+            configuration["security"] = new { guest = "anywhere" };
         }
 
         File.WriteAllText(ConfigurationOf(id), JsonSerializer.Serialize(configuration));

@@ -55,8 +55,11 @@ def create_certificates():
     run(*RAFTMQ, "secure", "client", "admin", "--secrets", "foreign")
     os.mkdir("expired")
     os.link("secrets/clients/admin/tls.key", "expired/tls.key")
-    run("openssl", "x509", "-in", "secrets/clients/admin/tls.crt", "-days", "-1", "-out", "expired/tls.crt",
+    run("openssl", "req", "-new", "-key", "expired/tls.key", "-subj", "/CN=admin", "-out", "request")
+    run("openssl", "x509", "-req", "-in", "request", "-days", "0", "-out", "expired/tls.crt",
         "-CA", AUTHORITY, "-CAkey", "secrets/authority/ca.key")
+    while subprocess.run(["openssl", "x509", "-in", "expired/tls.crt", "-checkend", "0"], capture_output=True).returncode == 0:
+        time.sleep(0.1)
 
 
 def check(password):

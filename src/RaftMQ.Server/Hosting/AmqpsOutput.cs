@@ -1,6 +1,5 @@
 using System.IO.Pipelines;
 using System.Net.Security;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Server.Security;
 
