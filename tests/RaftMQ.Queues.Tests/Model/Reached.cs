@@ -23,12 +23,22 @@ internal sealed class Reached
     public ConcurrentDictionary<string, int> Counts { get; } = new();
 
     /// <summary>What should have happened, and has not.</summary>
+    /// <summary>The model has no users. <see cref="UserAccounts"/> tests them.</summary>
+    private static OperationKind[] OperationsOnUsers =>
+    [
+        OperationKind.SetUser, OperationKind.DeleteUser, OperationKind.SetPermission, OperationKind.DeletePermission,
+        OperationKind.AddToken, OperationKind.DeleteToken,
+    ];
+
+    private static Refusal[] RefusalsOfUsers =>
+        [Refusal.NoSuchUser, Refusal.UserExists, Refusal.NoSuchToken, Refusal.TooManyAccounts];
+
     public IEnumerable<string> Missing() => Required.Except(Counts.Keys);
 
     public static IReadOnlyList<string> Required { get; } =
     [
-        .. Enum.GetValues<Refusal>().Except(TestedAlone).Select(refusal => $"{refusal}"),
-        .. Enum.GetValues<OperationKind>().Select(kind => $"{kind} done"),
+        .. Enum.GetValues<Refusal>().Except(TestedAlone).Except(RefusalsOfUsers).Select(refusal => $"{refusal}"),
+        .. Enum.GetValues<OperationKind>().Except(OperationsOnUsers).Select(kind => $"{kind} done"),
         .. Enum.GetValues<OperationKind>().Where(OperationFormat.MayHaveKey).Select(kind => $"{kind} duplicate"),
         .. Enum.GetValues<SettleOutcome>()
             .SelectMany(_ => Enum.GetValues<SettleResult>(), (outcome, result) => $"{outcome} {result}"),
