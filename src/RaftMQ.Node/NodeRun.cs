@@ -180,13 +180,8 @@ internal sealed class NodeRun : IReplicaPorts
         }
     }
 
-    private NodeEnd? EndOf(ReplicaEnd end) => end.Reason switch
-    {
-        ReplicaEndReason.ClusterAbandoned => null,
-        ReplicaEndReason.VersionRefused =>
-            new NodeEnd(NodeEndReason.DataRefused, _replica.Understands.Validate(end.ClusterVersion)!),
-        _ => new NodeEnd(NodeEndReason.Stopped, "stopped"),
-    };
+    private static NodeEnd? EndOf(ReplicaEnd end) =>
+        end.Reason == ReplicaEndReason.ClusterAbandoned ? null : new NodeEnd(NodeEndReason.Stopped, "stopped");
 
     private NodeEnd EndOf(Exception failure) => failure switch
     {

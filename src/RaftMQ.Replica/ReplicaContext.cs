@@ -100,12 +100,16 @@ internal sealed class ReplicaContext(
     /// <summary>When the disk got the oldest batch that is not durable yet, if any.</summary>
     public long? WritingSinceMs { get; set; }
 
+    /// <summary>When this node last dropped an entry of an unsupported version, if ever.</summary>
+    public long? VersionRefusedMs { get; set; }
+
     /// <summary>
-    /// Whether committed entries reach this node late, because a leader sends it a snapshot or
-    /// because its disk stalls. Clients are refused at once. Otherwise they would wait for their
-    /// deadline, and then not know the outcome.
+    /// Whether committed entries reach this node late, because a leader sends it a snapshot,
+    /// because its disk stalls, or because it refuses their version. Clients are refused at once.
+    /// Otherwise they would wait for their deadline, and then not know the outcome.
     /// </summary>
-    public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= Math.Max(StalledDiskMs, ElectionTimeoutMs);
+    public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= PatienceMs
+        || NowMs - VersionRefusedMs < PatienceMs;
 
     /// <summary>
     /// Whether this voter has applied everything that its leader has committed, as far as it has
@@ -117,6 +121,9 @@ internal sealed class ReplicaContext(
 
     /// <summary>The election timeout in force.</summary>
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.TickMilliseconds;
+
+    /// <summary>In this time a disk writes a batch, and a leader repeats a lost entry.</summary>
+    private int PatienceMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
 
     public void UpdateTime(TickInput tick)
     {

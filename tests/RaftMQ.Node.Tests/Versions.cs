@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node.Tests;
 
@@ -11,7 +12,7 @@ public sealed class Versions
     private static readonly ClusterVersions Newer = new(1, 2);
 
     [Fact]
-    public async Task A_node_that_does_not_support_the_cluster_version_ends_with_one_line_and_the_others_continue()
+    public async Task A_node_that_does_not_support_the_cluster_version_runs_on_but_is_not_ready_and_the_others_continue()
     {
         await using var cluster = new TestCluster(
             3, options => options with { Understands = options.Node.Value == 3 ? Older : Newer });
@@ -22,11 +23,12 @@ public sealed class Versions
 
         await cluster.StopAsync(3, handOver: true);
         RaftNode wentBack = cluster.Start(3, believed: Newer);
-        NodeEnd end = await wentBack.Completion.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
-
-        end.ShouldBe(new NodeEnd(
-            NodeEndReason.DataRefused,
-            "the cluster is at version 2, and this program understands version 1: run a newer raftmq on this node"));
         await TestCluster.EventuallyAsync(() => cluster[1].Status.ClusterVersion == 2 && cluster[2].Status.ClusterVersion == 2);
+
+        await TestCluster.EventuallyAsync(() =>
+            wentBack.ReadAsync(state => state.MessageCount, default).AsTask().Result.Outcome == RequestOutcome.NotReady);
+        wentBack.Status.IsCaughtUp.ShouldBeFalse();
+        wentBack.Status.Membership!.Version.ShouldBe(1);
+        wentBack.Completion.IsCompleted.ShouldBeFalse();
     }
 }

@@ -1,7 +1,6 @@
 using System.Globalization;
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Storage;
 
 namespace RaftMQ.Replica.Tests;
 
@@ -34,10 +33,6 @@ public sealed class ChangedMessages
             try
             {
                 Run(cluster, network, liesFromTheStart: seed % 7 == 0);
-            }
-            catch (StorageRefusedException refused) when (refused.Message.Contains("run a newer raftmq"))
-            {
-                // A snapshot of a newer cluster version ends the program (docs/decisions/0014).
             }
             catch (Exception failure)
             {

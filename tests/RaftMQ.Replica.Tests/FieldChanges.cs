@@ -15,13 +15,6 @@ internal sealed class FieldChanges(Random random)
     private static readonly long[] Limits =
         [0, -1, int.MaxValue, uint.MaxValue, Queues.Message.MaxTimeMs, (long)(ulong.MaxValue >> 8), long.MaxValue];
 
-    /// <summary>
-    /// Such an entry tells a program that it is too old for its cluster. It then ends
-    /// (docs/decisions/0014).
-    /// </summary>
-    public static bool StatesNewerVersion(PeerMessage message) => EntriesOf(message)
-        .Any(entry => ClusterVersions.StatedIn(entry) > ClusterVersions.OfThisProgram.Newest);
-
     public static LogEntry[] EntriesOf(PeerMessage message) => message switch
     {
         RaftPeerMessage { Message: AppendEntries append } => append.Entries.ToArray(),

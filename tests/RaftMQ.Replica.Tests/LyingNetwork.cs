@@ -41,11 +41,6 @@ internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
                 WithAnotherEntry(append),
             _ => (PeerMessage)_changes.To(_random.Next(3) == 0 ? AnyOld(real) : real),
         };
-        if (FieldChanges.StatesNewerVersion(wrong))
-        {
-            return [real];
-        }
-
         QueueReplica? receiver = cluster[wrong.To.Node.Value].Replica;
         Changed.Add((KindOf(wrong), receiver is { Identity.Cluster.IsSet: true } ? receiver.Core.Role : null));
         Count++;

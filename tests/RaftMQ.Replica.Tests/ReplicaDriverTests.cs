@@ -3,6 +3,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
+using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica.Tests;
 
@@ -178,19 +179,21 @@ public sealed class ReplicaDriverTests
         ReplicaDriver driver = DriverOf(cluster[1], cluster.NowMs);
         ServerId self = cluster[1].Replica.Identity.Server;
         var creator = new ServerId(new NodeId(2), 1);
-        var membership = new Membership([TestCluster.MemberOf(2) with { Incarnation = 1 }], version: 99);
+        var membership = new Membership([TestCluster.MemberOf(2) with { Incarnation = 1 }]);
         var first = new BootstrapEntry(new ClusterId(7), creator, membership, BatchWriter.Alone(new ChangeLimits(new())));
         LogPosition position = BootstrapEntry.Position;
         var entry = new LogEntry(position.Index, position.Term, EntryKind.Bootstrap, default, first.Encode());
+        var inOtherCluster = new PeerMetInput(new ServerIdentity(new ClusterId(8), creator), null);
         var read = new RequestInput(Ask.Queues());
         _inputs.Enqueue(new PeerMessageInput(new ClusterId(7), new BootstrapMessage(creator, self, entry)));
+        _inputs.Enqueue(inOtherCluster);
         _inputs.Enqueue(read);
 
         driver.Step(_inputs, cluster.NowMs, wallMs: 0);
 
-        driver.End!.Reason.ShouldBe(ReplicaEndReason.VersionRefused);
+        driver.End!.Reason.ShouldBe(ReplicaEndReason.ClusterAbandoned);
         _inputs.ShouldBe([read]);
-        _handled.Count.ShouldBe(1, "no tick either");
+        _handled.Count.ShouldBe(2, "no tick either");
     }
 
     private static TestCluster SingleNode()

@@ -49,11 +49,6 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     /// <summary>Damage that was found at the start and does not prevent it.</summary>
     public List<string> Damage { get; } = [];
 
-    /// <summary>
-    /// The unsupported cluster version that has ended its program since the last start.
-    /// </summary>
-    public int? RefusedVersion { get; private set; }
-
     /// <summary>How far its wall clock is ahead of those of the others.</summary>
     public long WallAheadMs { get; set; }
 
@@ -76,7 +71,6 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     public void Start()
     {
-        RefusedVersion = null;
         IFileSystem files = DiskBudgetBytes is { } budget ? new BudgetedFileSystem(Disk, budget, WalOptions.ReserveBytes) : Disk;
         ReplicaFolder folder = ReplicaFolder.Open(
             files, new NodeId(Id), WalOptions, cluster.DrawId, null, understands: Understands);
@@ -175,16 +169,8 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     {
         if (_replica!.End is { } end)
         {
-            if (end.Reason == ReplicaEndReason.ClusterAbandoned)
-            {
-                StartWithEmptyFolder();
-            }
-            else
-            {
-                RefusedVersion = end.ClusterVersion;
-                Kill();
-            }
-
+            end.Reason.ShouldBe(ReplicaEndReason.ClusterAbandoned);
+            StartWithEmptyFolder();
             return true;
         }
 

@@ -318,7 +318,7 @@ public sealed class Transfers
     }
 
     [Fact]
-    public void A_snapshot_with_an_unsupported_cluster_version_ends_the_node_when_its_metadata_arrives()
+    public void A_snapshot_with_an_unsupported_cluster_version_is_dropped_when_its_metadata_arrives()
     {
         ulong id = 77;
         using ReplicaFolder from = FolderOfALeader(seed: 7, () => ++id, out _);
@@ -339,11 +339,14 @@ public sealed class Transfers
         var files = new SimulatedDisk(5);
         using ReplicaFolder to = ReplicaFolder.Open(files, new NodeId(9), TestNode.WalOptions, () => ++id, null);
         using var disk = new DiskWorkers(files, to);
+        var inputs = new List<ReplicaInput>();
 
-        Should.Throw<Storage.StorageRefusedException>(() => disk.Do([new SnapshotPieceWrite(first)], [])).Message
-            .ShouldEndWith(
-                "that the leader sent: the cluster is at version 2, and this program understands version 1: "
-                + "run a newer raftmq on this node");
+        disk.Do([new SnapshotPieceWrite(first)], inputs);
+
+        inputs[^1].ShouldBeOfType<SnapshotPieceFailedInput>().Reason.ShouldEndWith(
+            "that the leader sent: the cluster is at version 2, and this program understands version 1: "
+            + "run a newer raftmq on this node");
+        files.List().ShouldNotContain(name => IsOfInstall(name));
     }
 
     [Fact]

@@ -14,6 +14,9 @@ namespace RaftMQ.Replica.Tests;
 /// </summary>
 public sealed class Versions
 {
+    private const string TooOld =
+        "the cluster is at version 2, and this program understands version 1: run a newer raftmq on this node";
+
     private static readonly ClusterVersions Older = new(1, 1);
     private static readonly ClusterVersions Newer = new(1, 2);
 
@@ -154,10 +157,7 @@ public sealed class Versions
 
         cluster[3].Understands = Older;
 
-        Should
-            .Throw<StorageRefusedException>(cluster[3].Start)
-            .Message.ShouldEndWith(
-                "the cluster is at version 2, and this program understands version 1: run a newer raftmq on this node");
+        Should.Throw<StorageRefusedException>(cluster[3].Start).Message.ShouldEndWith(TooOld);
         cluster[3].Understands = Newer;
         cluster[3].Start();
         cluster.Until(() => cluster[3].Replica.ClusterVersion == 2);
@@ -183,7 +183,7 @@ public sealed class Versions
     }
 
     [Fact]
-    public void A_downgraded_node_ends_without_storing_a_version_raise()
+    public void A_downgraded_node_stores_no_version_raise_and_is_not_ready()
     {
         TestCluster cluster = WithNewer(seed: 8, nodes: 3, [1, 2]);
         TestNode leader = cluster.StartAndElect();
@@ -193,10 +193,19 @@ public sealed class Versions
 
         // The leader still believes that the node runs the newer program.
         leader.Handle(new LinkUpInput(wentBack.Replica.Identity.Server, Newer));
-        cluster.Until(() => !wentBack.IsRunning);
+        cluster.Until(() => cluster[1].Replica.ClusterVersion == 2 && cluster[2].Replica.ClusterVersion == 2);
+        LogIndex applied = wentBack.Replica.AppliedIndex;
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        for (int i = 0; i < 30; i++)
+        {
+            cluster.Pass(10);
+            wentBack.Replica.IsCaughtUp.ShouldBeFalse();
+            cluster.Do(wentBack.Id, Ask.Create("other")).Outcome.ShouldBe(RequestOutcome.NotReady);
+        }
 
-        wentBack.RefusedVersion.ShouldBe(2);
-        cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
+        wentBack.Replica.AppliedIndex.ShouldBe(applied, "it skips no entry");
+        wentBack.Reports.OfType<VersionRefused>().ShouldBe([new VersionRefused(new NodeId(leader.Id), TooOld)]);
+        wentBack.Kill();
         wentBack.Understands = Newer;
         wentBack.Start();
         wentBack.Replica.VersionInForce.ShouldBe(1, "it has not stored the new version");
@@ -214,16 +223,18 @@ public sealed class Versions
 
         cluster[2].Understands = Older;
         cluster[2].Start();
-        cluster.Until(() => !cluster[2].IsRunning);
+        cluster.Until(() => cluster[2].Reports.Contains(new VersionRefused(new NodeId(1), TooOld)));
+        cluster.Pass(100);
 
-        cluster[2].RefusedVersion.ShouldBe(2);
+        cluster[2].Replica.Identity.Cluster.IsSet.ShouldBeFalse();
+        cluster[2].Kill();
         ReplicaFolder
             .Open(cluster[2].Disk, new NodeId(2), TestNode.WalOptions, cluster.DrawId, null, understands: Older)
             .Identity.Cluster.IsSet.ShouldBeFalse();
     }
 
     [Fact]
-    public void A_newer_version_ends_a_node_only_if_its_leader_sends_it()
+    public void A_false_claim_of_a_newer_version_counts_only_from_the_leader_and_only_for_a_second()
     {
         TestCluster cluster = WithNewer(seed: 9, nodes: 3, []);
         TestNode deposed = cluster.StartAndElect();
@@ -244,13 +255,17 @@ public sealed class Versions
 
         follower.Replica.WrongMessages.ShouldBe(2);
         cluster.Pass();
-        follower.IsRunning.ShouldBeTrue();
+        follower.Replica.IsCaughtUp.ShouldBeTrue();
         follower.Replica.VersionInForce.ShouldBe(1);
 
         Receive(follower, leader, core.CurrentTerm, last, inUnknownFormat);
         cluster.Pass();
-        follower.IsRunning.ShouldBeFalse();
-        follower.RefusedVersion.ShouldBe(2);
+        follower.Replica.IsCaughtUp.ShouldBeFalse();
+        follower.Reports.OfType<VersionRefused>().ShouldBe([new VersionRefused(new NodeId(leader.Id), TooOld)]);
+
+        cluster.Until(() => follower.Replica.IsCaughtUp, atMostTicks: 101);
+        cluster.Do(follower.Id, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
+        follower.Replica.VersionInForce.ShouldBe(1);
     }
 
     [Fact]

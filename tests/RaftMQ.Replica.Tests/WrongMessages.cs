@@ -45,12 +45,9 @@ public sealed class WrongMessages
                             : sent[cluster.Random.Next(sent.Count)];
                         var wrong = (PeerMessage)changes.To(message);
                         TestNode node = cluster[wrong.To.Node.Value];
-                        if (!FieldChanges.StatesNewerVersion(wrong))
-                        {
-                            last = $"{wrong}, made from {message}";
-                            changed.Add((wrong as RaftPeerMessage)?.Message.GetType().Name ?? wrong.GetType().Name);
-                            node.Handle(new PeerMessageInput(node.Replica.Identity.Cluster, wrong));
-                        }
+                        last = $"{wrong}, made from {message}";
+                        changed.Add((wrong as RaftPeerMessage)?.Message.GetType().Name ?? wrong.GetType().Name);
+                        node.Handle(new PeerMessageInput(node.Replica.Identity.Cluster, wrong));
                     }
 
                     cluster.Settle();

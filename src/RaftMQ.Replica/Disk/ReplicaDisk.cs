@@ -294,7 +294,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
                 answers.Add(new SnapshotPieceSavedInput(piece));
             }
         }
-        catch (FormatException e)
+        catch (Exception e) when (e is FormatException or StorageRefusedException)
         {
             answers.Add(new SnapshotPieceFailedInput(piece, e.Message));
         }

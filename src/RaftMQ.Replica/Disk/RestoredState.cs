@@ -79,7 +79,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
         foreach (Message message in state.Messages())
         {
             EntryPart part = PartOf(message);
-            if (!part.IsPossible)
+            if (!part.IsPossible || message.Entry > state.LastIndex)
             {
                 throw new FormatException($"the state contains a message that cannot be in entry {part.Entry}");
             }

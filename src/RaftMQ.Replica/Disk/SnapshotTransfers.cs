@@ -64,7 +64,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
     /// <exception cref="DiskFullException">There is not enough space. The received part was
     /// deleted.</exception>
     /// <exception cref="StorageRefusedException">This program does not support its cluster
-    /// version.</exception>
+    /// version. The received part was deleted.</exception>
     public RestoredState? Take(SnapshotPiece piece)
     {
         try
@@ -79,7 +79,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             sink.Take(piece.Data.Span);
             return piece.IsLast ? Complete(sink, piece) : null;
         }
-        catch (Exception e) when (e is FormatException or DiskFullException)
+        catch (Exception e) when (e is FormatException or DiskFullException or StorageRefusedException)
         {
             Drop();
             throw;

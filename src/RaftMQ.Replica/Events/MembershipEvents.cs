@@ -40,3 +40,8 @@ public sealed record VersionRaiseProposed(int From, int To) : ReplicaEvent;
 /// <summary>The cluster is at a version that not every program supports.</summary>
 /// <param name="Version">The version.</param>
 public sealed record VersionChanged(int Version) : ReplicaEvent;
+
+/// <summary>This node dropped an entry of a version that its program does not support.</summary>
+/// <param name="From">The sender.</param>
+/// <param name="Reason">Both versions, and what to do.</param>
+public sealed record VersionRefused(NodeId From, string Reason) : ReplicaEvent;

@@ -9,8 +9,8 @@ namespace RaftMQ.Replica.Members;
 
 /// <summary>
 /// The version of the cluster (docs/decisions/0014). The leader raises it when every member
-/// supports a newer one. It never falls. A program that does not support it ends before it stores
-/// an entry of that version.
+/// supports a newer one. It never falls. A program that does not support it drops every message
+/// with an entry of that version.
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">The versions that the members' programs support.</param>
@@ -23,8 +23,12 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     /// <summary>For how long the versions of an unknown node are remembered.</summary>
     private const int StrangerMs = 30_000;
 
+    /// <summary>The shortest time between two reports of a refused version.</summary>
+    private const int BetweenRefusalReportsMs = 60_000;
+
     private readonly NodeMap<Stranger> _strangers = new();
     private int _reported;
+    private long? _refusalReportedMs;
 
     /// <summary>A node that is no member and has tried to connect.</summary>
     private readonly record struct Stranger(NodeId Node, ClusterVersions Understands, long UntilMs);
@@ -98,29 +102,37 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Whether an entry of another node has a version that this program does not support. Then this
-    /// replica has ended.
+    /// Whether an entry of another node has a version that this program does not support. Then the
+    /// caller drops the message, which is as safe as its loss. The node does not end, because the
+    /// sender may be wrong, and the entry may never be committed.
     /// </summary>
-    public bool Refuses(in LogEntry entry)
+    public bool Refuses(NodeId from, in LogEntry entry)
     {
-        if (ClusterVersions.StatedIn(entry) is not { } version || context.Options.Understands.Include(version))
+        if (ClusterVersions.StatedIn(entry) is not { } version || context.Options.Understands.Validate(version) is not { } reason)
         {
             return false;
         }
 
-        context.End = new ReplicaEnd(ReplicaEndReason.VersionRefused, version);
+        context.VersionRefusedMs = context.NowMs;
+        if (_refusalReportedMs is not { } reportedMs || context.NowMs - reportedMs >= BetweenRefusalReportsMs)
+        {
+            _refusalReportedMs = context.NowMs;
+            context.Ports.Report(new VersionRefused(from, reason));
+        }
+
         return true;
     }
 
     /// <summary>
-    /// Whether the leader sends an entry with a version that this program does not support. Then
-    /// this replica has ended. Any other sender of such an entry is wrong or no longer leads.
+    /// Whether the leader sends an entry with a version that this program does not support. Any
+    /// other sender of such an entry is wrong or no longer leads.
     /// </summary>
     public bool Refuses(AppendEntries append)
     {
+        NodeId from = append.From.Node;
         foreach (ref readonly LogEntry entry in append.Entries.Span)
         {
-            if (ClusterVersions.StatedIn(entry) is not null && context.Core.IsFromLeader(append) && Refuses(entry))
+            if (ClusterVersions.StatedIn(entry) is not null && context.Core.IsFromLeader(append) && Refuses(from, entry))
             {
                 return true;
             }

@@ -87,7 +87,7 @@ internal sealed class PeerMessageRouter(
         {
             context.WrongMessages.OnDropped(message.From.Node, rule);
         }
-        else if (!version.Refuses(message.Entry))
+        else if (!version.Refuses(message.From.Node, message.Entry))
         {
             bootstrap.Join(cluster, message.Entry);
         }

@@ -82,6 +82,9 @@ internal static class EventText
             + "raftmq recover (docs/guides/recover-from-losing-a-majority.md)"),
         VersionRaiseProposed e => Info($"raising the cluster from version {e.From} to {e.To}: every member supports it"),
         VersionChanged e => Info($"the cluster is at version {e.Version}"),
+        VersionRefused e => Warn(
+            $"this node is not ready, because node {e.From} sends an entry that it cannot store: {e.Reason}; "
+            + "if no node was upgraded, check that node and who can reach the peer port"),
 
         DiskSpaceAvailable e => Info($"{Disk(e.BudgetBytes)} has space again: publishes are accepted"),
         DiskFull e => Warn(

@@ -103,10 +103,6 @@ internal sealed class SimulatedDiskThreads : IDisposable
         {
             node.OnDamageMet(damage);
         }
-        catch (StorageRefusedException refused)
-        {
-            node.OnVersionRefused(refused.Message);
-        }
         catch (Exception e) when (e is StorageFailedException or IOException)
         {
             node.OnDiskFailed(e);

@@ -1,4 +1,5 @@
 using RaftMQ.Replica;
+using RaftMQ.Simulation.Faults;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Runs;
 using RaftMQ.Simulation.Traces;
@@ -34,9 +35,6 @@ internal sealed partial class SimulatedNode
             case ReplicaEndReason.ClusterAbandoned:
                 StartOver("it abandons its cluster", damage: null);
                 break;
-            case ReplicaEndReason.VersionRefused:
-                OnVersionRefused(Program.Understands.Validate(end.ClusterVersion)!);
-                break;
             default:
                 RecordReturn();
                 ShutDown("stopped");
@@ -45,20 +43,14 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// The program refuses a version that it found in its folder or got from a peer.
+    /// The program refuses the version of its folder. The operator installs the newer program.
     /// </summary>
-    public void OnVersionRefused(string reason)
+    private void OnVersionRefused(string reason)
     {
-        Program.OnVersionRefused(reason);
-        if (IsRunning)
-        {
-            ShutDown(reason);
-        }
-        else
-        {
-            _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Refused, text: reason);
-            ScheduleRestart(powerIsLost: false);
-        }
+        Program.RecordRefusal(reason);
+        Program.Install(Upgrades.Newer);
+        _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Refused, text: reason);
+        ScheduleRestart(powerIsLost: false);
     }
 
     /// <summary>A disk thread cannot continue.</summary>

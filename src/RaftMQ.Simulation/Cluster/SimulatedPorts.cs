@@ -138,6 +138,16 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             // No folder is ever restored from a backup here.
             cluster.Findings.Report("I20", $"node {_node.Id} has lost data that it had confirmed: {happened}");
         }
+        else if (happened is VersionRefused refused)
+        {
+            OnVersionRefused(refused.Reason);
+        }
+    }
+
+    private void OnVersionRefused(string reason)
+    {
+        _node.Program.RecordRefusal(reason);
+        _node.Program.ScheduleUpgrade();
     }
 
     private void Observe(ReplicaInput input)
@@ -164,8 +174,13 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             case AsideRemovedInput:
                 cluster.Situations.Count(Situation.DamagedNodeHealed);
                 break;
-            case SnapshotPieceFailedInput:
+            case SnapshotPieceFailedInput failed:
                 ReceivesSnapshot = false;
+                if (failed.Reason.Contains("this program understands", StringComparison.Ordinal))
+                {
+                    OnVersionRefused(failed.Reason);
+                }
+
                 break;
             case ApplyEntriesLoadedInput loaded:
                 Trace(TraceKind.Loaded, (long)loaded.First.Value, loaded.Entries.Length);

@@ -41,8 +41,8 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
     }
 
     /// <summary>
-    /// A peer refused a connection because the program is too old. An operator reads that in the
-    /// log and upgrades the node.
+    /// The program is too old for a connection, an entry or a snapshot. An operator reads that in
+    /// the log and upgrades the node.
     /// </summary>
     public void ScheduleUpgrade()
     {
@@ -57,18 +57,13 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
         }
     }
 
-    /// <summary>
-    /// The program refuses a version that it found in its folder or got from a peer. The operator
-    /// installs the newer program.
-    /// </summary>
-    public void OnVersionRefused(string reason)
+    /// <summary>The program refuses a version in its folder or from a peer.</summary>
+    public void RecordRefusal(string reason)
     {
         cluster.Situations.Count(Situation.VersionRefused);
         if (Understands == Upgrades.Newer)
         {
             cluster.Findings.Report("I24", $"node {node.Id} refuses a version that its program understands: {reason}");
         }
-
-        Install(Upgrades.Newer);
     }
 }

@@ -166,9 +166,7 @@ public enum Situation
     /// <summary>A leader raised the version of the cluster.</summary>
     VersionRaised,
 
-    /// <summary>
-    /// A node found a version of the cluster that its program does not support, and ended.
-    /// </summary>
+    /// <summary>A node found a version of the cluster that its program does not support.</summary>
     VersionRefused,
 
     /// <summary>
