@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
+using RaftMQ.Node.Connections;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp;
@@ -45,7 +46,13 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
     }
 
     /// <summary>Applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
-    public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => _shares.Handshakes.Count(next);
+    public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
+    {
+        using UnfinishedHandshakes.Entry counted = _shares.Handshakes.Add(
+            () => connection.Abort(new ConnectionAbortedException("too many clients have not logged in")));
+        connection.Features.Set(counted);
+        await next(connection);
+    };
 
     /// <summary>Serves one client until it has gone. One too many is closed at once.</summary>
     public override async Task OnConnectedAsync(ConnectionContext connection)

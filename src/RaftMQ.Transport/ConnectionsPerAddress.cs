@@ -1,5 +1,5 @@
 using System.Net;
-using System.Net.Sockets;
+using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Transport;
 
@@ -11,8 +11,6 @@ namespace RaftMQ.Transport;
 /// <param name="max">The most connections of one address at a time.</param>
 public sealed class ConnectionsPerAddress(int max)
 {
-    private const int NetworkBytes = 8;
-
     private readonly Dictionary<IPAddress, int> _counts = [];
 
     /// <summary>The most connections of one address at a time.</summary>
@@ -59,19 +57,8 @@ public sealed class ConnectionsPerAddress(int max)
             return null;
         }
 
-        address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        if (IPAddress.IsLoopback(address))
-        {
-            return null;
-        }
-
-        if (address.AddressFamily == AddressFamily.InterNetwork)
-        {
-            return address;
-        }
-
-        byte[] bytes = address.GetAddressBytes();
-        bytes.AsSpan(NetworkBytes).Clear();
-        return new IPAddress(bytes);
+        // The network of ::1 is not a loopback address.
+        IPAddress network = RemoteNetwork.Of(address);
+        return IPAddress.IsLoopback(address) || IPAddress.IsLoopback(network) ? null : network;
     }
 }

@@ -238,7 +238,7 @@ public sealed class PeerNetwork : IPeerNetwork
 
     private void Serve(Socket socket)
     {
-        if (_running is not { } running || !running.Acceptor.MayAccept(socket))
+        if (_running is not { } running)
         {
             socket.Dispose();
             return;

@@ -40,8 +40,8 @@ public sealed record PeerNetworkOptions
     public long MaxQueuedBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The largest number of accepted connections that have not completed the handshake. Further
-    /// ones are closed at once. Default 64.
+    /// The largest number of accepted connections that have not completed the handshake. The oldest
+    /// is closed for a new one. Default 64.
     /// </summary>
     public int MaxHalfOpenConnections { get; init; } = 64;
 

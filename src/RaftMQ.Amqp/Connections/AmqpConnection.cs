@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -126,7 +127,7 @@ internal sealed class AmqpConnection : IDisposable
         await handshake.RunAsync();
         _shares.Connections.Add(_session.Caller.Login);
         _login = new LoginWatch(_session, _shares.Access);
-        _shares.Handshakes.Remove(_client);
+        _client.Features.Get<UnfinishedHandshakes.Entry>()?.Dispose();
         _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
         SetDeadline(_session.HasEnded ? _options.LeaveMs : Timeout.Infinite);
         _listed = new ListedClient(_session, handshake, _client);

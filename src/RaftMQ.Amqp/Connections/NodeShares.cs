@@ -1,4 +1,5 @@
 using RaftMQ.Broker.Security;
+using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Amqp.Connections;
 
@@ -13,7 +14,7 @@ internal sealed class NodeShares(AmqpOptions options, AccessControl access)
 
     public UnfinishedBytes Unfinished { get; } = new(options.MaxUnfinishedBytes);
 
-    public UnfinishedHandshakes Handshakes { get; } = new(options.MaxHandshakes);
+    public UnfinishedHandshakes Handshakes { get; } = new(() => options.MaxHandshakes);
 
     public CountPerUser Connections { get; } =
         new("connections", "security.maxConnectionsPerUser", access.Options.MaxConnectionsPerUser);

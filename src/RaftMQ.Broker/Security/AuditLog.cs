@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
+using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
@@ -13,16 +14,21 @@ public sealed partial class AuditLog
     public const string Category = "RaftMQ.Audit";
 
     private const int LongestText = 4_000;
+    private const int RefusalsPerSecond = 20;
 
     private readonly ILogger _logger;
     private readonly IQueueService _queues;
 
     /// <summary>Two limits, so that a flood of strangers does not hide attacks on users.</summary>
-    private readonly LineLimit _ofStrangers;
-    private readonly LineLimit _ofUsers;
+    private readonly LogLimiter _ofStrangers;
+    private readonly LogLimiter _ofUsers;
 
-    internal AuditLog(ILogger logger, IQueueService queues, TimeProvider clock) =>
-        (_logger, _queues, _ofStrangers, _ofUsers) = (logger, queues, new LineLimit(clock), new LineLimit(clock));
+    internal AuditLog(ILogger logger, IQueueService queues, TimeProvider clock)
+    {
+        (_logger, _queues) = (logger, queues);
+        _ofStrangers = new LogLimiter(RefusalsPerSecond, TimeSpan.FromSeconds(1), clock);
+        _ofUsers = new LogLimiter(RefusalsPerSecond, TimeSpan.FromSeconds(1), clock);
+    }
 
     /// <summary>Records a request that is no operation on the queues.</summary>
     /// <param name="caller">Its client.</param>
@@ -38,7 +44,7 @@ public sealed partial class AuditLog
     /// <param name="problem">What it was told.</param>
     public void RecordRefusal(string? user, IPAddress address, Problem problem)
     {
-        if ((user is null ? _ofStrangers : _ofUsers).TryTake(out long omitted))
+        if ((user is null ? _ofStrangers : _ofUsers).MayLog(out int omitted))
         {
             (string name, string detail) = (OneLine(user ?? "(unknown)"), OneLine(problem.What ?? ""));
             LogRefusal(_logger, name, address, problem.Reason.Token, detail, omitted);
@@ -91,5 +97,5 @@ public sealed partial class AuditLog
         Level = LogLevel.Warning, EventName = "Refusal",
         Message = "audit: {User} from {Address} is refused: {Code}: {Detail} ({Omitted} earlier refusals not logged)")]
     private static partial void LogRefusal(
-        ILogger logger, string user, IPAddress address, string code, string detail, long omitted);
+        ILogger logger, string user, IPAddress address, string code, string detail, int omitted);
 }

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using RaftMQ.Contracts;
+using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Broker.Security;
 
@@ -13,7 +13,6 @@ namespace RaftMQ.Broker.Security;
 internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
     private const int MostEntries = 100_000;
-    private const int IPv6NetworkBytes = 8;
 
     private static readonly TimeSpan _window = TimeSpan.FromMinutes(1);
 
@@ -37,7 +36,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         lock (_gate)
         {
             TimeSpan rest = UpdateWindow();
-            if (ReachedLimit(NetworkOf(address), user) is var (setting, limit))
+            if (ReachedLimit(RemoteNetwork.Of(address), user) is var (setting, limit))
             {
                 throw new ProblemException(new Problem(Reason.TooManyFailedLogins, $"{limit} in a minute (security.{setting})")
                 {
@@ -62,7 +61,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             Add(address, user, -1);
         }
 
-        (IPAddress, string) pair = (NetworkOf(address), user);
+        (IPAddress, string) pair = (RemoteNetwork.Of(address), user);
         if (!_succeeded.ContainsKey(pair) && _succeeded.TryAdd(pair, true) && _succeeded.Count > MostEntries)
         {
             _succeeded.Clear();
@@ -71,7 +70,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 
     private void Add(IPAddress address, string? user, int failures)
     {
-        IPAddress network = NetworkOf(address);
+        IPAddress network = RemoteNetwork.Of(address);
         lock (_gate)
         {
             UpdateWindow();
@@ -113,18 +112,5 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
 
         return _window - clock.GetElapsedTime(_windowBegan);
-    }
-
-    /// <summary>One IPv6 client can choose among all addresses of its /64 network.</summary>
-    public static IPAddress NetworkOf(IPAddress address)
-    {
-        if (address.AddressFamily != AddressFamily.InterNetworkV6)
-        {
-            return address;
-        }
-
-        byte[] bytes = address.GetAddressBytes();
-        bytes.AsSpan(IPv6NetworkBytes).Clear();
-        return new IPAddress(bytes);
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Threading.RateLimiting;
 using RaftMQ.Contracts;
+using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
 
@@ -72,7 +73,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private async Task VerifyInTurnAsync(
         IPAddress address, string name, User? user, string password, bool isCounted, CancellationToken cancellation)
     {
-        using RateLimitLease turn = await _turns.AcquireAsync(FailedLogins.NetworkOf(address), 1, cancellation);
+        using RateLimitLease turn = await _turns.AcquireAsync(RemoteNetwork.Of(address), 1, cancellation);
         if (!isCounted)
         {
             _failures.RequireNotBlocked(address, name);

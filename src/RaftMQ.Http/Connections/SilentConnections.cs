@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
+using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Http.Connections;
 
@@ -10,7 +11,7 @@ namespace RaftMQ.Http.Connections;
 /// <param name="max">The most at a time, as of now.</param>
 public sealed class SilentConnections(Func<int> max)
 {
-    private readonly LinkedList<ConnectionContext> _oldestFirst = new();
+    private readonly UnfinishedHandshakes _silent = new(max);
 
     /// <summary>Waits for bytes.</summary>
     /// <exception cref="OperationCanceledException">None came in time.</exception>
@@ -24,58 +25,17 @@ public sealed class SilentConnections(Func<int> max)
             return read;
         }
 
-        LinkedListNode<ConnectionContext> place = Add(connection);
-        try
-        {
-            return await input.ReadAsync(patience);
-        }
-        finally
-        {
-            Remove(place);
-        }
+        using UnfinishedHandshakes.Entry counted = Add(connection);
+        return await input.ReadAsync(patience);
     }
 
     /// <summary>Counts a connection as silent until <paramref name="serve"/> has ended.</summary>
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate serve)
     {
-        LinkedListNode<ConnectionContext> place = Add(connection);
-        try
-        {
-            await serve(connection);
-        }
-        finally
-        {
-            Remove(place);
-        }
+        using UnfinishedHandshakes.Entry counted = Add(connection);
+        await serve(connection);
     }
 
-    private LinkedListNode<ConnectionContext> Add(ConnectionContext connection)
-    {
-        ConnectionContext? oldest = null;
-        LinkedListNode<ConnectionContext> place;
-        lock (_oldestFirst)
-        {
-            if (_oldestFirst.Count >= max())
-            {
-                oldest = _oldestFirst.First!.Value;
-                _oldestFirst.RemoveFirst();
-            }
-
-            place = _oldestFirst.AddLast(connection);
-        }
-
-        oldest?.Abort(new ConnectionAbortedException("it has said nothing, and others wait"));
-        return place;
-    }
-
-    private void Remove(LinkedListNode<ConnectionContext> place)
-    {
-        lock (_oldestFirst)
-        {
-            if (place.List is not null)
-            {
-                _oldestFirst.Remove(place);
-            }
-        }
-    }
+    private UnfinishedHandshakes.Entry Add(ConnectionContext connection) =>
+        _silent.Add(() => connection.Abort(new ConnectionAbortedException("it has said nothing, and others wait")));
 }

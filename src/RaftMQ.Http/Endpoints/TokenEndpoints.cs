@@ -6,7 +6,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
-using RaftMQ.Http.Management;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
@@ -23,7 +23,7 @@ internal sealed class TokenEndpoints(HttpService service)
     private const long MostMs = 3_653 * DayMs;
     private const string Example = """{"user": "shop", "description": "the web shop", "expiresInMs": 86400000}""";
 
-    private readonly ManagementQueues _queues = new(service);
+    private readonly ClusterState _cluster = new(service);
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -69,7 +69,7 @@ internal sealed class TokenEndpoints(HttpService service)
         DateTimeOffset expiresAt =
             service.Access.Clock.GetUtcNow().AddMilliseconds(fields.Number("expiresInMs", 1, MostMs) ?? DefaultMs);
         (Token token, string text) = TokenText.Create(user, expiresAt, description);
-        OperationResult result = await _queues.ChangeUserAsync(context, new AddToken(token), user);
+        OperationResult result = await _cluster.ChangeUserAsync(context, new AddToken(token), user);
         context.Response.Headers.CacheControl = "no-store";
         JsonAnswer.Write(context.Response, StatusCodes.Status201Created, result.Index, writer =>
         {
@@ -82,7 +82,7 @@ internal sealed class TokenEndpoints(HttpService service)
     {
         QueryFields.Read(context.Request);
         string id = ExactPaths.NameOf(context, "id");
-        OperationResult result = await _queues.ChangeUserAsync(context, new DeleteToken(id), "");
+        OperationResult result = await _cluster.ChangeUserAsync(context, new DeleteToken(id), "");
         await JsonAnswer.SendAsync(context, result.Index, _ => { });
     }
 

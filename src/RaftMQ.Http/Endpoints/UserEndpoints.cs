@@ -4,7 +4,7 @@ using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
-using RaftMQ.Http.Management;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -20,7 +20,7 @@ internal sealed class UserEndpoints(HttpService service)
     private const string UserExample = """{"password": "…", "role": "monitor"}""";
     private const string PermissionExample = """{"configure": "^orders", "write": "^orders", "read": ".*"}""";
 
-    private readonly ManagementQueues _queues = new(service);
+    private readonly ClusterState _cluster = new(service);
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -49,7 +49,7 @@ internal sealed class UserEndpoints(HttpService service)
     private async Task ListAsync(HttpContext context)
     {
         QueryFields.Read(context.Request);
-        (Accounts accounts, Dictionary<uint, string> hosts) = await _queues.AccountsAsync(context);
+        (Accounts accounts, Dictionary<uint, string> hosts) = await _cluster.AccountsAsync(context);
         ILookup<string, Permission> permissions = accounts.Permissions.ToLookup(permission => permission.User);
         await JsonAnswer.SendAsync(context, 0, writer =>
         {
@@ -76,14 +76,14 @@ internal sealed class UserEndpoints(HttpService service)
                 ? await service.Access.HashAsync(Encoding.UTF8.GetString(password), context.RequestAborted)
                 : null,
         };
-        OperationResult result = await _queues.ChangeUserAsync(context, set, name);
+        OperationResult result = await _cluster.ChangeUserAsync(context, set, name);
         await AnswerAsync(context, name, result.Reply.Count > 0 ? StatusCodes.Status201Created : StatusCodes.Status200OK);
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
         string name = NameOf(context);
-        OperationResult result = await _queues.ChangeUserAsync(context, new DeleteUser(name), name);
+        OperationResult result = await _cluster.ChangeUserAsync(context, new DeleteUser(name), name);
         await JsonAnswer.SendAsync(context, result.Index, _ => { });
     }
 
@@ -93,7 +93,7 @@ internal sealed class UserEndpoints(HttpService service)
         JsonFields fields = await service.ReadJsonAsync(context.Request, PermissionExample, ["configure", "write", "read"]);
         var permission = new Permission(name, await HostAsync(context), Pattern("configure"), Pattern("write"), Pattern("read"));
         UserRules.RequirePatterns(permission);
-        await _queues.ChangeUserAsync(context, new SetPermission(permission), name);
+        await _cluster.ChangeUserAsync(context, new SetPermission(permission), name);
         await AnswerAsync(context, name, StatusCodes.Status200OK);
 
         string Pattern(string field) => Encoding.UTF8.GetString(fields.Text(field) ?? []);
@@ -102,20 +102,20 @@ internal sealed class UserEndpoints(HttpService service)
     private async Task DeletePermissionAsync(HttpContext context)
     {
         string name = NameOf(context);
-        await _queues.ChangeUserAsync(context, new DeletePermission(name, await HostAsync(context)), name);
+        await _cluster.ChangeUserAsync(context, new DeletePermission(name, await HostAsync(context)), name);
         await AnswerAsync(context, name, StatusCodes.Status200OK);
     }
 
     private async Task<uint> HostAsync(HttpContext context)
     {
         string name = ExactPaths.TextOf(context, VirtualHost.Parameter);
-        VirtualHostInfo? host = await _queues.ReadAsync(context, state => state.FindVirtualHost(Utf8Text.Of(name)));
+        VirtualHostInfo? host = await _cluster.ReadAsync(context, state => state.FindVirtualHost(Utf8Text.Of(name)));
         return host?.Number ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(name));
     }
 
     private async Task AnswerAsync(HttpContext context, string name, int status)
     {
-        (Accounts accounts, Dictionary<uint, string> hosts) = await _queues.AccountsAsync(context);
+        (Accounts accounts, Dictionary<uint, string> hosts) = await _cluster.AccountsAsync(context);
         User user = accounts.FindUser(name) ?? throw new ProblemException(Outcomes.NoSuchUser(name));
         JsonAnswer.Write(context.Response, status, 0, writer =>
             Write(writer, user, accounts.Permissions.Where(permission => permission.User == name), hosts));
@@ -143,8 +143,6 @@ internal sealed class UserEndpoints(HttpService service)
     private static string NameOf(HttpContext context)
     {
         QueryFields.Read(context.Request);
-        string name = ExactPaths.TextOf(context, "user");
-        UserRules.RequireName(name);
-        return name;
+        return ExactPaths.UserOf(context);
     }
 }

@@ -1,5 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -7,8 +8,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/bindings</c>, and the bindings of a queue or an exchange.</summary>
-/// <param name="queues">The queues.</param>
-internal sealed class BindingRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class BindingRoutes(ClusterState cluster)
 {
     private const string Between = "/bindings/{vhost}/e/{source}/{kind}/{target}";
 
@@ -18,7 +19,7 @@ internal sealed class BindingRoutes(ManagementQueues queues)
         routes.MapRead("/bindings/{vhost}", context => ListAsync(context, _ => true));
         routes.MapRead("/queues/{vhost}/{queue}/bindings", async context =>
         {
-            QueueName name = await QueueRoutes.NameAsync(queues, context);
+            QueueName name = await QueueRoutes.NameAsync(cluster, context);
             await ListAsync(context, binding => !binding.ToExchange && binding.Target.Bytes.Span.SequenceEqual(name.Utf8.Span));
         });
         routes.MapRead("/exchanges/{vhost}/{exchange}/bindings/source", context =>
@@ -39,7 +40,7 @@ internal sealed class BindingRoutes(ManagementQueues queues)
 
     /// <summary>Adds a binding.</summary>
     /// <returns>Whether it is new.</returns>
-    public static async Task<bool> AddAsync(ManagementQueues queues, HttpContext context, Bind bind)
+    public static async Task<bool> AddAsync(ClusterState cluster, HttpContext context, Bind bind)
     {
         if (bind.Arguments.Encoded.Length > Bind.MostArgumentBytes)
         {
@@ -47,7 +48,7 @@ internal sealed class BindingRoutes(ManagementQueues queues)
                 Problem.Of(Reason.BadValue, $"the arguments of a binding may have {Bind.MostArgumentBytes} bytes"));
         }
 
-        return (await queues.DoAsync(context, bind, bind.Target.ToString())).Reply.Count > 0;
+        return (await cluster.DoAsync(context, bind, bind.Target.ToString())).Reply.Count > 0;
     }
 
     /// <summary>Each queue is also bound to the default exchange by its name.</summary>
@@ -64,7 +65,7 @@ internal sealed class BindingRoutes(ManagementQueues queues)
     {
         "e" => true,
         "q" => false,
-        var kind => throw ManagementQueues.NotFound($"\"{kind}\" is neither e (for an exchange) nor q (for a queue)"),
+        var kind => throw ClusterState.NotFound($"\"{kind}\" is neither e (for an exchange) nor q (for a queue)"),
     };
 
     private static Func<BindingInfo, bool> FilterOf(HttpContext context)
@@ -77,8 +78,8 @@ internal sealed class BindingRoutes(ManagementQueues queues)
 
     private async Task ListAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
-        var hosts = (await queues.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        BindingInfo[] found = await queues.ReadAsync<BindingInfo[]>(
+        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
+        BindingInfo[] found = await cluster.ReadAsync<BindingInfo[]>(
             context, state => [.. All(state).Where(binding => hosts.ContainsKey(binding.VirtualHost) && isWanted(binding))]);
         await ManagementAnswer.SendAsync(
             context, found, binding => binding.Target.ToString(), binding => QueueJson.Of(binding, hosts[binding.VirtualHost]));
@@ -86,8 +87,8 @@ internal sealed class BindingRoutes(ManagementQueues queues)
 
     private async Task PostAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
-        ManagementFields fields = await queues.ReadBodyAsync(context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
         string key = fields.Text("routing_key") ?? "";
         string target = ExactPaths.TextOf(context, "target");
         var bind = new Bind(host.Number, ExchangeRoutes.NameOf(context, "source"), Utf8Text.Of(target), Utf8Text.Of(key))
@@ -95,7 +96,7 @@ internal sealed class BindingRoutes(ManagementQueues queues)
             ToExchange = IsToExchange(context),
             Arguments = fields.Table("arguments"),
         };
-        await AddAsync(queues, context, bind);
+        await AddAsync(cluster, context, bind);
         BindingInfo added = await FindAsync(context, binding => binding.RoutingKey == bind.RoutingKey
             && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span));
 
@@ -119,7 +120,7 @@ internal sealed class BindingRoutes(ManagementQueues queues)
             Arguments = binding.Arguments,
             Removes = true,
         };
-        await queues.DoAsync(context, remove, binding.Target.ToString());
+        await cluster.DoAsync(context, remove, binding.Target.ToString());
         ManagementAnswer.Done(context);
     }
 
@@ -133,10 +134,10 @@ internal sealed class BindingRoutes(ManagementQueues queues)
 
     private async Task<BindingInfo> FindAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
-        uint host = (await queues.HostAsync(context)).Number;
+        uint host = (await cluster.HostAsync(context)).Number;
         Func<BindingInfo, bool> isBetween = FilterOf(context);
-        return await queues.ReadAsync(context, state => All(state).FirstOrDefault(
+        return await cluster.ReadAsync(context, state => All(state).FirstOrDefault(
             binding => binding.VirtualHost == host && isBetween(binding) && isWanted(binding)))
-            ?? throw ManagementQueues.NotFound("no such binding");
+            ?? throw ClusterState.NotFound("no such binding");
     }
 }

@@ -1,24 +1,25 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary>The AMQP clients of this node, and their channels.</summary>
-/// <param name="queues">The queues.</param>
-internal sealed class ConnectionRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class ConnectionRoutes(ClusterState cluster)
 {
-    private readonly string _node = NodeRoutes.NameOf(queues.Service.Options.Node);
+    private readonly string _node = NodeRoutes.NameOf(cluster.Service.Options.Node);
 
-    private ClientDirectory Clients => queues.Service.Clients;
+    private ClientDirectory Clients => cluster.Service.Clients;
 
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/connections", context => ListAsync(context, Clients.All));
         routes.MapRead("/vhosts/{vhost}/connections", async context =>
         {
-            uint host = (await queues.HostAsync(context)).Number;
+            uint host = (await cluster.HostAsync(context)).Number;
             await ListAsync(context, Clients.All.Where(client => client.VirtualHost.Number == host));
         });
         routes.MapRead("/connections/{connection}", context =>
@@ -40,7 +41,7 @@ internal sealed class ConnectionRoutes(ManagementQueues queues)
     private IListedClient Find(HttpContext context)
     {
         string name = ExactPaths.TextOf(context, "connection");
-        return Clients.Find(name) ?? throw ManagementQueues.NotFound($"no connection '{name}' on this node");
+        return Clients.Find(name) ?? throw ClusterState.NotFound($"no connection '{name}' on this node");
     }
 
     private Task ListAsync(HttpContext context, IEnumerable<IListedClient> clients) =>

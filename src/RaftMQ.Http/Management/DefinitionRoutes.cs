@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Http.Connections;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -12,8 +13,8 @@ namespace RaftMQ.Http.Management;
 /// Virtual hosts, policies, queues, exchanges and bindings as one object, to take them to another
 /// cluster or from RabbitMQ.
 /// </summary>
-/// <param name="queues">The queues.</param>
-internal sealed class DefinitionRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class DefinitionRoutes(ClusterState cluster)
 {
     /// <summary>So many requests are under way at a time.</summary>
     private const int AtOnce = 100;
@@ -28,8 +29,8 @@ internal sealed class DefinitionRoutes(ManagementQueues queues)
 
     private async Task ExportAsync(HttpContext context)
     {
-        var hosts = (await queues.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        (Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) = await queues.ReadAsync(
+        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
+        (Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) = await cluster.ReadAsync(
             context, state => (
                 state.Policies().ToArray(), state.Queues().ToArray(), state.Exchanges().ToArray(), state.Bindings().ToArray()));
         bool isWhole = !context.Request.RouteValues.ContainsKey("vhost");
@@ -38,7 +39,7 @@ internal sealed class DefinitionRoutes(ManagementQueues queues)
         writer.WriteString("rabbit_version", NodeRoutes.RabbitMqVersion);
         writer.WriteString("rabbitmq_version", NodeRoutes.RabbitMqVersion);
         writer.WriteString("product_name", "RaftMQ");
-        writer.WriteString("product_version", queues.Service.Version);
+        writer.WriteString("product_version", cluster.Service.Version);
         if (isWhole)
         {
             await WriteAsync("users", []);
@@ -108,19 +109,19 @@ internal sealed class DefinitionRoutes(ManagementQueues queues)
     private async Task ImportAsync(HttpContext context)
     {
         string? only = context.Request.RouteValues.ContainsKey("vhost") ? ExactPaths.TextOf(context, "vhost") : null;
-        ManagementFields all = await queues.ReadBodyAsync(context, HttpLimits.MaxDefinitionTokens);
+        ManagementFields all = await ManagementFields.ReadAsync(cluster.Service, context, HttpLimits.MaxDefinitionTokens);
         await ForEachAsync(only is null ? all.List("vhosts") : [], host =>
-            queues.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(host.Required("name"))), host.Required("name")));
-        var hosts = (await queues.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))
+            cluster.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(host.Required("name"))), host.Required("name")));
+        var hosts = (await cluster.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))
             .ToDictionary(host => host.Name.ToString(), host => host.Number);
 
         await ForEachAsync(all.List("policies"), policy =>
-            PolicyRoutes.SetAsync(queues, context, HostOf(policy), policy.Required("name"), policy));
+            PolicyRoutes.SetAsync(cluster, context, HostOf(policy), policy.Required("name"), policy));
         await ForEachAsync(all.List("queues"), queue => QueueRoutes.DeclareAsync(
-            queues, context, new QueueName(Utf8Text.Of(queue.Required("name")).Bytes, HostOf(queue)), queue));
+            cluster, context, new QueueName(Utf8Text.Of(queue.Required("name")).Bytes, HostOf(queue)), queue));
         await ForEachAsync(all.List("exchanges"), exchange => ExchangeRoutes.DeclareAsync(
-            queues, context, HostOf(exchange), Utf8Text.Of(exchange.Required("name")), exchange));
-        await ForEachAsync(all.List("bindings"), binding => BindingRoutes.AddAsync(queues, context, new Bind(
+            cluster, context, HostOf(exchange), Utf8Text.Of(exchange.Required("name")), exchange));
+        await ForEachAsync(all.List("bindings"), binding => BindingRoutes.AddAsync(cluster, context, new Bind(
             HostOf(binding), Utf8Text.Of(binding.Required("source")), Utf8Text.Of(binding.Required("destination")),
             Utf8Text.Of(binding.Text("routing_key") ?? ""))
         {
@@ -132,7 +133,7 @@ internal sealed class DefinitionRoutes(ManagementQueues queues)
         uint HostOf(ManagementFields item)
         {
             string name = only ?? item.Text("vhost") ?? "/";
-            return hosts.TryGetValue(name, out uint number) ? number : throw ManagementQueues.NotFound($"no vhost '{name}'");
+            return hosts.TryGetValue(name, out uint number) ? number : throw ClusterState.NotFound($"no vhost '{name}'");
         }
     }
 

@@ -1,4 +1,5 @@
 using RaftMQ.Broker;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -6,8 +7,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/exchanges</c></summary>
-/// <param name="queues">The queues.</param>
-internal sealed class ExchangeRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class ExchangeRoutes(ClusterState cluster)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -28,7 +29,7 @@ internal sealed class ExchangeRoutes(ManagementQueues queues)
     /// <summary>Creates the exchange that an object describes, or confirms its settings.</summary>
     /// <returns>Whether it is new.</returns>
     public static async Task<bool> DeclareAsync(
-        ManagementQueues queues, HttpContext context, uint host, Utf8Text name, ManagementFields fields)
+        ClusterState cluster, HttpContext context, uint host, Utf8Text name, ManagementFields fields)
     {
         ExchangeSettings settings = ExchangeArguments.Read(fields.Text("type") ?? "direct", fields.Table("arguments")) with
         {
@@ -37,7 +38,7 @@ internal sealed class ExchangeRoutes(ManagementQueues queues)
             Durable = fields.OptionalFlag("durable"),
         };
         var declare = new DeclareExchange(host, name, settings);
-        return (await queues.DoWithExchangeAsync(context, declare, name.ToString())).Reply.Count > 0;
+        return (await cluster.DoWithExchangeAsync(context, declare, name.ToString())).Reply.Count > 0;
     }
 
     /// <summary>The default exchange of a virtual host.</summary>
@@ -45,8 +46,8 @@ internal sealed class ExchangeRoutes(ManagementQueues queues)
 
     private async Task ListAsync(HttpContext context)
     {
-        var hosts = (await queues.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        ExchangeInfo[] all = await queues.ReadAsync<ExchangeInfo[]>(
+        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
+        ExchangeInfo[] all = await cluster.ReadAsync<ExchangeInfo[]>(
             context, state => [.. state.Exchanges().Where(exchange => hosts.ContainsKey(exchange.VirtualHost))]);
         await ManagementAnswer.SendAsync(
             context,
@@ -58,27 +59,27 @@ internal sealed class ExchangeRoutes(ManagementQueues queues)
 
     private async Task GetAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
         Utf8Text name = NameOf(context);
         ExchangeInfo info = name.IsEmpty ? Default(host.Number)
-            : await queues.ReadAsync(context, state => state.FindExchange(host.Number, name))
-                ?? throw ManagementQueues.NotFound($"no exchange '{name}'");
+            : await cluster.ReadAsync(context, state => state.FindExchange(host.Number, name))
+                ?? throw ClusterState.NotFound($"no exchange '{name}'");
         ManagementAnswer.Write(context, ListQuery.Read(context.Request).Select(QueueJson.Of(info, host.Name.ToString())));
     }
 
     private async Task PutAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
-        ManagementFields fields = await queues.ReadBodyAsync(context);
-        ManagementAnswer.Done(context, await DeclareAsync(queues, context, host.Number, NameOf(context), fields));
+        VirtualHostInfo host = await cluster.HostAsync(context);
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        ManagementAnswer.Done(context, await DeclareAsync(cluster, context, host.Number, NameOf(context), fields));
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
         Utf8Text name = NameOf(context);
         var delete = new DeleteExchange(host.Number, name) { IfUnused = context.Request.Query["if-unused"] == "true" };
-        await queues.DoWithExchangeAsync(context, delete, name.ToString());
+        await cluster.DoWithExchangeAsync(context, delete, name.ToString());
         ManagementAnswer.Done(context);
     }
 }

@@ -1,3 +1,5 @@
+using RaftMQ.Http.Requests;
+
 namespace RaftMQ.Http.Management;
 
 /// <summary>
@@ -13,18 +15,18 @@ internal static class ManagementApi
     public static void Map(IEndpointRouteBuilder routes, HttpService service)
     {
         RouteGroupBuilder api = routes.MapGroup(Prefix);
-        var queues = new ManagementQueues(service);
-        new NodeRoutes(queues).Map(api);
-        new VirtualHostRoutes(queues).Map(api);
-        new UserRoutes(queues).Map(api);
-        new PermissionRoutes(queues).Map(api);
-        new QueueRoutes(queues).Map(api);
-        new MessageRoutes(queues).Map(api);
-        new ExchangeRoutes(queues).Map(api);
-        new BindingRoutes(queues).Map(api);
-        new PolicyRoutes(queues).Map(api);
-        new ConnectionRoutes(queues).Map(api);
-        new DefinitionRoutes(queues).Map(api);
+        var cluster = new ClusterState(service);
+        new NodeRoutes(cluster).Map(api);
+        new VirtualHostRoutes(cluster).Map(api);
+        new UserRoutes(cluster).Map(api);
+        new PermissionRoutes(cluster).Map(api);
+        new QueueRoutes(cluster).Map(api);
+        new MessageRoutes(cluster).Map(api);
+        new ExchangeRoutes(cluster).Map(api);
+        new BindingRoutes(cluster).Map(api);
+        new PolicyRoutes(cluster).Map(api);
+        new ConnectionRoutes(cluster).Map(api);
+        new DefinitionRoutes(cluster).Map(api);
         api.Map("/{**path}", ManagementFrame.AnswerNotFound);
     }
 }

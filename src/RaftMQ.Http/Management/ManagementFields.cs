@@ -1,6 +1,9 @@
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
+using RaftMQ.Http.Fields;
+using RaftMQ.Http.Requests;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Management;
@@ -12,6 +15,23 @@ namespace RaftMQ.Http.Management;
 /// <param name="json">The object; an undefined one has no fields.</param>
 internal readonly struct ManagementFields(JsonElement json)
 {
+    private const string Example = "{}";
+
+    /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
+    public static async Task<ManagementFields> ReadAsync(
+        HttpService service, HttpContext context, int maxTokens = HttpLimits.MaxJsonTokens)
+    {
+        using RequestBody body = await service.Bodies.ReadAsync(context.Request, HttpLimits.MaxBodyBytes(service.Limits));
+        if (body.Bytes.IsEmpty)
+        {
+            return default;
+        }
+
+        var fields = new ManagementFields(BoundedJson.Parse(body.Bytes, Example, maxTokens));
+        BoundedJson.RequireUnicode(body.Bytes, Example);
+        return fields;
+    }
+
     /// <summary>A text, or null if it is missing.</summary>
     /// <exception cref="ProblemException">It is something else.</exception>
     public string? Text(string name) => Find(name) is not { } value ? null

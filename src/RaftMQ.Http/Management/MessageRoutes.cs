@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
@@ -13,8 +14,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Http.Management;
 
 /// <summary>Publishes a message, and gets some to look at them.</summary>
-/// <param name="queues">The queues.</param>
-internal sealed class MessageRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class MessageRoutes(ClusterState cluster)
 {
     private const int MostMessages = 100;
     private const int MostBytes = 4 * 1024 * 1024;
@@ -30,9 +31,9 @@ internal sealed class MessageRoutes(ManagementQueues queues)
 
     private async Task PublishAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
         Utf8Text exchange = ExchangeRoutes.NameOf(context);
-        ManagementFields fields = await queues.ReadBodyAsync(context);
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
         MessageProperties properties = MessagePropertiesJson.Read(fields.Object("properties"));
         if (properties.UserId is { } named && context.Caller().Login.User is var user && named != user)
         {
@@ -46,14 +47,14 @@ internal sealed class MessageRoutes(ManagementQueues queues)
             Properties = properties.Encode(),
         };
         Publish publish = PropertyRules.Apply(new Publish(content) { VirtualHost = host.Number }, properties);
-        OperationResult result = await queues.DoWithExchangeAsync(context, publish, exchange.ToString());
+        OperationResult result = await cluster.DoWithExchangeAsync(context, publish, exchange.ToString());
         ManagementAnswer.Write(context, new JsonObject { ["routed"] = result.Reply.Count > 0 });
     }
 
     private async Task GetAsync(HttpContext context)
     {
-        QueueName name = await QueueRoutes.NameAsync(queues, context);
-        ManagementFields fields = await queues.ReadBodyAsync(context);
+        QueueName name = await QueueRoutes.NameAsync(cluster, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
         SettleOutcome outcome = (fields.Text("ackmode") ?? "ack_requeue_true") switch
         {
             "ack_requeue_true" => SettleOutcome.Release,
@@ -68,17 +69,17 @@ internal sealed class MessageRoutes(ManagementQueues queues)
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Text("encoding") == "base64";
         var take = new Take(name, count, LeaseMs) { MaxBytes = MostBytes };
-        OperationResult taken = await queues.DoAsync(context, take, name.ToString());
+        OperationResult taken = await cluster.DoAsync(context, take, name.ToString());
         JsonArray answer;
         try
         {
-            long left = await queues.ReadAsync(context, state => state.FindQueue(name)?.Ready ?? 0);
+            long left = await cluster.ReadAsync(context, state => state.FindQueue(name)?.Ready ?? 0);
             left += taken.Messages.Count;
             answer = [.. taken.Messages.Select(message => Describe(message, --left, isBase64, truncate))];
         }
         finally
         {
-            queues.Service.Queues.Release(taken);
+            cluster.Service.Queues.Release(taken);
         }
 
         if (taken.Messages.Count > 0)
@@ -88,7 +89,7 @@ internal sealed class MessageRoutes(ManagementQueues queues)
             {
                 DelayMs = outcome == SettleOutcome.Fail ? 0 : null,
             };
-            await queues.DoAsync(context, settle, name.ToString());
+            await cluster.DoAsync(context, settle, name.ToString());
         }
 
         ManagementAnswer.Write(context, answer);

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Reports;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -9,8 +10,8 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Management;
 
 /// <summary>The cluster, its nodes, and health checks.</summary>
-/// <param name="queues">The queues.</param>
-internal sealed class NodeRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class NodeRoutes(ClusterState cluster)
 {
     /// <summary>
     /// The version of RabbitMQ whose API this is. Clients ask for it to know what they may use.
@@ -37,7 +38,7 @@ internal sealed class NodeRoutes(ManagementQueues queues)
         "federation-links", "shovels",
     ];
 
-    private HttpService Service => queues.Service;
+    private HttpService Service => cluster.Service;
 
     /// <summary>The name of a node.</summary>
     public static string NameOf(NodeId node) => $"raftmq@{node}";
@@ -53,7 +54,7 @@ internal sealed class NodeRoutes(ManagementQueues queues)
             [.. _features.Select(name => new JsonObject { ["name"] = name, ["state"] = "enabled", ["stability"] = "stable" })])));
         routes.MapRead("/aliveness-test/{vhost}", async context =>
         {
-            await queues.HostAsync(context);
+            await cluster.HostAsync(context);
             await CheckHealth(context);
         });
         routes.MapRead("/healthchecks/node", CheckHealth);
@@ -110,12 +111,12 @@ internal sealed class NodeRoutes(ManagementQueues queues)
             : Answer(context, new JsonObject { ["status"] = "ok" });
     }
 
-    private string ClusterName() => Service.Queues.Status.Cluster is { IsSet: true } cluster ? cluster.ToString() : "";
+    private string ClusterName() => Service.Queues.Status.Cluster is { IsSet: true } id ? id.ToString() : "";
 
     private async Task OverviewAsync(HttpContext context)
     {
-        HashSet<uint> hosts = [.. (await queues.HostsAsync(context)).Select(host => host.Number)];
-        (QueueInfo[] all, int exchanges) = await queues.ReadAsync(context, state => (
+        HashSet<uint> hosts = [.. (await cluster.HostsAsync(context)).Select(host => host.Number)];
+        (QueueInfo[] all, int exchanges) = await cluster.ReadAsync(context, state => (
             state.Queues().Where(queue => hosts.Contains(queue.Name.VirtualHost)).ToArray(),
             state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
         long ready = all.Sum(queue => queue.Ready + queue.Isolated);
@@ -167,7 +168,7 @@ internal sealed class NodeRoutes(ManagementQueues queues)
     {
         string name = ExactPaths.TextOf(context, "node");
         JsonObject node = Nodes().FirstOrDefault(node => (string)node["name"]! == name)
-            ?? throw ManagementQueues.NotFound($"no node '{name}'; GET /api/nodes lists them");
+            ?? throw ClusterState.NotFound($"no node '{name}'; GET /api/nodes lists them");
         return Answer(context, node);
     }
 

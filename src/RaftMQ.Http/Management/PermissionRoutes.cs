@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
@@ -8,8 +9,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/permissions</c>: what users may do in virtual hosts.</summary>
-/// <param name="queues">The queues.</param>
-internal sealed class PermissionRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class PermissionRoutes(ClusterState cluster)
 {
     private const string OfOneUser = "/permissions/{vhost}/{user}";
     private const string AllNames = ".*";
@@ -23,7 +24,7 @@ internal sealed class PermissionRoutes(ManagementQueues queues)
         }
 
         routes.MapRead(OfOneUser, async context => ManagementAnswer.Write(
-            context, (await FindAsync(context)).FirstOrDefault() ?? throw ManagementQueues.NotFound("no such permission")));
+            context, (await FindAsync(context)).FirstOrDefault() ?? throw ClusterState.NotFound("no such permission")));
         routes.MapPut(OfOneUser, PutAsync);
         routes.MapDelete(OfOneUser, DeleteAsync);
     }
@@ -33,15 +34,15 @@ internal sealed class PermissionRoutes(ManagementQueues queues)
     /// </summary>
     private async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
-        HashSet<uint> wanted = [.. (await queues.HostsAsync(context)).Select(host => host.Number)];
-        (Accounts accounts, Dictionary<uint, string> hosts) = await queues.AccountsAsync(context);
+        HashSet<uint> wanted = [.. (await cluster.HostsAsync(context)).Select(host => host.Number)];
+        (Accounts accounts, Dictionary<uint, string> hosts) = await cluster.AccountsAsync(context);
         string? user = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user") : null;
         if (user is not null && accounts.FindUser(user) is null && !IsGuest(user))
         {
             throw new ProblemException(Outcomes.NoSuchUser(user));
         }
 
-        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => queues.HasGuest)
+        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => cluster.HasGuest)
             .Select(host => new Permission(Login.Guest.User, host, AllNames, AllNames, AllNames));
         return accounts.Permissions.Concat(ofGuest)
             .Where(permission => wanted.Contains(permission.VirtualHost) && (user is null || permission.User == user))
@@ -57,8 +58,8 @@ internal sealed class PermissionRoutes(ManagementQueues queues)
 
     private async Task PutAsync(HttpContext context)
     {
-        uint host = (await queues.HostAsync(context)).Number;
-        ManagementFields fields = await queues.ReadBodyAsync(context);
+        uint host = (await cluster.HostAsync(context)).Number;
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
         var permission = new Permission(
             ExactPaths.TextOf(context, "user"), host, fields.Required("configure"), fields.Required("write"),
             fields.Required("read"));
@@ -70,17 +71,17 @@ internal sealed class PermissionRoutes(ManagementQueues queues)
         }
 
         UserRules.RequirePatterns(permission);
-        string name = UserRoutes.NameOf(context);
-        bool isNew = (await queues.ChangeUserAsync(context, new SetPermission(permission), name)).Reply.Count > 0;
+        string name = ExactPaths.UserOf(context);
+        bool isNew = (await cluster.ChangeUserAsync(context, new SetPermission(permission), name)).Reply.Count > 0;
         ManagementAnswer.Done(context, isNew);
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
-        string name = UserRoutes.NameOf(context);
-        await queues.ChangeUserAsync(context, new DeletePermission(name, (await queues.HostAsync(context)).Number), name);
+        string name = ExactPaths.UserOf(context);
+        await cluster.ChangeUserAsync(context, new DeletePermission(name, (await cluster.HostAsync(context)).Number), name);
         ManagementAnswer.Done(context);
     }
 
-    private bool IsGuest(string user) => queues.HasGuest && user == Login.Guest.User;
+    private bool IsGuest(string user) => cluster.HasGuest && user == Login.Guest.User;
 }

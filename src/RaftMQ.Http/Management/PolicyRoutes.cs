@@ -1,5 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -8,8 +9,8 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/policies</c></summary>
-/// <param name="queues">The queues.</param>
-internal sealed class PolicyRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class PolicyRoutes(ClusterState cluster)
 {
     private static readonly string[] _known =
     [
@@ -35,7 +36,7 @@ internal sealed class PolicyRoutes(ManagementQueues queues)
     }
 
     /// <summary>Creates or replaces the policy that an object describes.</summary>
-    public static Task SetAsync(ManagementQueues queues, HttpContext context, uint host, string name, ManagementFields fields)
+    public static Task SetAsync(ClusterState cluster, HttpContext context, uint host, string name, ManagementFields fields)
     {
         ManagementFields definition = fields.Object("definition");
         if (definition.Names().FirstOrDefault(key => !_known.Contains(key) && !_ignored.Contains(key)) is { } unknown)
@@ -55,13 +56,13 @@ internal sealed class PolicyRoutes(ManagementQueues queues)
         var policy = new Policy(
             host, Utf8Text.Of(name), Utf8Text.Of(PolicyPattern.FromRegex(fields.Required("pattern"))),
             (int)Math.Clamp(fields.Number("priority") ?? 0, 0, Policy.MaxPriority), SettingChanges.To(settings));
-        return queues.DoAsync(context, new SetPolicy(policy), name);
+        return cluster.DoAsync(context, new SetPolicy(policy), name);
     }
 
     private async Task ListAsync(HttpContext context)
     {
-        var hosts = (await queues.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        Policy[] found = await queues.ReadAsync<Policy[]>(
+        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
+        Policy[] found = await cluster.ReadAsync<Policy[]>(
             context, state => [.. state.Policies().Where(policy => hosts.ContainsKey(policy.VirtualHost))]);
         await ManagementAnswer.SendAsync(
             context, found, policy => policy.Name.ToString(), policy => QueueJson.Of(policy, hosts[policy.VirtualHost]));
@@ -69,27 +70,27 @@ internal sealed class PolicyRoutes(ManagementQueues queues)
 
     private async Task GetAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
         var name = Utf8Text.Of(ExactPaths.TextOf(context, "policy"));
-        Policy policy = await queues.ReadAsync(
+        Policy policy = await cluster.ReadAsync(
             context, state => state.Policies().FirstOrDefault(policy => policy.VirtualHost == host.Number && policy.Name == name))
-            ?? throw ManagementQueues.NotFound($"no policy '{name}'");
+            ?? throw ClusterState.NotFound($"no policy '{name}'");
         ManagementAnswer.Write(context, QueueJson.Of(policy, host.Name.ToString()));
     }
 
     private async Task PutAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
-        ManagementFields fields = await queues.ReadBodyAsync(context);
-        await SetAsync(queues, context, host.Number, ExactPaths.TextOf(context, "policy"), fields);
+        VirtualHostInfo host = await cluster.HostAsync(context);
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        await SetAsync(cluster, context, host.Number, ExactPaths.TextOf(context, "policy"), fields);
         ManagementAnswer.Done(context, isNew: true);
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
         string name = ExactPaths.TextOf(context, "policy");
-        await queues.DoAsync(context, new DeletePolicy(host.Number, Utf8Text.Of(name)), name);
+        await cluster.DoAsync(context, new DeletePolicy(host.Number, Utf8Text.Of(name)), name);
         ManagementAnswer.Done(context);
     }
 }

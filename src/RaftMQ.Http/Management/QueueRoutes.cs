@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -8,10 +9,10 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/queues</c></summary>
-/// <param name="queues">The queues.</param>
-internal sealed class QueueRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class QueueRoutes(ClusterState cluster)
 {
-    private readonly string _node = NodeRoutes.NameOf(queues.Service.Options.Node);
+    private readonly string _node = NodeRoutes.NameOf(cluster.Service.Options.Node);
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -24,31 +25,31 @@ internal sealed class QueueRoutes(ManagementQueues queues)
     }
 
     /// <summary>The queue in the path.</summary>
-    public static async Task<QueueName> NameAsync(ManagementQueues queues, HttpContext context) =>
-        new(Utf8Text.Of(ExactPaths.TextOf(context, "queue")).Bytes, (await queues.HostAsync(context)).Number);
+    public static async Task<QueueName> NameAsync(ClusterState cluster, HttpContext context) =>
+        new(Utf8Text.Of(ExactPaths.TextOf(context, "queue")).Bytes, (await cluster.HostAsync(context)).Number);
 
     /// <summary>Creates the queue that an object describes, or confirms its settings.</summary>
     /// <returns>Whether it is new.</returns>
     public static async Task<bool> DeclareAsync(
-        ManagementQueues queues, HttpContext context, QueueName name, ManagementFields fields)
+        ClusterState cluster, HttpContext context, QueueName name, ManagementFields fields)
     {
         QueueSettings settings = QueueArguments.ReadDeclaration(fields.Table("arguments")) with
         {
             AutoDelete = fields.Flag("auto_delete"),
             Durable = fields.OptionalFlag("durable"),
         };
-        return (await queues.DoAsync(context, new DeclareQueue(name, settings), name.ToString())).Reply.Count > 0;
+        return (await cluster.DoAsync(context, new DeclareQueue(name, settings), name.ToString())).Reply.Count > 0;
     }
 
     /// <summary>Deletes the messages of a queue that nobody holds.</summary>
     private async Task PurgeAsync(HttpContext context)
     {
-        QueueName name = await NameAsync(queues, context);
+        QueueName name = await NameAsync(cluster, context);
         RequestResult last = default;
         do
         {
             var purge = new PurgeQueue(name) { Number = last.Number, Below = last.ContinueBelow };
-            last = (await queues.DoAsync(context, purge, name.ToString())).Reply;
+            last = (await cluster.DoAsync(context, purge, name.ToString())).Reply;
         }
         while (last.ContinueBelow != 0);
         ManagementAnswer.Done(context);
@@ -56,8 +57,8 @@ internal sealed class QueueRoutes(ManagementQueues queues)
 
     private async Task ListAsync(HttpContext context)
     {
-        var hosts = (await queues.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        QueueInfo[] all = await queues.ReadAsync<QueueInfo[]>(
+        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
+        QueueInfo[] all = await cluster.ReadAsync<QueueInfo[]>(
             context, state => [.. state.Queues().Where(queue => hosts.ContainsKey(queue.Name.VirtualHost))]);
         await ManagementAnswer.SendAsync(
             context,
@@ -69,28 +70,29 @@ internal sealed class QueueRoutes(ManagementQueues queues)
 
     private async Task GetAsync(HttpContext context)
     {
-        QueueName name = await NameAsync(queues, context);
-        QueueInfo info = await queues.ReadAsync(context, state => state.FindQueue(name))
-            ?? throw ManagementQueues.NotFound($"no queue '{name}'");
+        QueueName name = await NameAsync(cluster, context);
+        QueueInfo info = await cluster.ReadAsync(context, state => state.FindQueue(name))
+            ?? throw ClusterState.NotFound($"no queue '{name}'");
         JsonObject answer = QueueJson.Of(info, ExactPaths.TextOf(context, "vhost"), _node);
         ManagementAnswer.Write(context, ListQuery.Read(context.Request).Select(answer));
     }
 
     private async Task PutAsync(HttpContext context)
     {
-        QueueName name = await NameAsync(queues, context);
-        ManagementAnswer.Done(context, await DeclareAsync(queues, context, name, await queues.ReadBodyAsync(context)));
+        QueueName name = await NameAsync(cluster, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        ManagementAnswer.Done(context, await DeclareAsync(cluster, context, name, fields));
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
-        QueueName name = await NameAsync(queues, context);
+        QueueName name = await NameAsync(cluster, context);
         var delete = new DeleteQueue(name)
         {
             IfEmpty = context.Request.Query["if-empty"] == "true",
             IfUnused = context.Request.Query["if-unused"] == "true",
         };
-        await queues.DoAsync(context, delete, name.ToString());
+        await cluster.DoAsync(context, delete, name.ToString());
         ManagementAnswer.Done(context);
     }
 }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
@@ -9,8 +10,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/users</c>. RabbitMQ has tags where we have a role.</summary>
-/// <param name="queues">The queues.</param>
-internal sealed class UserRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class UserRoutes(ClusterState cluster)
 {
     /// <summary>The tag of each role, in the order of their numbers.</summary>
     private static readonly string[] _tags = ["management", "monitoring", "operator", "administrator"];
@@ -30,19 +31,10 @@ internal sealed class UserRoutes(ManagementQueues queues)
         routes.MapDelete("/users/{user}", DeleteAsync);
     }
 
-    /// <summary>The stored user that the path names.</summary>
-    /// <exception cref="ProblemException">No stored user can have this name.</exception>
-    public static string NameOf(HttpContext context)
-    {
-        string name = ExactPaths.TextOf(context, "user");
-        UserRules.RequireName(name);
-        return name;
-    }
-
     private async Task<IEnumerable<User>> AllAsync(HttpContext context)
     {
-        Accounts accounts = await queues.Service.Access.ReadAccountsAsync(context.RequestAborted);
-        return queues.HasGuest ? accounts.Users.Append(new User(Login.Guest.User, UserRole.Admin, "")) : accounts.Users;
+        Accounts accounts = await cluster.Service.Access.ReadAccountsAsync(context.RequestAborted);
+        return cluster.HasGuest ? accounts.Users.Append(new User(Login.Guest.User, UserRole.Admin, "")) : accounts.Users;
     }
 
     private async Task GetAsync(HttpContext context)
@@ -54,23 +46,23 @@ internal sealed class UserRoutes(ManagementQueues queues)
 
     private async Task PutAsync(HttpContext context)
     {
-        string name = NameOf(context);
-        ManagementFields fields = await queues.ReadBodyAsync(context);
+        string name = ExactPaths.UserOf(context);
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
         string? hash = fields.Text("password_hash");
         string? password = fields.Text("password") ?? (hash is null or "" ? hash : throw new ProblemException(Problem.Of(
             Reason.BadValue, "the password hashes of RabbitMQ are too weak to be accepted", "send the field password")));
         var set = new SetUser(name)
         {
             Role = fields.Words("tags")?.Select(RoleOf).DefaultIfEmpty().Max(),
-            PasswordHash = password is null ? null : await queues.Service.Access.HashAsync(password, context.RequestAborted),
+            PasswordHash = password is null ? null : await cluster.Service.Access.HashAsync(password, context.RequestAborted),
         };
-        ManagementAnswer.Done(context, isNew: (await queues.ChangeUserAsync(context, set, name)).Reply.Count > 0);
+        ManagementAnswer.Done(context, isNew: (await cluster.ChangeUserAsync(context, set, name)).Reply.Count > 0);
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
-        string name = NameOf(context);
-        await queues.ChangeUserAsync(context, new DeleteUser(name), name);
+        string name = ExactPaths.UserOf(context);
+        await cluster.ChangeUserAsync(context, new DeleteUser(name), name);
         ManagementAnswer.Done(context);
     }
 

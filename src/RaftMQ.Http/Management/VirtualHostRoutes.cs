@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -7,8 +8,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/vhosts</c>.</summary>
-/// <param name="queues">The queues.</param>
-internal sealed class VirtualHostRoutes(ManagementQueues queues)
+/// <param name="cluster">The replicated state.</param>
+internal sealed class VirtualHostRoutes(ClusterState cluster)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -27,36 +28,36 @@ internal sealed class VirtualHostRoutes(ManagementQueues queues)
     };
 
     private async Task ListAsync(HttpContext context) =>
-        await ManagementAnswer.SendAsync(context, await queues.HostsAsync(context), host => host.Name.ToString(), Describe);
+        await ManagementAnswer.SendAsync(context, await cluster.HostsAsync(context), host => host.Name.ToString(), Describe);
 
     private async Task GetAsync(HttpContext context) =>
-        ManagementAnswer.Write(context, Describe(await queues.HostAsync(context)));
+        ManagementAnswer.Write(context, Describe(await cluster.HostAsync(context)));
 
     private async Task PutAsync(HttpContext context)
     {
         string name = ExactPaths.TextOf(context, "vhost");
-        bool isNew = (await queues.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(name)), name)).Reply.Count > 0;
+        bool isNew = (await cluster.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(name)), name)).Reply.Count > 0;
         ManagementAnswer.Done(context, isNew);
     }
 
     /// <summary>Deletes a virtual host with its queues, as RabbitMQ does.</summary>
     private async Task DeleteAsync(HttpContext context)
     {
-        VirtualHostInfo host = await queues.HostAsync(context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
         if (host.Number == 0)
         {
             throw new ProblemException(Problem.Of(
                 Contracts.Reason.BadValue, "the vhost / cannot be deleted", "delete its queues and exchanges one by one"));
         }
 
-        QueueName[] names = await queues.ReadAsync<QueueName[]>(
+        QueueName[] names = await cluster.ReadAsync<QueueName[]>(
             context, state => [.. state.QueueNames().Where(name => name.VirtualHost == host.Number)]);
         foreach (QueueName name in names)
         {
-            await queues.DoAsync(context, new DeleteQueue(name), name.ToString());
+            await cluster.DoAsync(context, new DeleteQueue(name), name.ToString());
         }
 
-        await queues.DoAsync(context, new DeleteVirtualHost(host.Name), host.Name.ToString());
+        await cluster.DoAsync(context, new DeleteVirtualHost(host.Name), host.Name.ToString());
         ManagementAnswer.Done(context);
     }
 }

@@ -19,7 +19,7 @@ namespace RaftMQ.Http.Routing;
 internal sealed class AccessCheck(HttpService service)
 {
     private readonly ConcurrentDictionary<RouteEndpoint, Requirement> _requirements = [];
-    private readonly ManagementQueues _management = new(service);
+    private readonly ClusterState _cluster = new(service);
 
     /// <summary>Requires that each route has a row.</summary>
     /// <exception cref="InvalidOperationException">One has none.</exception>
@@ -86,7 +86,7 @@ internal sealed class AccessCheck(HttpService service)
         Caller caller = context.Caller();
         if (requirement.OrVirtualHost && !(caller.Role >= role))
         {
-            uint host = IsManagement(context) ? (await _management.HostAsync(context)).Number : VirtualHost.NumberOf(context);
+            uint host = IsManagement(context) ? (await _cluster.HostAsync(context)).Number : VirtualHost.NumberOf(context);
             await caller.RequireVirtualHostAsync(host, context.RequestAborted);
         }
         else

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 
 namespace RaftMQ.Http.Routing;
 
@@ -51,6 +52,15 @@ internal static partial class ExactPaths
     {
         var encoded = (string)context.Request.RouteValues[parameter]!;
         return encoded == Empty ? "" : Decode(encoded);
+    }
+
+    /// <summary>The stored user that the path names.</summary>
+    /// <exception cref="ProblemException">No stored user can have this name.</exception>
+    public static string UserOf(HttpContext context)
+    {
+        string name = TextOf(context, "user");
+        UserRules.RequireName(name);
+        return name;
     }
 
     private static string Decode(string encoded)

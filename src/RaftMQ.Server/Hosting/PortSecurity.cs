@@ -1,8 +1,8 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using RaftMQ.Node.Connections;
 using RaftMQ.Server.Security;
 using RaftMQ.Transport;
-using RaftMQ.Transport.Links;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using RaftMQ.Broker.Security;
-using RaftMQ.Transport.Links;
+using RaftMQ.Node.Connections;
 using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Server.Security;

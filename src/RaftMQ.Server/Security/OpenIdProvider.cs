@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Authentication.JwtBearer;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using RaftMQ.Broker.Security;
+using RaftMQ.Node.Connections;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Transport.Links;
 
 namespace RaftMQ.Server.Security;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.Sockets;
 using RaftMQ.Consensus;
+using RaftMQ.Node.Connections;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Transport.Codec;
 using RaftMQ.Transport.Handshakes;
@@ -18,19 +18,7 @@ internal sealed class Acceptor(LinkContext context)
     private readonly LogLimiter _limiter = new();
     private readonly HashSet<(NodeId Node, RefusalReason Reason)> _loggedRefusals = [];
     private readonly ConnectionsPerAddress _handshakesPerAddress = new(context.Options.MaxHalfOpenConnectionsPerAddress);
-    private int _handshakes;
-
-    /// <summary>Whether another connection may begin its handshake. Logs it if not.</summary>
-    public bool MayAccept(Socket socket)
-    {
-        bool mayAccept = Volatile.Read(ref _handshakes) < context.Options.MaxHalfOpenConnections;
-        if (!mayAccept)
-        {
-            LogTooManyHandshakes(PeerConnection.AddressOf(socket));
-        }
-
-        return mayAccept;
-    }
+    private readonly UnfinishedHandshakes _handshakes = new(() => context.Options.MaxHalfOpenConnections);
 
     /// <summary>
     /// Serves an accepted connection until it ends. Errors of the other node never cause an
@@ -72,12 +60,7 @@ internal sealed class Acceptor(LinkContext context)
 
         try
         {
-            if (Interlocked.Increment(ref _handshakes) > context.Options.MaxHalfOpenConnections)
-            {
-                LogTooManyHandshakes(connection.Remote);
-                return null;
-            }
-
+            using UnfinishedHandshakes.Entry counted = _handshakes.Add(() => CloseForNewer(connection));
             if (await connection.AuthenticateAsync(isServer: true).ConfigureAwait(false) is { } problem)
             {
                 LogInvalidConnection(connection.Remote, problem);
@@ -88,7 +71,6 @@ internal sealed class Acceptor(LinkContext context)
         }
         finally
         {
-            Interlocked.Decrement(ref _handshakes);
             _handshakesPerAddress.Remove(remote);
         }
     }
@@ -265,9 +247,13 @@ internal sealed class Acceptor(LinkContext context)
         }
     }
 
-    private void LogTooManyHandshakes(string remote) =>
-        LogInvalidConnection(
-            remote, $"{context.Options.MaxHalfOpenConnections} other connections have not completed the handshake");
+    private void CloseForNewer(PeerConnection connection)
+    {
+        string reason = $"it is the oldest of {context.Options.MaxHalfOpenConnections} connections that have not completed "
+            + "the handshake, and another one has come";
+        LogInvalidConnection(connection.Remote, reason);
+        connection.Close(reason);
+    }
 
     private void LogInvalidConnection(string remote, string reason)
     {

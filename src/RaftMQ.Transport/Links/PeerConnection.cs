@@ -193,20 +193,6 @@ internal sealed class PeerConnection : IDisposable
         _closing.Dispose();
     }
 
-    /// <summary>The address of the other end, for log lines.</summary>
-    public static string AddressOf(Socket socket)
-    {
-        try
-        {
-            return Describe(socket.RemoteEndPoint);
-        }
-        catch (SocketException)
-        {
-            // The connection has already ended.
-            return UnknownAddress;
-        }
-    }
-
     /// <summary>Whether an exception only means that the connection has ended.</summary>
     public static bool IsEnd(Exception exception) =>
         exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException

@@ -121,7 +121,7 @@ public sealed class InvalidInput
     }
 
     [Fact]
-    public async Task The_number_of_connections_in_the_handshake_is_limited()
+    public async Task Connections_in_the_handshake_are_limited_and_silent_ones_give_way_to_a_node()
     {
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
         await using TestNode node = TestNode.Start(One, ports, options => options with { MaxHalfOpenConnections = 3 });
@@ -136,11 +136,13 @@ public sealed class InvalidInput
         Task<bool>[] closed = [.. connections.Select(connection => connection.IsClosedAsync())];
         Task<bool> first = await Task.WhenAny(closed);
         (await first).ShouldBeTrue();
-        await node.Log.UntilLine("3 other connections have not completed the handshake");
+        await node.Log.UntilLine("the oldest of 3 connections that have not completed the handshake");
         closed.Count(task => task.IsCompleted).ShouldBe(1);
 
-        connections.First(connection => !closed[connections.IndexOf(connection)].IsCompleted).Dispose();
-        using RawPeer welcome = await UntilWelcomeAsync(ports[1]);
+        using RawPeer peer = await RawPeer.ConnectAsync(ports[1]);
+        await peer.SendAsync(Frames.Hello(Two, One.Server));
+        (await peer.ReadAnswerAsync()).Type.ShouldBe(FrameType.Welcome);
+        (await await Task.WhenAny(closed.Where(task => task != first))).ShouldBeTrue();
         connections.ForEach(connection => connection.Dispose());
     }
 
@@ -188,25 +190,6 @@ public sealed class InvalidInput
 
         node.Log.Lines.ShouldNotContain(line => line.StartsWith("Critical"));
         using RawPeer peer = await RawPeer.HandshakeAsync(ports[1], Two, One.Server);
-    }
-
-    private static async Task<RawPeer> UntilWelcomeAsync(int port)
-    {
-        while (true)
-        {
-            RawPeer peer = await RawPeer.ConnectAsync(port);
-            try
-            {
-                await peer.SendAsync(Frames.Hello(Two, One.Server));
-                (await peer.ReadAnswerAsync()).Type.ShouldBe(FrameType.Welcome);
-                return peer;
-            }
-            catch (IOException)
-            {
-                // The closed connection still counts.
-                peer.Dispose();
-            }
-        }
     }
 
     private static byte[] Start()

@@ -1,9 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-using RaftMQ.Http.Fields;
-using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -11,17 +8,15 @@ using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Http.Management;
+namespace RaftMQ.Http.Requests;
 
 /// <summary>
-/// The queues as the management API and the routes of users use them. A request that cannot be
-/// carried out ends with a <see cref="ProblemException"/>.
+/// Reads and changes the replicated state for a request: queues, virtual hosts, users and tokens.
+/// What cannot be carried out ends with a <see cref="ProblemException"/>.
 /// </summary>
 /// <param name="service">The node.</param>
-internal sealed class ManagementQueues(HttpService service)
+internal sealed class ClusterState(HttpService service)
 {
-    private const string Example = "{}";
-
     public HttpService Service => service;
 
     /// <summary>Whether the guest may log in on this node, from wherever.</summary>
@@ -30,7 +25,7 @@ internal sealed class ManagementQueues(HttpService service)
     /// <summary>The problem of something that does not exist.</summary>
     public static ProblemException NotFound(string what) => new(Problem.Of(Reason.NotFound, what));
 
-    /// <summary>Reads the queues.</summary>
+    /// <summary>Reads the state.</summary>
     public async Task<TValue> ReadAsync<TValue>(HttpContext context, Func<QueueEngine, TValue> read)
     {
         ReadResult<TValue> result = await service.Queues.ReadAsync(read, context.RequestAborted);
@@ -95,20 +90,6 @@ internal sealed class ManagementQueues(HttpService service)
         VirtualHostInfo[] hosts = context.Request.RouteValues.ContainsKey("vhost") ? [await HostAsync(context)]
             : await ReadAsync<VirtualHostInfo[]>(context, queues => [.. queues.VirtualHosts()]);
         return [.. hosts.Where(host => context.Caller().MaySee(host.Number))];
-    }
-
-    /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
-    public async Task<ManagementFields> ReadBodyAsync(HttpContext context, int maxTokens = HttpLimits.MaxJsonTokens)
-    {
-        using RequestBody body = await service.Bodies.ReadAsync(context.Request, HttpLimits.MaxBodyBytes(service.Limits));
-        if (body.Bytes.IsEmpty)
-        {
-            return default;
-        }
-
-        var fields = new ManagementFields(BoundedJson.Parse(body.Bytes, Example, maxTokens));
-        BoundedJson.RequireUnicode(body.Bytes, Example);
-        return fields;
     }
 
     /// <summary>The encoding checks the limits of all fields.</summary>

@@ -1,0 +1,31 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace RaftMQ.Node.Connections;
+
+/// <summary>Which addresses count as one in the limits for each address.</summary>
+public static class RemoteNetwork
+{
+    private const int IPv6NetworkBytes = 8;
+
+    /// <summary>
+    /// An IPv4 address itself, or the first 64 bits of an IPv6 address. One machine can choose
+    /// among all addresses of such a network.
+    /// </summary>
+    public static IPAddress Of(IPAddress address)
+    {
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            return address;
+        }
+
+        if (address.IsIPv4MappedToIPv6)
+        {
+            return address.MapToIPv4();
+        }
+
+        byte[] bytes = address.GetAddressBytes();
+        bytes.AsSpan(IPv6NetworkBytes).Clear();
+        return new IPAddress(bytes);
+    }
+}
