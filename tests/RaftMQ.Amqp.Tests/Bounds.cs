@@ -64,6 +64,33 @@ public sealed class Bounds
         await client.WhenClosedAsync();
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10)]
+    [InlineData(1_500)]
+    public async Task A_client_that_does_not_complete_a_publish_is_disconnected(int contentBytes)
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(limits: options => options with { PublishMs = 100 });
+        using var idle = new RawConnection(cluster);
+        using var slow = new RawConnection(cluster);
+        var content = new FrameWriter();
+        content.Content(1, default, new byte[2_000], 1_000);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.ConfirmSelect, (byte)0);
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        await idle.SendAsync((byte[])[.. frames.Written.Span, .. content.Written.Span]);
+        await idle.ReadAsync(AmqpMethod.BasicAck);
+
+        await slow.SendAsync((byte[])[.. frames.Written.Span, .. content.Written.Span[..contentBytes]]);
+
+        ReadOnlyMemory<byte> close = (await slow.ReadAsync(AmqpMethod.ConnectionClose)).Arguments;
+        BinaryPrimitives.ReadUInt16BigEndian(close.Span).ShouldBe((ushort)501);
+        frames.Clear();
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
+        await idle.SendAsync(frames.Written);
+        (await idle.ReadAsync(AmqpMethod.ChannelOpenOk, AmqpMethod.ConnectionClose)).Method.ShouldBe(AmqpMethod.ChannelOpenOk);
+    }
+
     [Fact]
     public async Task Silence_closes_a_connection_but_not_while_the_node_waits_for_the_cluster()
     {

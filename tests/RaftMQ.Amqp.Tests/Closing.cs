@@ -63,6 +63,36 @@ public sealed class Closing
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_node_that_stops_waits_a_limited_time_for_pending_confirms(bool isStoredInTime)
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(
+            limits: options => options with { LastConfirmsMs = isStoredInTime ? 60_000 : 50 });
+        var pause = new TaskCompletionSource();
+        cluster.Queues.Pause = pause.Task;
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.ConfirmSelect, (byte)0);
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "one"u8, 131_072);
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.ConfirmSelectOk);
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+
+        await cluster.StopListeningAsync(1, TimeSpan.Zero);
+        if (isStoredInTime)
+        {
+            pause.SetResult();
+            (await client.ReadAsync(AmqpMethod.BasicAck, AmqpMethod.ConnectionClose)).Method.ShouldBe(AmqpMethod.BasicAck);
+        }
+
+        (await client.ReadAsync(AmqpMethod.BasicAck, AmqpMethod.ConnectionClose)).Method.ShouldBe(AmqpMethod.ConnectionClose);
+        pause.TrySetResult();
+    }
+
     [Fact]
     public async Task Both_sides_may_close_a_channel_at_the_same_time()
     {

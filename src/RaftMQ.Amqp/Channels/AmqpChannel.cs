@@ -59,6 +59,12 @@ internal sealed class AmqpChannel
     /// <summary>Whether we have told the client that the channel is closed.</summary>
     public bool IsClosing => _isClosing;
 
+    /// <inheritdoc cref="Confirms.ArePending"/>
+    public bool HasPendingConfirms => _confirms.ArePending;
+
+    /// <inheritdoc cref="Publisher.CountTick"/>
+    public int CountPublishTick() => _hasEnded ? 0 : _publisher.CountTick();
+
     /// <summary>Sends a method.</summary>
     public void Reply(AmqpMethod method, Action<FrameWriter>? arguments = null) =>
         Session.Outbox.Send(FrameWriter.Method(Number, method, arguments));

@@ -30,15 +30,23 @@ internal sealed class Confirms(AmqpChannel channel)
     private int _underWay;
     private TaskCompletionSource? _idle;
 
+    /// <summary>The numbers of messages so far. Only one thread writes each.</summary>
+    private volatile int _added;
+    private volatile int _reported;
+
     public ClientSession Session => channel.Session;
 
     /// <summary>Whether the client wants to know that its messages are stored.</summary>
     public bool IsOn { get; set; }
 
+    /// <summary>Whether the result of a message is not reported yet. For any thread.</summary>
+    public bool ArePending => _reported != _added;
+
     /// <summary>Adds a message to those that are published next. Nothing of it is kept.</summary>
     /// <returns>Ends when there is space for more.</returns>
     public ValueTask PublishAsync(in Publish publish)
     {
+        _added++;
         bool isFull = _collected.Count == MostMessages
             || (_collected.Count > 0 && _collected.Bytes + publish.Content.EncodedBytes > MostBytes);
         ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
@@ -114,6 +122,7 @@ internal sealed class Confirms(AmqpChannel channel)
                     Confirm(ref confirmed);
                 }
 
+                _reported += next.Request.ListCount;
                 OnReported();
             }
         }

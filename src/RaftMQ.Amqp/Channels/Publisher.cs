@@ -34,10 +34,15 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
     private int _size;
     private int _received;
     private bool _isMandatory;
-    private FrameType _next = FrameType.Method;
+    private volatile FrameType _next = FrameType.Method;
+    private int _ticks;
 
     /// <summary>Whether the rest of a message must follow.</summary>
     public bool IsUnderWay => _next != FrameType.Method;
+
+    /// <summary>Counts a tick of a timer. Any thread may call it.</summary>
+    /// <returns>How many ticks the current message has been under way; 0 if none is.</returns>
+    public int CountTick() => IsUnderWay ? Interlocked.Increment(ref _ticks) : 0;
 
     /// <summary>basic.publish</summary>
     public void Begin(ref ArgumentReader arguments)
@@ -53,6 +58,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
             throw new AmqpException(ReplyCode.NotImplemented, "immediate=true");
         }
 
+        _ticks = 0;
         _next = FrameType.Header;
     }
 

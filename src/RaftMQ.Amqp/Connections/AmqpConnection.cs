@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
@@ -17,6 +19,8 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>One client, from its first byte to its last.</summary>
 internal sealed class AmqpConnection : IDisposable
 {
+    private const int ConfirmsPollMs = 5;
+
     private static readonly byte[] ProtocolHeader = [(byte)'A', (byte)'M', (byte)'Q', (byte)'P', 0, 0, 9, 1];
 
     private readonly IConsumerService _queues;
@@ -27,7 +31,9 @@ internal sealed class AmqpConnection : IDisposable
     private readonly Outbox _outbox = new();
     private readonly ClientSession _session;
     private readonly FrameReader _frames;
-    private readonly Dictionary<ushort, AmqpChannel> _channels = [];
+
+    /// <summary>Only the reader of the frames changes it. Timers read it.</summary>
+    private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
 
     /// <summary>Ends the connection of a client that takes too long to log in or to go.</summary>
     private readonly Timer _deadline;
@@ -42,6 +48,9 @@ internal sealed class AmqpConnection : IDisposable
 
     /// <summary>Whether the node closed the connection, and the client did nothing wrong.</summary>
     private bool _isClosedWithoutFault;
+
+    /// <summary>Ends when the node's <c>connection.close</c> is in the outbox.</summary>
+    private Task _closing = Task.CompletedTask;
 
     public AmqpConnection(
         IConsumerService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
@@ -135,6 +144,7 @@ internal sealed class AmqpConnection : IDisposable
         using var ended = new CancellationTokenSource();
         Task heartbeat = new Heartbeats(_frames, _outbox, () => Abort("the client was silent for two heartbeats"))
             .RunAsync(handshake.HeartbeatSeconds, ended.Token);
+        using var slowPublishes = new SlowPublishes(_frames, _session, _channels, _options.PublishMs);
         try
         {
             await _frames.RunAsync(HandleAsync, OnReadAsync);
@@ -197,7 +207,7 @@ internal sealed class AmqpConnection : IDisposable
 
         if (!await channel.HandleAsync(frame))
         {
-            _channels.Remove(frame.Channel);
+            _channels.TryRemove(frame.Channel, out _);
             _shares.Channels.Remove(_session.Caller.Login);
             _listed?.SetChannels(_channels.Keys);
         }
@@ -246,7 +256,7 @@ internal sealed class AmqpConnection : IDisposable
 
         _shares.Channels.Add(_session.Caller.Login);
         var channel = new AmqpChannel(frame.Channel, _session);
-        _channels.Add(frame.Channel, channel);
+        _channels[frame.Channel] = channel;
         _listed?.SetChannels(_channels.Keys);
         channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));
     }
@@ -289,6 +299,22 @@ internal sealed class AmqpConnection : IDisposable
 
         _isClosedWithoutFault = reason.Code is ReplyCode.ConnectionForced or ReplyCode.ResourceError;
         _session.HasEnded = true;
+        _closing = SendCloseAsync(reason, method);
+    }
+
+    /// <summary>
+    /// A client that is asked to leave first gets the confirms of what it has published. Otherwise
+    /// it would publish these messages again on another node.
+    /// </summary>
+    private async Task SendCloseAsync(AmqpException reason, AmqpMethod method)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (reason.Code == ReplyCode.ConnectionForced && _channels.Any(open => open.Value.HasPendingConfirms)
+            && Stopwatch.GetElapsedTime(began).TotalMilliseconds < _options.LastConfirmsMs)
+        {
+            await Task.Delay(ConfirmsPollMs);
+        }
+
         SetDeadline(_options.LeaveMs);
         _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionClose, writer =>
         {
@@ -301,6 +327,7 @@ internal sealed class AmqpConnection : IDisposable
     private async Task EndAsync(Task sending)
     {
         await Task.WhenAll(_channels.Values.Select(channel => channel.EndWithConnectionAsync()));
+        await _closing;
         bool wasTold = _session.HasEnded || _lastMethod == AmqpMethod.ConnectionClose;
         _session.HasEnded = true;
         bool isLost = _lastMethod == AmqpMethod.None && !_isClosedWithoutFault;

@@ -49,6 +49,18 @@ public sealed record AmqpOptions
     public int HandshakeMs { get; init; } = 10_000;
 
     /// <summary>
+    /// How long a client may take from <c>basic.publish</c> to the last frame of the message, in
+    /// milliseconds. Time in which the node waits for the cluster does not count.
+    /// </summary>
+    public int PublishMs { get; init; } = 120_000;
+
+    /// <summary>
+    /// How long <c>connection.close</c> with code 320 waits for pending confirms, in milliseconds.
+    /// A node that stops asks its clients to leave within 500 ms, and closes the sockets after 1 s.
+    /// </summary>
+    public int LastConfirmsMs { get; init; } = 400;
+
+    /// <summary>
     /// How long a client may take to go after the connection was closed, in milliseconds.
     /// </summary>
     public int LeaveMs { get; init; } = 3_000;

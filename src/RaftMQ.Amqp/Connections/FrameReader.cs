@@ -15,8 +15,11 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
     /// <summary>How often bytes have come. A client that is alive sends some.</summary>
     public int Reads => _reads;
 
-    /// <summary>Whether all frames are handled, so that the client has to send more.</summary>
-    public bool IsWaiting => _isWaiting;
+    /// <summary>
+    /// Whether the client has to send more, or to read its answers. While the node waits for the
+    /// cluster, it does not read the client.
+    /// </summary>
+    public bool WaitsForClient => _isWaiting || !session.Outbox.WhenSpaceAsync().IsCompleted;
 
     /// <summary>Handles frames until the client has gone or the handler says that it is
     /// enough.</summary>

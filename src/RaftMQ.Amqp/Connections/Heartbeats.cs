@@ -28,10 +28,7 @@ internal sealed class Heartbeats(FrameReader frames, Outbox outbox, Action abort
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
             outbox.Send(Heartbeat);
-
-            // While the node waits for the cluster, it does not read the heartbeats of the client.
-            bool waitsForClient = frames.IsWaiting || !outbox.WhenSpaceAsync().IsCompleted;
-            silent = waitsForClient && reads == frames.Reads ? silent + 1 : 0;
+            silent = frames.WaitsForClient && reads == frames.Reads ? silent + 1 : 0;
             reads = frames.Reads;
             if (silent > MostSilentTicks)
             {
