@@ -65,8 +65,7 @@ public sealed class TlsClusters
         (await load).ShouldAllBe(published => published > 10);
 
         // On a busy disk a copy may pause so long that a node warns of the unfinished files.
-        cluster.Outputs().Split('\n').Where(line => line.Contains("stay in force") && !line.Contains("; copy "))
-            .Where(line => !line.Contains("The process cannot access the file")).ShouldBeEmpty();
+        cluster.Outputs().Split('\n').Where(line => line.Contains("stay in force") && !line.Contains("; copy ")).ShouldBeEmpty();
 
         // The connections between the nodes are older than the change. A restart opens new ones.
         await cluster.StopAsync(2);

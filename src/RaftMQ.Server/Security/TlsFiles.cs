@@ -13,6 +13,9 @@ internal sealed record TlsFiles(string? Certificate, string? Key, string? Author
 
     private const int MaxFileBytes = 1024 * 1024;
 
+    /// <summary>.NET locks each file that it opens. These errors say that it could not.</summary>
+    private const int LockedOnLinux = 11, LockedOnMacOs = 35, LockedOnWindows = unchecked((int)0x80070020);
+
     /// <summary>Reads the three files.</summary>
     /// <exception cref="TlsFolderException">One cannot be read.</exception>
     public static TlsFiles Read(string folder) =>
@@ -36,6 +39,10 @@ internal sealed record TlsFiles(string? Certificate, string? Key, string? Author
         catch (UnauthorizedAccessException)
         {
             throw new TlsFolderException($"this user may not read {name}; change its owner (chown)");
+        }
+        catch (IOException locked) when (locked.HResult is LockedOnLinux or LockedOnMacOs or LockedOnWindows)
+        {
+            throw new TlsFolderException($"{name} is locked; try again when it is copied") { IsLocked = true };
         }
         catch (IOException failure)
         {

@@ -61,6 +61,11 @@ internal sealed partial class TlsFolder
                 LogRenewed(_logger, _path, _current.ExpiresAt.UtcDateTime, _current.Authorities.Certificates.Count);
             }
         }
+        catch (TlsFolderException copying) when (copying.IsLocked)
+        {
+            // The copy is still in progress.
+            _lastRead = _inForce;
+        }
         catch (TlsFolderException problem)
         {
             if (problem.Message != _loggedProblem)

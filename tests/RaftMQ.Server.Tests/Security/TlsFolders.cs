@@ -142,6 +142,23 @@ public sealed class TlsFolders : IDisposable
     }
 
     [Fact]
+    public void A_file_that_is_locked_while_it_is_copied_causes_no_warning()
+    {
+        _authority.WriteFolder(Folder, _authority.Node());
+        TlsFolder folder = Load();
+        _authority.WriteFolder(Folder, _authority.Node());
+
+        using (File.Open(Path.Combine(Folder, "tls.key"), FileMode.Open, FileAccess.Write, FileShare.None))
+        {
+            Poll(folder);
+        }
+
+        _log.All.ShouldBeEmpty();
+        Poll(folder);
+        _log.All.ShouldHaveSingleItem().ShouldStartWith("Information");
+    }
+
+    [Fact]
     public void The_last_30_days_have_one_warning_each()
     {
         _authority.WriteFolder(Folder, _authority.Node(days: 31));
