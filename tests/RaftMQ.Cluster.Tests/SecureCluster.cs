@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json.Nodes;
 using RaftMQ.Server.Tests.Security;
 
 namespace RaftMQ.Cluster.Tests;
@@ -60,8 +59,9 @@ internal sealed class SecureCluster : IDisposable
         var cluster = new SecureCluster(nodes, initialMembers ?? nodes, environment);
         try
         {
-            string output = await cluster.SecureAsync(["init", "--json", .. cluster.Serve.Nodes.Select(each => $"n{each.Id}")]);
-            cluster.AdminPassword = (string)JsonNode.Parse(output)!["password"]!;
+            string password = Path.Combine(cluster._folder, "password");
+            await cluster.SecureAsync(["init", "--password-file", password, .. cluster.Serve.Nodes.Select(n => $"n{n.Id}")]);
+            cluster.AdminPassword = File.ReadAllText(password).TrimEnd();
             cluster.Serve.Nodes.ToList().ForEach(node => cluster.CopyCertificates(node.Id));
             cluster.ReloadClient();
             Enumerable.Range(1, initialMembers ?? nodes).ToList().ForEach(id => cluster.Serve.Start(id));

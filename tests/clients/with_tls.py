@@ -51,7 +51,7 @@ def works_with_pika(credentials, folder):
 
 def create_certificates():
     run(*RAFTMQ, "secure", "client", "admin")
-    run(*RAFTMQ, "secure", "init", "localhost", "--secrets", "foreign")
+    run(*RAFTMQ, "secure", "init", "localhost", "--secrets", "foreign", "--password-file", "foreign/password")
     run(*RAFTMQ, "secure", "client", "admin", "--secrets", "foreign")
     os.mkdir("expired")
     os.link("secrets/clients/admin/tls.key", "expired/tls.key")
@@ -79,7 +79,9 @@ HTTP_PORT, PEER_PORT, AMQP_PORT = free_port(), free_port(), free_port()
 URL = f"https://127.0.0.1:{HTTP_PORT}"
 with tempfile.TemporaryDirectory() as temporary:
     os.chdir(temporary)
-    admin_password = json.loads(run(*RAFTMQ, "secure", "init", "localhost", "--json"))["password"]
+    run(*RAFTMQ, "secure", "init", "localhost", "--password-file", "password")
+    with open("password") as file:
+        admin_password = file.read().strip()
     create_certificates()
     with open("node.json", "w") as file:
         member = {"id": 1, "client": f"127.0.0.1:{HTTP_PORT}", "peer": f"127.0.0.1:{PEER_PORT}"}

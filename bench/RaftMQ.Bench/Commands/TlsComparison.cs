@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using System.Text.Json.Nodes;
 using RaftMQ.Bench.Clusters;
 using RaftMQ.Bench.Load;
 using RaftMQ.Bench.Reports;
@@ -43,14 +42,15 @@ internal sealed class TlsComparison(string server, int nodes, string folder)
     /// <returns>The password of the administrator.</returns>
     private string CreateSecrets(string secrets)
     {
+        string file = Path.Combine(secrets, "password");
         using Process init = Process.Start(
-            new ProcessStartInfo("dotnet", [server, "secure", "init", "localhost", "--json", "--secrets", secrets])
+            new ProcessStartInfo("dotnet", [server, "secure", "init", "localhost", "--password-file", file, "--secrets", secrets])
             {
                 RedirectStandardOutput = true,
             })!;
-        string output = init.StandardOutput.ReadToEnd();
+        init.StandardOutput.ReadToEnd();
         init.WaitForExit();
-        return init.ExitCode == 0 ? (string)JsonNode.Parse(output)!["password"]!
+        return init.ExitCode == 0 ? File.ReadAllText(file).TrimEnd()
             : throw new BenchFailedException("`raftmq secure init` has failed");
     }
 }

@@ -31,6 +31,7 @@ internal static class SecretFiles
         CreateFolder(folder);
         try
         {
+            Array.ForEach(files, file => File.Delete(Path.Combine(folder, file.Name + Unfinished)));
             Array.ForEach(files, file => WriteNew(Path.Combine(folder, file.Name + Unfinished), file.Text));
             foreach ((string name, _) in files)
             {
@@ -43,7 +44,8 @@ internal static class SecretFiles
         }
     }
 
-    private static void WriteNew(string path, string text)
+    /// <summary>Creates a file that must not exist.</summary>
+    public static void WriteNew(string path, string text)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
@@ -51,7 +53,6 @@ internal static class SecretFiles
             options.UnixCreateMode = OwnerFile;
         }
 
-        File.Delete(path);
         using var file = new FileStream(path, options);
         file.Write(Encoding.ASCII.GetBytes(text));
         file.Flush(flushToDisk: true);

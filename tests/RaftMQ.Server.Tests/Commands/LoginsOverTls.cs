@@ -50,7 +50,8 @@ public sealed class LoginsOverTls : NodeProcessTests
     private async Task<string> StartClusterAsync()
     {
         _secrets = Path.Combine(FileOf("").Folder, "secrets");
-        (_, string output, _) = await Shell.RunAsync("secure", "init", "localhost,127.0.0.1", "--secrets", _secrets, "--json");
+        string password = Path.Combine(_secrets, "password");
+        await Shell.RunAsync("secure", "init", "localhost,127.0.0.1", "--secrets", _secrets, "--password-file", password);
         string members = string.Join(',', _ports.Select((ports, index) =>
             $$"""{"id": {{index + 1}}, "client": "127.0.0.1:{{ports.Client}}", "peer": "127.0.0.1:{{ports.Peer}}"}"""));
         for (int node = 1; node <= _ports.Length; node++)
@@ -65,7 +66,7 @@ public sealed class LoginsOverTls : NodeProcessTests
             Stopwatch.GetElapsedTime(began).ShouldBeLessThan(TimeSpan.FromSeconds(60), listed.Error);
         }
 
-        return JsonElement.Parse(output).GetProperty("password").GetString()!;
+        return File.ReadAllText(password).TrimEnd();
     }
 
     private string UrlOf(int node) => $"https://localhost:{_ports[node - 1].Client}";
