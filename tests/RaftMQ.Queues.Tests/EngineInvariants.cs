@@ -8,13 +8,12 @@ namespace RaftMQ.Queues.Tests;
 
 /// <summary>
 /// The invariants Q1 to Q12 of the engine, checked after each entry. They are listed in the README
-/// of the engine.
+/// of the engine. Q7 and a part of Q8 are in <see cref="RequestInvariants"/>.
 /// </summary>
 internal sealed class EngineInvariants
 {
-    /// <summary>Hand-outs and failures of each message after the entry before.</summary>
-    private Dictionary<(uint Queue, ulong Position), (int HandOuts, int Failures)> _messages = [];
-    private readonly HashSet<uint> _severalActive = [];
+    /// <summary>The hand-outs of each message after the entry before.</summary>
+    private Dictionary<(uint Queue, ulong Position), int> _handOuts = [];
 
     /// <summary>The snapshot after the entry before.</summary>
     private byte[][]? _before;
@@ -74,7 +73,7 @@ internal sealed class EngineInvariants
             .ShouldBe((messages.Length, messages.Sum(message => message.Message.Length)), "Q3: totals are the sums");
     }
 
-    private void CheckQueue(Queue queue, EngineState state)
+    private static void CheckQueue(Queue queue, EngineState state)
     {
         StoredMessage[] messages = [.. queue.Messages.InOrder()];
         messages
@@ -105,7 +104,9 @@ internal sealed class EngineInvariants
                 "Q6: a message that was handed out alone is the only one of its consumer");
         }
 
-        CheckActive(queue, state);
+        (!queue.Settings.SingleActiveConsumer && queue.Messages.Ready > 0 && !queue.HasWork
+            && queue.Consumers.All().Any(id => state.Consumers.Find(id)!.IsFree))
+            .ShouldBeFalse("Q9: no ready message waits beside a free consumer");
         queue.Indexed.HasWork.ShouldBe(queue.HasWork, "Q9: a queue with work is known");
         long due = messages
             .Where(message => message.Holder != 0)
@@ -115,53 +116,30 @@ internal sealed class EngineInvariants
         queue.Indexed.DueMs.ShouldBeLessThanOrEqualTo(due, "Q10: the engine wakes up for the first deadline");
     }
 
-    private void CheckActive(Queue queue, EngineState state)
-    {
-        Consumer[] consumers = [.. queue.Consumers.All().Select(id => state.Consumers.Find(id)!)];
-        int active = consumers.Count(consumer => consumer.IsSubscribed && consumer.Held > 0);
-        if (!queue.Settings.SingleActiveConsumer)
-        {
-            // The setting may be changed while several consumers hold messages.
-            _severalActive.Add(queue.Number);
-            consumers
-                .Any(consumer => consumer.IsFree && queue.Messages.Ready > 0 && !queue.HasWork)
-                .ShouldBeFalse("Q9: no ready message waits beside a free consumer");
-        }
-        else if (active <= 1)
-        {
-            _severalActive.Remove(queue.Number);
-        }
-        else
-        {
-            _severalActive.ShouldContain(queue.Number, "Q7: only one consumer is active");
-        }
-    }
-
     private void CheckHandOuts(QueueEngine engine, EngineResults results)
     {
         if (!results.Requests.Any(result => result.IsDuplicate))
         {
             foreach (Delivery delivery in results.Deliveries)
             {
-                (int handOuts, int failures) = _messages.GetValueOrDefault((delivery.Queue, delivery.Position));
+                int handOuts = _handOuts.GetValueOrDefault((delivery.Queue, delivery.Position));
                 delivery.Message.HandOuts.ShouldBe(handOuts + 1, "Q8: each hand-out has the next number");
-                _messages[(delivery.Queue, delivery.Position)] = (handOuts + 1, failures);
+                _handOuts[(delivery.Queue, delivery.Position)] = handOuts + 1;
             }
         }
 
-        var now = new Dictionary<(uint, ulong), (int, int)>();
+        var now = new Dictionary<(uint, ulong), int>();
         foreach (Queue queue in engine.State.Queues.InOrder)
         {
             foreach (StoredMessage stored in queue.Messages.InOrder())
             {
-                (int handOuts, int failures) = _messages.GetValueOrDefault((queue.Number, stored.Position));
+                int handOuts = _handOuts.GetValueOrDefault((queue.Number, stored.Position));
                 stored.Message.HandOuts.ShouldBeGreaterThanOrEqualTo(handOuts, "Q8: hand-out numbers never fall");
-                (stored.Message.Failures >= failures || stored.Message.Failures == 0).ShouldBeTrue("Q8: failures fall only to 0");
-                now.Add((queue.Number, stored.Position), (stored.Message.HandOuts, stored.Message.Failures));
+                now.Add((queue.Number, stored.Position), stored.Message.HandOuts);
             }
         }
 
-        _messages = now;
+        _handOuts = now;
     }
 
     private static void CheckDeliveries(QueueEngine engine, EngineResults results)

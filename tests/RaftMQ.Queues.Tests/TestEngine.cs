@@ -15,6 +15,7 @@ internal sealed class TestEngine
     private readonly Dictionary<ulong, byte[]> _log = [];
     private readonly Dictionary<uint, ulong> _batches = [];
     private readonly EngineInvariants _invariants = new();
+    private readonly RequestInvariants _requestInvariants = new();
     private readonly EngineResults _twinResults = new();
     private QueueEngine _twin = new();
     private ulong _index;
@@ -86,6 +87,7 @@ internal sealed class TestEngine
         _twinResults.Published.ShouldBe(Results.Published);
         _twinResults.EndedConsumers.ShouldBe(Results.EndedConsumers);
         _twin = _invariants.AfterEntry(Engine, payload, Results, _twin);
+        _requestInvariants.AfterRequest(Engine.State);
     }
 
     public uint Declare(string queue, QueueSettings? settings = null, uint owner = 0)

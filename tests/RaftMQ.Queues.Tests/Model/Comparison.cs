@@ -16,6 +16,7 @@ internal sealed class Comparison
     private readonly QueueEngine _engine = new();
     private readonly QueueEngine _unpacked = new();
     private readonly EngineInvariants _invariants = new();
+    private readonly RequestInvariants _requestInvariants = new();
     private readonly EngineResults _results = new();
     private readonly BatchWriter _writer = new();
     private readonly EngineResults _otherResults = new();
@@ -189,6 +190,7 @@ internal sealed class Comparison
             _unpacked.Apply(
                 new CommittedEntry(++_unpackedIndex, NowMs, HistoryStep.Pack(_writer, [request], step.Run, number)),
                 _otherResults);
+            _requestInvariants.AfterRequest(_unpacked.State);
             requests.AddRange(_otherResults.Requests.Select(WithoutEntry));
             deliveries.AddRange(_otherResults.Deliveries.Select(ToModel));
             settled.AddRange(_otherResults.Settled);

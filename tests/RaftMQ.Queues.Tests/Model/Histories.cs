@@ -13,6 +13,19 @@ public sealed class Histories
     [Fact(Explicit = true)]
     public void The_engine_does_what_the_model_does_in_a_hundred_thousand_histories() => Compare(100_000);
 
+    /// <summary>One entry of these histories changes a value and changes it back.</summary>
+    [Theory]
+    [InlineData(6_507)]
+    [InlineData(30_857)]
+    public void The_invariants_hold_from_request_to_request(int seed)
+    {
+        var run = new HistoryRun(seed);
+
+        run.Run(new Reached());
+
+        run.Difference.ShouldBeNull();
+    }
+
     /// <summary>
     /// Fails with the shortest history of the first seeds that show a difference.
     /// </summary>

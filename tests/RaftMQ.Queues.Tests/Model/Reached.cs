@@ -22,7 +22,6 @@ internal sealed class Reached
 
     public ConcurrentDictionary<string, int> Counts { get; } = new();
 
-    /// <summary>What should have happened, and has not.</summary>
     /// <summary>The model has no users. <see cref="UserAccounts"/> tests them.</summary>
     private static OperationKind[] OperationsOnUsers =>
     [
@@ -33,6 +32,7 @@ internal sealed class Reached
     private static Refusal[] RefusalsOfUsers =>
         [Refusal.NoSuchUser, Refusal.UserExists, Refusal.NoSuchToken, Refusal.TooManyAccounts];
 
+    /// <summary>What should have happened, and has not.</summary>
     public IEnumerable<string> Missing() => Required.Except(Counts.Keys);
 
     public static IReadOnlyList<string> Required { get; } =
