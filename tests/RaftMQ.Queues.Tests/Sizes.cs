@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Queues.Tests;
@@ -39,6 +40,45 @@ public sealed class Sizes
         // The pages of ready messages that are held now wait for new messages, and do not count.
         long unused = held * ReadyMessageBytes;
         _engine.MemoryBytes.ShouldBeInRange(taken - unused, taken + (taken / 4));
+    }
+
+    [Theory]
+    [InlineData("amq.topic", 2, 0)]
+    [InlineData("amq.topic", 250, 0)]
+    [InlineData("amq.headers", 0, 300)]
+    public void The_engine_estimates_the_memory_of_bindings(string exchange, int dots, int arguments)
+    {
+        Fill(queues: 1, messages: 0, held: 0, keys: 0, consumers: 0);
+        FieldTable table = FieldTable.Join(Enumerable.Repeat(new Field(default, 'V', default), arguments));
+        long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
+
+        Send(2_000, i => Request.Encode(
+            new Bind(0, Utf8Text.Of(exchange), new Utf8Text(Name(0).Utf8), Utf8Text.Of(i + new string('.', dots)))
+            {
+                Arguments = table,
+            }));
+
+        long taken = GC.GetTotalMemory(forceFullCollection: true) - before;
+        _engine.MemoryBytes.ShouldBeInRange(taken, 2 * taken);
+    }
+
+    [Fact]
+    public void A_long_header_is_not_decoded_for_each_binding()
+    {
+        Fill(queues: 1, messages: 0, held: 0, keys: 0, consumers: 0);
+        var wanted = FieldTable.Of(new Dictionary<string, object?> { ["h"] = true });
+        Send(1_000, i => Request.Encode(
+            new Bind(0, Utf8Text.Of("amq.headers"), new Utf8Text(Name(0).Utf8), Utf8Text.Of($"{i}")) { Arguments = wanted }));
+        var headers = FieldTable.Of(new Dictionary<string, object?> { ["h"] = new string('a', 100_000) });
+        var content = new MessageContent("amq.headers"u8.ToArray(), default, default)
+        {
+            Properties = new MessageProperties { Headers = headers }.Encode(),
+        };
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        Send(1, _ => Request.Encode(new Publish(content)));
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(2_000_000);
     }
 
     [Fact]

@@ -20,6 +20,7 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     /// <summary>The largest declaration or binding that may use the reserve of a disk.</summary>
     private const int SmallDeclarationBytes = 1_024;
+    private const int SmallBindingParts = 10;
 
     private static int _lastNumber;
 
@@ -82,7 +83,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
         where T : IOperation
     {
         QueueRequest request = QueueRequest.Of(operation);
-        if (operation is DeclareQueue or DeclareExchange or Bind && request.Encoded.Length <= SmallDeclarationBytes)
+        if (operation is DeclareQueue or DeclareExchange or Bind { Parts: <= SmallBindingParts }
+            && request.Encoded.Length <= SmallDeclarationBytes)
         {
             // Consumers declare before they consume, and only they can free a full disk.
             request = request with { AddsToQueues = false };

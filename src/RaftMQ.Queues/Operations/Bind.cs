@@ -33,6 +33,11 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
     /// </summary>
     public uint Session { get; init; }
 
+    /// <summary>
+    /// The words of the routing key and the fields of the arguments. Each takes memory of its own.
+    /// </summary>
+    public int Parts => PartsOf(RoutingKey, Arguments);
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Bind;
 
@@ -47,6 +52,17 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
         writer.Bytes(Arguments.Encoded.Span);
         writer.Flag(Removes);
         writer.Number(Session);
+    }
+
+    internal static int PartsOf(Utf8Text routingKey, FieldTable arguments)
+    {
+        int parts = routingKey.Bytes.Span.Count((byte)'.') + 1;
+        foreach (Field _ in arguments)
+        {
+            parts++;
+        }
+
+        return parts;
     }
 
     internal static Bind Read(ref PayloadReader reader) =>

@@ -22,12 +22,15 @@ internal sealed class MessageHeaders(ReadOnlyMemory<byte> properties)
             && (field.Type == 'V' || AreEqual(field, header));
     }
 
-    private static bool AreEqual(Field one, Field other) => (one.ToObject(), other.ToObject()) switch
+    private static bool AreEqual(Field one, Field other) => (NumberOf(one), NumberOf(other)) switch
     {
         (long a, long b) => one.Type == 'T' == (other.Type == 'T') && a == b,
         (double a, double b) when one.Type != 'D' && other.Type != 'D' => a.Equals(b),
         _ => one.Type == other.Type && one.Value.Span.SequenceEqual(other.Value.Span),
     };
+
+    /// <summary>Long values are not decoded, because each binding would do that again.</summary>
+    private static object? NumberOf(Field field) => field.Type is 'S' or 'x' or 'A' or 'F' ? null : field.ToObject();
 
     private Dictionary<Utf8Text, Field> Read()
     {

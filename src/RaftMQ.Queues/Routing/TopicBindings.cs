@@ -13,20 +13,24 @@ internal sealed class TopicBindings : IBindingIndex
 
     private readonly Node _root = new(isAnyWords: false);
 
+    /// <summary>One table for all nodes takes a fifth of the memory of a table in each.</summary>
+    private readonly Dictionary<(Node Parent, Utf8Text Word), Node> _children = [];
+
     public void Add(Binding binding)
     {
         Node node = _root;
         foreach (Utf8Text word in WordsOf(binding.RoutingKey))
         {
-            if (!node.Children.TryGetValue(word, out Node? child))
+            if (!_children.TryGetValue((node, word), out Node? child))
             {
-                node.Children.Add(word, child = new Node(word == AnyWords));
+                _children.Add((node, word), child = new Node(word == AnyWords));
+                node.ChildCount++;
             }
 
             node = child;
         }
 
-        node.Bindings.Add(binding);
+        (node.Bindings ??= []).Add(binding);
     }
 
     public void Remove(Binding binding)
@@ -35,13 +39,19 @@ internal sealed class TopicBindings : IBindingIndex
         var path = new List<Node> { _root };
         foreach (Utf8Text word in words)
         {
-            path.Add(path[^1].Children[word]);
+            path.Add(_children[(path[^1], word)]);
         }
 
-        path[^1].Bindings.Remove(binding);
+        path[^1].Bindings!.Remove(binding);
         for (int i = words.Length; i > 0 && path[i].IsEmpty; i--)
         {
-            path[i - 1].Children.Remove(words[i - 1]);
+            _children.Remove((path[i - 1], words[i - 1]));
+            path[i - 1].ChildCount--;
+        }
+
+        if (_children.Count < _children.Capacity / 4)
+        {
+            _children.TrimExcess();
         }
     }
 
@@ -60,12 +70,12 @@ internal sealed class TopicBindings : IBindingIndex
                     Reach(node, next);
                 }
 
-                if (node.Children.TryGetValue(word, out Node? child))
+                if (_children.TryGetValue((node, word), out Node? child))
                 {
                     Reach(child, next);
                 }
 
-                if (node.Children.TryGetValue(AnyWord, out child))
+                if (_children.TryGetValue((node, AnyWord), out child))
                 {
                     Reach(child, next);
                 }
@@ -76,14 +86,17 @@ internal sealed class TopicBindings : IBindingIndex
 
         foreach (Node node in reached)
         {
-            found.AddRange(node.Bindings);
+            if (node.Bindings is not null)
+            {
+                found.AddRange(node.Bindings);
+            }
         }
     }
 
     /// <summary>Adds a node, and those that follow it without a word.</summary>
-    private static void Reach(Node node, HashSet<Node> reached)
+    private void Reach(Node node, HashSet<Node> reached)
     {
-        while (reached.Add(node) && node.Children.TryGetValue(AnyWords, out Node? next))
+        while (reached.Add(node) && _children.TryGetValue((node, AnyWords), out Node? next))
         {
             node = next;
         }
@@ -113,10 +126,11 @@ internal sealed class TopicBindings : IBindingIndex
     {
         public bool IsAnyWords => isAnyWords;
 
-        public Dictionary<Utf8Text, Node> Children { get; } = [];
+        public int ChildCount { get; set; }
 
-        public HashSet<Binding> Bindings { get; } = [];
+        /// <summary>Null until a binding ends here.</summary>
+        public HashSet<Binding>? Bindings { get; set; }
 
-        public bool IsEmpty => Children.Count == 0 && Bindings.Count == 0;
+        public bool IsEmpty => ChildCount == 0 && Bindings is not { Count: > 0 };
     }
 }

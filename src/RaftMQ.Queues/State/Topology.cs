@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.State;
 
@@ -19,10 +20,14 @@ internal sealed class Topology
     private const long ExchangeMemoryBytes = 1_200;
     private const long BindingMemoryBytes = 600;
 
+    /// <summary>What a word or an argument of a binding takes at most in an index.</summary>
+    private const long PartMemoryBytes = 130;
+
     private readonly SortedDictionary<uint, Exchange> _exchanges = [];
     private readonly Dictionary<(uint VirtualHost, Utf8Text Name), Exchange> _byName = [];
     private readonly SortedDictionary<uint, Binding> _bindings = [];
     private readonly Dictionary<Utf8Text, Binding> _byIdentity = [];
+    private long _bindingParts;
 
     /// <summary>In the order of their numbers.</summary>
     public IReadOnlyCollection<Exchange> Exchanges => _exchanges.Values;
@@ -50,7 +55,8 @@ internal sealed class Topology
 
     /// <summary>About how many bytes of memory they take, rather more than less.</summary>
     public long MemoryBytes =>
-        (_exchanges.Count * ExchangeMemoryBytes) + (_bindings.Count * BindingMemoryBytes) + (4 * EncodedBytes);
+        (_exchanges.Count * ExchangeMemoryBytes) + (_bindings.Count * BindingMemoryBytes) + (_bindingParts * PartMemoryBytes)
+        + (4 * EncodedBytes);
 
     /// <summary>Whether an exchange of this name exists from the beginning.</summary>
     public static bool IsPredefined(Utf8Text exchange) => exchange.IsEmpty || exchange.Bytes.Span.StartsWith("amq."u8);
@@ -162,7 +168,11 @@ internal sealed class Topology
         Count(HashOf(exchange, out int bytes), bytes, sign);
     }
 
-    private void Count(Binding binding, int sign) => Count(HashOf(binding, out int bytes), bytes, sign);
+    private void Count(Binding binding, int sign)
+    {
+        _bindingParts += sign * Bind.PartsOf(binding.RoutingKey, binding.Arguments);
+        Count(HashOf(binding, out int bytes), bytes, sign);
+    }
 
     private void Count(ulong hash, int bytes, int sign)
     {
