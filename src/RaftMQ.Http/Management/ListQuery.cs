@@ -1,6 +1,6 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Microsoft.Extensions.Primitives;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -15,9 +15,10 @@ internal sealed class ListQuery
 {
     private const int DefaultPageSize = 100;
     private const int MostPageSize = 500;
+    private const int MostColumns = 64;
 
     private readonly string _name;
-    private readonly Regex? _pattern;
+    private readonly NamePattern? _pattern;
     private readonly string[] _sort;
     private readonly bool _isReversed;
     private readonly string[][] _columns;
@@ -28,11 +29,12 @@ internal sealed class ListQuery
         Page = Number(query, "page", 1, int.MaxValue);
         PageSize = Number(query, "page_size", DefaultPageSize, MostPageSize);
         _name = query["name"].ToString();
-        _pattern = query["use_regex"] == "true" && _name.Length > 0 ? PatternOf(_name) : null;
+        _pattern = query["use_regex"] == "true" && _name.Length > 0 ? new NamePattern(_name) : null;
         _sort = query["sort"].ToString().Split('.', StringSplitOptions.RemoveEmptyEntries);
         _isReversed = query["sort_reverse"] == "true";
         string[] columns = query["columns"].ToString().Split(',', StringSplitOptions.RemoveEmptyEntries);
-        _columns = [.. columns.Select(column => column.Split('.'))];
+        _columns = columns.Length <= MostColumns ? [.. columns.Distinct().Select(column => column.Split('.'))]
+            : throw Refused("columns", $"name at most {MostColumns}");
     }
 
     public bool IsPaged { get; }
@@ -45,15 +47,16 @@ internal sealed class ListQuery
     public static ListQuery Read(HttpRequest request) => new(request.Query);
 
     /// <summary>Whether the client wants an item of this name.</summary>
-    public bool Matches(string name) => _pattern?.IsMatch(name) ?? name.Contains(_name, StringComparison.OrdinalIgnoreCase);
+    /// <exception cref="ProblemException">Its pattern takes too long.</exception>
+    public bool Matches(string name) => _pattern?.Matches(name) ?? name.Contains(_name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Puts items into the order that the client wants.</summary>
     public T[] Sort<T>(T[] items, Func<T, JsonObject> toJson)
     {
         if (_sort.Length > 0)
         {
-            JsonNode?[] keys = [.. items.Select(item => Find(toJson(item), _sort))];
-            Array.Sort(keys, items, Comparer<JsonNode?>.Create(Compare));
+            SortKey[] keys = [.. items.Select(item => KeyOf(Find(toJson(item), _sort)))];
+            Array.Sort(keys, items, Comparer<SortKey>.Create(Compare));
         }
 
         if (_isReversed)
@@ -116,25 +119,13 @@ internal sealed class ListQuery
         return node;
     }
 
-    private static int Compare(JsonNode? left, JsonNode? right) =>
-        NumberOf(left) is { } one && NumberOf(right) is { } other ? one.CompareTo(other)
-            : string.CompareOrdinal(left?.ToString(), right?.ToString());
+    /// <summary>Made once for each item. It does not keep the JSON of the item in memory.</summary>
+    private static SortKey KeyOf(JsonNode? node) => node?.GetValueKind() == JsonValueKind.Number
+        ? new SortKey(double.Parse(node.ToJsonString(), CultureInfo.InvariantCulture), null)
+        : new SortKey(null, node?.ToString());
 
-    private static long? NumberOf(JsonNode? node) =>
-        node is JsonValue value && value.TryGetValue(out long number) ? number : null;
-
-    /// <summary>Without backtracking, so that no pattern takes long.</summary>
-    private static Regex PatternOf(string text)
-    {
-        try
-        {
-            return new Regex(text, RegexOptions.NonBacktracking | RegexOptions.IgnoreCase);
-        }
-        catch (Exception wrong) when (wrong is ArgumentException or NotSupportedException)
-        {
-            throw Refused("name", "it is not a regular expression that we know");
-        }
-    }
+    private static int Compare(SortKey left, SortKey right) =>
+        left.Number == right.Number ? string.CompareOrdinal(left.Text, right.Text) : Nullable.Compare(left.Number, right.Number);
 
     private static int Number(IQueryCollection query, string name, int otherwise, int max) =>
         !query.TryGetValue(name, out StringValues text) ? otherwise
@@ -144,4 +135,6 @@ internal sealed class ListQuery
 
     private static ProblemException Refused(string name, string why) =>
         new(Problem.Of(Reason.BadValue, $"the parameter {name} is wrong", why));
+
+    private readonly record struct SortKey(double? Number, string? Text);
 }

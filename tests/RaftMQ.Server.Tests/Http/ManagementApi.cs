@@ -132,6 +132,40 @@ public sealed class ManagementApi
         (await service.Get("/api/queues?page=9")).Status.ShouldBe(400);
     }
 
+    [Theory]
+    [InlineData("(a|a?)+[^a-z0-9]", 1, "more than 250 ms")]
+    [InlineData("^.*a.*a.*a[^a-z0-9]", 500, "more than 250 ms")]
+    [InlineData("(.{0,30}a.{0,30}){30}x", 1, "not allowed")]
+    [InlineData("(z?){20000000}", 1, "not allowed")]
+    [InlineData("(a?)+?", 1, "not allowed")]
+    [InlineData("(?x)a", 1, "not allowed")]
+    [InlineData("(", 1, "not a regular expression")]
+    public async Task A_costly_pattern_for_a_list_is_refused(string pattern, int queues, string reason)
+    {
+        await using Service service = await Service.StartAsync(new Queues.EngineLimits());
+        service.Login = "guest:guest";
+        for (int i = 0; i < queues; i++)
+        {
+            await service.Put($"/api/queues/%2F/{new string('a', 120)}{i}");
+        }
+
+        Reply reply = await service.Get($"/api/queues?use_regex=true&name={Uri.EscapeDataString(pattern)}");
+
+        reply.Status.ShouldBe(400);
+        reply.Body.ShouldContain(reason);
+    }
+
+    [Fact]
+    public async Task A_pattern_and_the_columns_of_a_list_have_a_limited_length()
+    {
+        await using Service service = await StartAsync();
+
+        (await service.Get($"/api/queues?use_regex=true&name={new string('a', 100)}")).Status.ShouldBe(200);
+        (await service.Get($"/api/queues?use_regex=true&name={new string('a', 101)}")).Status.ShouldBe(400);
+        (await service.Get($"/api/queues?columns={string.Join(',', Enumerable.Range(0, 64))}")).Status.ShouldBe(200);
+        (await service.Get($"/api/queues?columns={string.Join(',', Enumerable.Range(0, 65))}")).Status.ShouldBe(400);
+    }
+
     [Fact]
     public async Task A_binding_with_too_large_arguments_is_refused()
     {
