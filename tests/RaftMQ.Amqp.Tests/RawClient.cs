@@ -10,13 +10,14 @@ internal static class RawClient
     private const int LongestAnswer = 64 * 1024;
 
     /// <summary>The frames of a client that logs in and opens channel 1.</summary>
-    public static FrameWriter WithChannel(ushort heartbeatSeconds = 0)
+    public static FrameWriter WithChannel(ushort heartbeatSeconds = 0, string user = "guest", string password = "guest")
     {
         var frames = new FrameWriter();
         frames.Bytes("AMQP"u8);
         frames.Bytes([0, 0, 9, 1]);
         FieldTable properties = FieldTable.Of([new("product", "test")]);
-        frames.Add(0, AmqpMethod.ConnectionStartOk, properties, "PLAIN", "\0guest\0guest"u8.ToArray(), "en_US");
+        byte[] login = System.Text.Encoding.UTF8.GetBytes($"\0{user}\0{password}");
+        frames.Add(0, AmqpMethod.ConnectionStartOk, properties, "PLAIN", login, "en_US");
         frames.Add(0, AmqpMethod.ConnectionTuneOk, (ushort)0, 131_072u, heartbeatSeconds);
         frames.Add(0, AmqpMethod.ConnectionOpen, "/", "", (byte)0);
         frames.Add(1, AmqpMethod.ChannelOpen, "");

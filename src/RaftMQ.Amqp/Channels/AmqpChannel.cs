@@ -26,6 +26,7 @@ internal sealed class AmqpChannel
     public AmqpChannel(ushort number, ClientSession session)
     {
         (Number, Session) = (number, session);
+        Unfinished = new UnfinishedBytes(session.Unfinished);
         _confirms = new Confirms(this);
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
@@ -41,6 +42,8 @@ internal sealed class AmqpChannel
     public ushort Number { get; }
 
     public ClientSession Session { get; }
+
+    public UnfinishedBytes Unfinished { get; }
 
     public UnsettledMessages Unsettled { get; } = new();
 
@@ -170,7 +173,7 @@ internal sealed class AmqpChannel
     public async Task EndWithConnectionAsync()
     {
         _hasEnded = true;
-        _publisher.ReleaseBody();
+        _publisher.Release();
         _transaction.Rollback();
         Replies.End();
         await _confirms.WhenReportedAsync();

@@ -37,7 +37,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         }
 
         MessageContent content = publish.Content;
-        channel.Session.Unfinished.Reserve(content.EncodedBytes);
+        channel.Unfinished.Reserve(content.EncodedBytes);
         _bytes += content.EncodedBytes;
         _publishes.Add(publish with
         {
@@ -122,7 +122,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
 
     private void Clear()
     {
-        channel.Session.Unfinished.Release(_bytes);
+        channel.Unfinished.Release(_bytes);
         _bytes = 0;
         _publishes.Clear();
         _settled.Clear();

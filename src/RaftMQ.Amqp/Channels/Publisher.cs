@@ -19,12 +19,15 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
     /// <summary>The flags of the properties that the node has to read.</summary>
     private const int ReadProperties = PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId;
 
-    private const int InitialHeadBytes = 512;
-    private const int LargestKeptHeadBytes = 64 * 1024;
+    /// <summary>Each channel has this memory. Exchange and routing key always fit.</summary>
+    private const int HeadBytes = 1_024;
 
-    /// <summary>Exchange, routing key and properties. The next message uses the same
+    /// <summary>Exchange, routing key and small properties. The next message uses the same
     /// memory.</summary>
-    private byte[] _head = new byte[InitialHeadBytes];
+    private readonly byte[] _head = new byte[HeadBytes];
+
+    /// <summary>The size of properties that did not fit there, and count as unfinished.</summary>
+    private int _largePropertyBytes;
     private int _headBytes;
     private ReadOnlyMemory<byte> _exchange;
     private ReadOnlyMemory<byte> _routingKey;
@@ -83,27 +86,34 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
         {
             // Only a client that may publish this message may keep memory for its parts.
             var target = new MessageContent(_exchange, _routingKey, default);
-            return _received == 0 ? ValueTask.CompletedTask
+            return _received == 0 && _largePropertyBytes == 0 ? ValueTask.CompletedTask
                 : channel.Session.RequirePermissionAsync(
                     new Publish(target) { VirtualHost = channel.Session.VirtualHost.Number });
         }
 
         _next = FrameType.Method;
         Publish operation = ToOperation();
-        (_exchange, _routingKey, _properties, _body) = (default, default, default, default);
-        if (_head.Length > LargestKeptHeadBytes)
-        {
-            _head = new byte[InitialHeadBytes];
-        }
-
+        ReleaseProperties();
+        (_exchange, _routingKey, _body) = (default, default, default);
         return _parts.Length == 0 ? publish(operation) : PublishPartsAsync(operation);
     }
 
-    /// <summary>Releases the memory of a body that came in several frames.</summary>
-    public void ReleaseBody()
+    /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
+    public void Release()
     {
-        channel.Session.Unfinished.Release(_parts.Length);
+        ReleaseProperties();
+        channel.Unfinished.Release(_parts.Length);
         (_body, _parts) = (default, []);
+    }
+
+    private void ReleaseProperties()
+    {
+        _properties = default;
+        if (_largePropertyBytes > 0)
+        {
+            channel.Unfinished.Release(_largePropertyBytes);
+            _largePropertyBytes = 0;
+        }
     }
 
     /// <summary>The body counts as unfinished until the publish window counts it.</summary>
@@ -111,7 +121,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
     {
         await publish(operation);
         await channel.SendCollectedAsync();
-        ReleaseBody();
+        Release();
     }
 
     private void BeginBody(ReadOnlyMemory<byte> header)
@@ -130,20 +140,23 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
                 $"message size {size} is larger than the maximum of {most} (limits.maxMessageBytes)");
         }
 
-        _properties = Keep(header.Span[PropertiesAt..]);
+        ReadOnlySpan<byte> properties = header.Span[PropertiesAt..];
+        _properties = properties.Length <= HeadBytes - _headBytes ? Keep(properties) : KeepLarge(properties);
         (_size, _received, _next) = ((int)size, 0, FrameType.Body);
     }
 
     private ReadOnlyMemory<byte> Keep(ReadOnlySpan<byte> part)
     {
-        if (part.Length > _head.Length - _headBytes)
-        {
-            (_head, _headBytes) = (new byte[Math.Max(_head.Length, part.Length)], 0);
-        }
-
         part.CopyTo(_head.AsSpan(_headBytes));
         _headBytes += part.Length;
         return _head.AsMemory(_headBytes - part.Length, part.Length);
+    }
+
+    private byte[] KeepLarge(ReadOnlySpan<byte> properties)
+    {
+        channel.Unfinished.Reserve(properties.Length);
+        _largePropertyBytes = properties.Length;
+        return properties.ToArray();
     }
 
     private void AddToBody(ReadOnlyMemory<byte> part)
@@ -163,7 +176,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
         {
             // Memory is taken for what has come, not for what the header announces.
             int bytes = Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2));
-            channel.Session.Unfinished.Reserve(bytes - _parts.Length);
+            channel.Unfinished.Reserve(bytes - _parts.Length);
             Array.Resize(ref _parts, bytes);
         }
 

@@ -21,7 +21,7 @@ public sealed record AmqpOptions
 
     /// <summary>
     /// The most bytes of all clients in messages of several frames that are not published yet, and
-    /// in transactions that are not committed yet.
+    /// in transactions that are not committed yet. A single channel may have more.
     /// </summary>
     public long MaxUnfinishedBytes { get; init; } = 512 * 1024 * 1024;
 

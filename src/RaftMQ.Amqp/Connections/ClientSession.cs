@@ -1,6 +1,7 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -35,7 +36,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     public PublishWindow Publishes => publishes;
 
-    public required UnfinishedBytes Unfinished { get; init; }
+    /// <inheritdoc cref="AmqpOptions.MaxUnfinishedBytes"/>
+    public required BodyBudget Unfinished { get; init; }
 
     /// <inheritdoc cref="AmqpOptions.MaxUnsettledGets"/>
     public required int MaxUnsettledGets { get; init; }

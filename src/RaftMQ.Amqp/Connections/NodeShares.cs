@@ -1,4 +1,5 @@
 using RaftMQ.Broker.Security;
+using RaftMQ.Node;
 using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Amqp.Connections;
@@ -12,7 +13,7 @@ internal sealed class NodeShares(AmqpOptions options, AccessControl access)
 
     public PublishWindow Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes);
 
-    public UnfinishedBytes Unfinished { get; } = new(options.MaxUnfinishedBytes);
+    public BodyBudget Unfinished { get; } = new(options.MaxUnfinishedBytes);
 
     public UnfinishedHandshakes Handshakes { get; } = new(() => options.MaxHandshakes);
 

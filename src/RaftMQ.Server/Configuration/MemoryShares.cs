@@ -56,6 +56,9 @@ internal static class MemoryShares
     /// <summary>Large messages that are being sent to clients.</summary>
     public static long PoppedBytes { get; } = PoppedBytesOf(AvailableBytes);
 
+    /// <summary>Incomplete messages and open transactions of AMQP clients.</summary>
+    public static long UnfinishedBytes { get; } = UnfinishedBytesOf(AvailableBytes);
+
     /// <summary>Messages that wait to be sent to other nodes.</summary>
     public static long QueuedBytes { get; } = RequestBytesOf(AvailableBytes);
 
@@ -91,6 +94,9 @@ internal static class MemoryShares
 
     /// <summary>A sixteenth, but at most a useful amount.</summary>
     public static long BodyBytesOf(long available) => Math.Clamp(available / 16, LeastShareBytes, 128 * Megabyte);
+
+    /// <summary>A sixteenth, but at most 32 of the largest messages.</summary>
+    public static long UnfinishedBytesOf(long available) => Math.Clamp(available / 16, LeastShareBytes, 512 * Megabyte);
 
     /// <summary>
     /// A sixteenth. If it is used up, requests to receive messages are refused. So there is no

@@ -81,6 +81,7 @@ internal static partial class NodeProcess
                 Clients = service.Clients,
                 MaxConnections = connections.Options.MaxConnections,
                 MaxPublishBytes = plan.Node.MaxRequestBytes / 2,
+                MaxUnfinishedBytes = MemoryShares.UnfinishedBytes,
             },
             logs.CreateLogger("RaftMQ.Amqp"));
         await using AmqpListener amqpListener = await AmqpListener.StartAsync(plan, amqp, ports, logs);

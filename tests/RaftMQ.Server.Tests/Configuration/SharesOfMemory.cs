@@ -34,6 +34,13 @@ public sealed class SharesOfMemory
         (state + bodies + popped + (2 * requests) + connections + Program).ShouldBeLessThanOrEqualTo(available - (available / 8));
     }
 
+    [Theory]
+    [InlineData(192, 12)]
+    [InlineData(2_048, 128)]
+    [InlineData(65_536, 512)]
+    public void Incomplete_AMQP_messages_get_a_sixteenth_of_the_memory(long availableMegabytes, long megabytes) =>
+        MemoryShares.UnfinishedBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
+
     [Fact]
     public void The_limits_reach_their_maximum_with_two_gibibytes_of_memory()
     {
