@@ -20,7 +20,7 @@ internal sealed class LargeBody(BodyBudget budget, long? contentLength, int maxB
     /// <summary>The received bytes.</summary>
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, Length);
 
-    /// <summary>Adds what has come, unless the budget is used up.</summary>
+    /// <summary>Adds what has come. If the budget is used up, the body is disposed.</summary>
     public bool TryAdd(in ReadOnlySequence<byte> more)
     {
         int length = Length + (int)more.Length;
@@ -44,10 +44,16 @@ internal sealed class LargeBody(BodyBudget budget, long? contentLength, int maxB
 
     private bool TryGrow(int least)
     {
-        int size = (int)(contentLength ?? Math.Min(maxBytes, Math.Max(least, 2L * _taken)));
-        if (!budget.TryRaise(_taken, size))
+        // Memory is taken for what has come, not for what the client announces.
+        int size = (int)Math.Min(contentLength ?? maxBytes, 2L * least);
+        lock (budget)
         {
-            return false;
+            if (!budget.TryRaise(_taken, size))
+            {
+                // Before another body asks. So the last of several is alone, and fits.
+                Dispose();
+                return false;
+            }
         }
 
         _taken = size;

@@ -18,15 +18,15 @@ public sealed class LargeBodies
     public async Task A_body_beyond_the_budget_is_refused_until_memory_is_released()
     {
         var first = new Upload(contentLength: 300_000);
-        await first.WriteAsync(100_000);
+        await first.WriteAsync(200_000);
         ValueTask<RequestBody> receiving = _reader.ReadAsync(first.Request, MaxBytes);
         receiving.IsCompleted.ShouldBeFalse();
 
         var second = new Upload(contentLength: 300_000);
-        await second.WriteAsync(100_000);
+        await second.WriteAsync(200_000);
         (await RefusalOfAsync(second)).ShouldBe(Reason.Overloaded);
 
-        await first.WriteAsync(200_000, last: true);
+        await first.WriteAsync(100_000, last: true);
         using (RequestBody whole = await receiving)
         {
             whole.Bytes.Length.ShouldBe(300_000);
@@ -43,15 +43,31 @@ public sealed class LargeBodies
     public async Task A_body_larger_than_the_budget_is_accepted_alone_and_blocks_others()
     {
         var large = new Upload(contentLength: 600_000);
-        await large.WriteAsync(100_000);
+        await large.WriteAsync(500_000);
         ValueTask<RequestBody> receiving = _reader.ReadAsync(large.Request, 600_000);
         var second = new Upload(contentLength: 70_000);
         await second.WriteAsync(1);
         (await RefusalOfAsync(second)).ShouldBe(Reason.Overloaded);
 
-        await large.WriteAsync(500_000, last: true);
+        await large.WriteAsync(100_000, last: true);
         using RequestBody whole = await receiving;
         whole.Bytes.Length.ShouldBe(600_000);
+    }
+
+    [Fact]
+    public async Task An_announced_length_takes_no_memory_and_some_of_many_bodies_come_whole()
+    {
+        Upload[] uploads = [.. Enumerable.Range(0, 19).Select(_ => new Upload(contentLength: MaxBytes))];
+        await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(4_000)));
+        Task<RequestBody>[] receiving = [.. uploads.Select(upload => _reader.ReadAsync(upload.Request, MaxBytes).AsTask())];
+
+        receiving.ShouldAllBe(body => !body.IsCompleted);
+        _reader.LargeBytes.ShouldBe(19 * 2 * 4_000);
+
+        await Task.WhenAll(uploads.Select(upload => upload.WriteAsync(MaxBytes - 4_000, last: true)));
+        await Should.ThrowAsync<ProblemException>(Task.WhenAll(receiving));
+        receiving.Count(body => body.IsCompletedSuccessfully).ShouldBe(1);
+        _reader.LargeBytes.ShouldBe(MaxBytes);
     }
 
     [Fact]
