@@ -55,6 +55,13 @@ public sealed class Deliveries(IQueueService queues)
         }
     }
 
+    /// <summary>Returns messages that the client must not get.</summary>
+    internal Task ReturnAsync(OperationResult taken)
+    {
+        queues.Release(taken);
+        return SettleAsync(taken, SettleOutcome.Unseen);
+    }
+
     private async Task SettleAsync(OperationResult taken, SettleOutcome outcome)
     {
         if (taken.Messages.Count == 0)

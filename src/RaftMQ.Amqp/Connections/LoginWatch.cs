@@ -10,8 +10,6 @@ namespace RaftMQ.Amqp.Connections;
 /// </summary>
 internal sealed class LoginWatch : IDisposable
 {
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
-
     private readonly ClientSession _session;
     private readonly AccessControl _access;
     private readonly Timer? _timer;
@@ -19,7 +17,7 @@ internal sealed class LoginWatch : IDisposable
     public LoginWatch(ClientSession session, AccessControl access)
     {
         (_session, _access) = (session, access);
-        _timer = session.Caller.Login.Method == LoginMethod.Guest ? null : new Timer(_ => Check(), null, _interval, _interval);
+        _timer = RightsWatch.Start(session.Caller, Check);
     }
 
     public void Dispose() => _timer?.Dispose();

@@ -51,6 +51,10 @@ public sealed class Caller
     /// <summary>Whether it may see the queues and exchanges of a virtual host.</summary>
     public bool MaySee(uint virtualHost) => Role >= UserRole.Monitor || MayUse(virtualHost);
 
+    /// <summary>Whether it has the read permission for a queue.</summary>
+    public bool MayRead(QueueName queue) =>
+        Current is { } rights && rights.Missing(Access.Read, "queue", queue.VirtualHost, queue.Utf8) is null;
+
     /// <summary>Requires a role.</summary>
     /// <exception cref="ProblemException">It is refused.</exception>
     public ValueTask RequireAsync(UserRole role, CancellationToken cancellation) =>

@@ -30,6 +30,7 @@ internal sealed class ReceiveEndpoint(HttpService service)
     private static readonly string[] _fields = ["maxMessages", "visibilityTimeoutMs", "waitMs", "autoAccept"];
 
     private readonly ResultWriter _results = new(service.Queues);
+    private readonly LongPoll _poll = new(service.Deliveries);
 
     public void Map(IEndpointRouteBuilder routes) => routes.MapPost("/v1/queues/{queue}/receive", ReceiveAsync);
 
@@ -50,8 +51,9 @@ internal sealed class ReceiveEndpoint(HttpService service)
             RemoveAtDeadline = accepts,
         };
         var waitMs = (int)(fields.Number("waitMs", 0, MostWaitMs) ?? 0);
-        OperationResult result = await LongPoll.TakeAsync(
-            context.Caller(), QueueRequest.Of(take, key), waitMs, service.Connections.Draining, context.RequestAborted);
+        QueueRequest request = QueueRequest.Of(take, key) with { WaitMs = waitMs };
+        OperationResult result = await _poll.TakeAsync(
+            context.Caller(), take.Queue, request, service.Connections.Draining, context.RequestAborted);
         if (service.Connections.IsDraining)
         {
             context.Response.Headers.Connection = "close";

@@ -79,6 +79,28 @@ public sealed class Permissions : IAsyncLifetime
         (await Shop.Post("/v1/queues/shop.orders/settle", body)).ShouldBeProblem(Reason.BadReceipt, "never existed");
     }
 
+    [Theory]
+    [InlineData("/v1/users/shop", 401, false)]
+    [InlineData("/v1/users/shop", 401, true)]
+    [InlineData("/v1/users/shop/permissions/%2F", 403, false)]
+    [InlineData("/v1/users/shop/permissions/%2F", 403, true)]
+    public async Task A_waiting_receive_ends_with_its_right_and_gets_no_message(string removed, int status, bool publishes)
+    {
+        Task<Reply> waiting = Shop.Post("/v1/queues/shop.orders/receive", """{"waitMs": 60000}""");
+        await _node.Http.Node.Polled;
+
+        await Admin.Delete(removed);
+        if (publishes)
+        {
+            await Admin.Post("/v1/queues/shop.orders/messages", """{"body": "m"}""");
+        }
+
+        (await waiting.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Status.ShouldBe(status);
+        _node.Http.Node.TakenBytes.ShouldBe(0);
+        (await Admin.Post("/v1/queues/shop.orders/receive")).Json.GetProperty("messages").GetArrayLength()
+            .ShouldBe(publishes ? 1 : 0);
+    }
+
     [Fact]
     public async Task Each_user_has_its_own_request_keys()
     {
