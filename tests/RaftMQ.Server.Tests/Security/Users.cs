@@ -117,6 +117,27 @@ public sealed class Users : IAsyncLifetime
         ]);
     }
 
+    [Theory]
+    [InlineData("purge", "PurgeQueue jobs")]
+    [InlineData("redrive", "RedriveQueue jobs")]
+    public async Task A_purge_or_redrive_is_logged_only_if_it_finds_a_message(string action, string line)
+    {
+        await Admin.Put("/v1/queues/jobs");
+        _node.Audit.Clear();
+        (await Admin.Post($"/v1/queues/jobs/{action}")).Status.ShouldBe(200);
+        _node.Audit.ShouldBeEmpty();
+
+        await Admin.Post("/v1/queues/jobs/messages", """{"body": "m"}""");
+        string? receipt = (await Admin.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0]
+            .GetProperty("receipt").GetString();
+        string outcome = action == "purge" ? "release" : "reject";
+        (await Admin.Post("/v1/queues/jobs/settle", $$"""{"outcome": "{{outcome}}", "receipts": ["{{receipt}}"]}"""))
+            .Status.ShouldBe(200);
+        await Admin.Post($"/v1/queues/jobs/{action}");
+
+        _node.Audit.ShouldHaveSingleItem().ShouldContain(line);
+    }
+
     [Fact]
     public async Task A_flood_of_refusals_is_counted_and_not_logged()
     {
