@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Queues.Properties;
@@ -26,6 +27,27 @@ internal static class FieldJson
         return (JsonObject)JsonNode.Parse(json.WrittenSpan)!;
     }
 
+    /// <summary>
+    /// The first field of a name wins. Names are compared as text, because different invalid bytes
+    /// become the same character.
+    /// </summary>
+    private static void WriteTable(Utf8JsonWriter writer, FieldTable table, int levels)
+    {
+        HashSet<string> names = [];
+        writer.WriteStartObject();
+        foreach (Field field in table)
+        {
+            string name = Encoding.UTF8.GetString(field.Name.Span);
+            if (names.Add(name))
+            {
+                writer.WritePropertyName(name);
+                Write(writer, field.ToObject(), levels - 1);
+            }
+        }
+
+        writer.WriteEndObject();
+    }
+
     private static void Write(Utf8JsonWriter writer, object? value, int levels)
     {
         switch (value)
@@ -46,14 +68,7 @@ internal static class FieldJson
                 writer.WriteBase64StringValue(bytes);
                 break;
             case FieldTable table when levels > 0:
-                writer.WriteStartObject();
-                foreach (Field field in table)
-                {
-                    writer.WritePropertyName(field.Name.Span);
-                    Write(writer, field.ToObject(), levels - 1);
-                }
-
-                writer.WriteEndObject();
+                WriteTable(writer, table, levels);
                 break;
             case IReadOnlyList<object?> list when levels > 0:
                 writer.WriteStartArray();
