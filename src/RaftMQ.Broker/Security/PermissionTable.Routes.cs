@@ -64,12 +64,12 @@ public static partial class PermissionTable
         (_operator, [
             "PUT /v1/cluster/limits", "PUT /v1/policies/{policy}", "DELETE /v1/policies/{policy}",
             "PUT /api/policies/{vhost}/{policy}", "DELETE /api/policies/{vhost}/{policy}"]),
-        (_operator with { IsAudited = true }, [
-            "PUT /v1/cluster/leader", "DELETE /v1/cluster/members/{node}", "DELETE /api/connections/{connection}"]),
+        (_operator with { IsAudited = true }, ["PUT /v1/cluster/leader", "DELETE /api/connections/{connection}"]),
 
         // Commands send their credentials to the addresses of members.
         (_admin with { IsAudited = true }, [
-            "PUT /v1/cluster/members/{node}", "PATCH /v1/cluster/members/{node}", "GET /v1/backup"]),
+            "PUT /v1/cluster/members/{node}", "PATCH /v1/cluster/members/{node}", "DELETE /v1/cluster/members/{node}",
+            "GET /v1/backup"]),
         (_admin, [
             "PUT /v1/vhosts/{vhost}", "DELETE /v1/vhosts/{vhost}", "GET /v1/users", "GET /v1/users/{user}",
             "PUT /v1/users/{user}", "PATCH /v1/users/{user}", "DELETE /v1/users/{user}",

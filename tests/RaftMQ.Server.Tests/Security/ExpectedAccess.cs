@@ -129,7 +129,6 @@ internal static class ExpectedAccess
         ($"operator {Admins}", """
             PUT /v1/cluster/limits | {"maxQueues": 77}
             PUT /v1/cluster/leader | {}
-            DELETE /v1/cluster/members/{node}
             PUT /v1/policies/{policy} | {"pattern": "new*", "settings": {}}
             DELETE /v1/policies/{policy}
             PUT /api/policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
@@ -139,6 +138,7 @@ internal static class ExpectedAccess
         (Admins, """
             PUT /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
             PATCH /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
+            DELETE /v1/cluster/members/{node}
             GET /v1/backup
             PUT /v1/vhosts/{vhost}
             DELETE /v1/vhosts/{vhost}
