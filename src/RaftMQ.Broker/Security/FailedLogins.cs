@@ -19,6 +19,12 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     private readonly Lock _gate = new();
     private readonly Dictionary<(IPAddress? Address, string? User), int> _failures = [];
     private readonly ConcurrentDictionary<(IPAddress Address, string User), bool> _succeeded = [];
+
+    /// <summary>The passwords that are being verified, with the same keys as failures.</summary>
+    private readonly Dictionary<(IPAddress? Address, string? User), int> _open = [];
+
+    /// <summary>Ends with the next of them; null if there is none.</summary>
+    private volatile TaskCompletionSource? _guessEnded;
     private volatile bool _hasFailures;
     private long _windowBegan;
 
@@ -48,19 +54,64 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    public void RecordFailure(IPAddress address, string? user) => Add(address, user, 1);
-
-    /// <param name="address">The address of the client.</param>
-    /// <param name="user">Its user.</param>
-    /// <param name="wasCountedAsFailure">Whether the node first took its new password for a wrong
-    /// one.</param>
-    public void RecordSuccess(IPAddress address, string user, bool wasCountedAsFailure)
+    /// <summary>
+    /// Waits while the open guesses would reach a limit if they all failed. A known password is
+    /// accepted at once, so a client could otherwise try many before the first one has counted.
+    /// </summary>
+    /// <exception cref="ProblemException">There were too many failures.</exception>
+    public async ValueTask WaitForOpenGuessesAsync(IPAddress address, string user, CancellationToken cancellation)
     {
-        if (wasCountedAsFailure)
+        while (_hasFailures || _guessEnded is not null)
         {
-            Add(address, user, -1);
-        }
+            Task ended;
+            lock (_gate)
+            {
+                RequireNotBlocked(address, user);
+                if (_guessEnded is null || ReachedLimit(RemoteNetwork.Of(address), user, countsOpen: true) is null)
+                {
+                    return;
+                }
 
+                ended = _guessEnded.Task;
+            }
+
+            await ended.WaitAsync(cancellation);
+        }
+    }
+
+    /// <summary>The node begins to verify a password.</summary>
+    public void BeginGuess(IPAddress address, string user)
+    {
+        lock (_gate)
+        {
+            Add(_open, address, user, 1);
+            _guessEnded ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+    }
+
+    /// <summary>The password is verified. If it was wrong, that is recorded already.</summary>
+    public void EndGuess(IPAddress address, string user)
+    {
+        lock (_gate)
+        {
+            Add(_open, address, user, -1);
+            _guessEnded!.SetResult();
+            _guessEnded = _open.Count == 0 ? null : new(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+    }
+
+    public void RecordFailure(IPAddress address, string? user)
+    {
+        lock (_gate)
+        {
+            UpdateWindow();
+            _hasFailures = true;
+            Add(_failures, address, user, 1);
+        }
+    }
+
+    public void RecordSuccess(IPAddress address, string user)
+    {
         (IPAddress, string) pair = (RemoteNetwork.Of(address), user);
         if (!_succeeded.ContainsKey(pair) && _succeeded.TryAdd(pair, true) && _succeeded.Count > MostEntries)
         {
@@ -68,37 +119,35 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    private void Add(IPAddress address, string? user, int failures)
+    private static void Add(Dictionary<(IPAddress?, string?), int> counts, IPAddress address, string? user, int change)
     {
         IPAddress network = RemoteNetwork.Of(address);
-        lock (_gate)
+        (IPAddress?, string?)[] keys = user is null ? [(network, null)] : [(network, null), (null, user), (network, user)];
+        foreach ((IPAddress?, string?) key in keys)
         {
-            UpdateWindow();
-            _hasFailures = true;
-            Count((network, null));
-            if (user is not null)
+            if ((counts[key] = counts.GetValueOrDefault(key) + change) == 0)
             {
-                Count((null, user));
-                Count((network, user));
+                counts.Remove(key);
             }
         }
-
-        void Count((IPAddress?, string?) key) => _failures[key] = Math.Max(0, _failures.GetValueOrDefault(key) + failures);
     }
 
-    private (string Setting, int Limit)? ReachedLimit(IPAddress network, string? user)
+    private (string Setting, int Limit)? ReachedLimit(IPAddress network, string? user, bool countsOpen = false)
     {
-        if (user is not null && _failures.GetValueOrDefault((network, user)) >= options.MaxFailedLogins)
+        if (user is not null && Count((network, user)) >= options.MaxFailedLogins)
         {
             return ("maxFailedLogins", options.MaxFailedLogins);
         }
 
         return user is not null && _succeeded.ContainsKey((network, user)) ? null
-            : _failures.Count >= MostEntries || _failures.GetValueOrDefault((network, null)) >= options.MaxFailedLoginsPerAddress
+            : _failures.Count >= MostEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress
                 ? ("maxFailedLoginsPerAddress", options.MaxFailedLoginsPerAddress)
-            : _failures.GetValueOrDefault((null, user)) >= options.MaxFailedLoginsPerUser
+            : Count((null, user)) >= options.MaxFailedLoginsPerUser
                 ? ("maxFailedLoginsPerUser", options.MaxFailedLoginsPerUser)
             : null;
+
+        int Count((IPAddress?, string?) key) =>
+            _failures.GetValueOrDefault(key) + (countsOpen ? _open.GetValueOrDefault(key) : 0);
     }
 
     /// <summary>Forgets the failures of a minute that is over.</summary>

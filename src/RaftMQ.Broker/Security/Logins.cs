@@ -44,49 +44,49 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     {
         // The name is a key of the counted failures, so it must be short.
         name = name[..Math.Min(name.Length, QueueName.MaxBytes + 1)];
-        _failures.RequireNotBlocked(shown.Address, name);
+        if (!MayUseLatest(shown))
+        {
+            _failures.RequireNotBlocked(shown.Address, name);
+            await ReadAsync(shown, cancellation);
+        }
+
+        await _failures.WaitForOpenGuessesAsync(shown.Address, name, cancellation);
         User? user = accounts.Latest.FindUser(name);
         bool? isRight = passwords.IsVerified(user, password);
-        if (isRight == false)
+        if (isRight != true)
         {
-            // The client can see that the answer does not come at once, so it need not wait for it.
-            _failures.RecordFailure(shown.Address, name);
+            user = await VerifyGuessAsync(shown, name, password, isKnownAsWrong: isRight == false);
         }
 
-        if (isRight != true || !MayUseLatest(shown))
-        {
-            user = (await ReadAsync(shown, cancellation)).FindUser(name);
-            if (isRight != true || passwords.IsVerified(user, password) != true)
-            {
-                await VerifyInTurnAsync(shown.Address, name, user, password, isCounted: isRight == false, cancellation);
-            }
-        }
-
-        _failures.RecordSuccess(shown.Address, name, wasCountedAsFailure: isRight == false);
+        _failures.RecordSuccess(shown.Address, name);
         return new Login(name, LoginMethod.Password) { PasswordHash = user!.PasswordHash };
     }
 
     /// <summary>
-    /// Verifies one password of each network at a time. So a failure counts before the next guess,
-    /// and a stranger with many connections delays others by one hash.
+    /// Verifies a password in the same way for all names. It continues if the client goes: the
+    /// client has seen that the answer did not come at once, so a wrong password must count.
     /// </summary>
-    private async Task VerifyInTurnAsync(
-        IPAddress address, string name, User? user, string password, bool isCounted, CancellationToken cancellation)
+    private async Task<User> VerifyGuessAsync(Credentials shown, string name, string password, bool isKnownAsWrong)
     {
-        using RateLimitLease turn = await _turns.AcquireAsync(RemoteNetwork.Of(address), 1, cancellation);
-        if (!isCounted)
+        _failures.BeginGuess(shown.Address, name);
+        bool isWrong = isKnownAsWrong;
+        try
         {
-            _failures.RequireNotBlocked(address, name);
-        }
+            User? user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
 
-        if (!await passwords.VerifyAsync(user, password, cancellation))
+            // One of each network at a time, so a stranger delays others by one hash only.
+            using RateLimitLease turn = await _turns.AcquireAsync(RemoteNetwork.Of(shown.Address));
+            isWrong = !await passwords.VerifyAsync(user, password);
+            return isWrong ? throw Refused("the user or the password is wrong") : user!;
+        }
+        finally
         {
-            if (!isCounted)
+            if (isWrong)
             {
-                _failures.RecordFailure(address, name);
+                _failures.RecordFailure(shown.Address, name);
             }
 
-            throw Refused("the user or the password is wrong");
+            _failures.EndGuess(shown.Address, name);
         }
     }
 

@@ -13,7 +13,7 @@ namespace RaftMQ.Broker.Security;
 /// <param name="iterations">See <see cref="AccessOptions.PasswordIterations"/>.</param>
 internal sealed class Passwords(int iterations)
 {
-    /// <summary>The limits of connections bound how many wait.</summary>
+    /// <summary>The limits of connections and of failed logins bound how many wait.</summary>
     private static readonly ConcurrencyLimiter _turn = new(new() { PermitLimit = 1, QueueLimit = int.MaxValue });
 
     private readonly string _nothing = PasswordHash.OfNothing(iterations);
@@ -41,10 +41,9 @@ internal sealed class Passwords(int iterations)
     /// </summary>
     /// <param name="user">The user; null if it is unknown.</param>
     /// <param name="password">The password.</param>
-    /// <param name="cancellation">The client has gone.</param>
-    public async Task<bool> VerifyAsync(User? user, string password, CancellationToken cancellation)
+    public async Task<bool> VerifyAsync(User? user, string password)
     {
-        using RateLimitLease turn = await _turn.AcquireAsync(1, cancellation);
+        using RateLimitLease turn = await _turn.AcquireAsync();
         if (IsVerified(user, password) == true)
         {
             return true;

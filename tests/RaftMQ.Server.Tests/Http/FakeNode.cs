@@ -141,13 +141,17 @@ internal sealed class FakeNode : IQueueService
 
     public void Release(in OperationResult result) => TakenBytes -= BytesOf(result);
 
-    public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation)
+    /// <summary>What reads wait for.</summary>
+    public Task ReadyToRead { get; set; } = Task.CompletedTask;
+
+    public async ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation)
     {
+        await ReadyToRead;
         lock (_gate)
         {
-            return ValueTask.FromResult(Prescribed is { } end
+            return Prescribed is { } end
                 ? new ReadResult<TValue>(end.Outcome, 0, end.Leader) { Limit = end.Limit }
-                : new ReadResult<TValue>(RequestOutcome.Replied, Queues.LastIndex, new NodeId(1), Queues.Read(read)));
+                : new ReadResult<TValue>(RequestOutcome.Replied, Queues.LastIndex, new NodeId(1), Queues.Read(read));
         }
     }
 

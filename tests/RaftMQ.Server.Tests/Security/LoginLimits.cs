@@ -12,6 +12,7 @@ namespace RaftMQ.Server.Tests.Security;
 public sealed class LoginLimits
 {
     private const string Refused = "not-authenticated";
+    private const string Blocked = "security.maxFailedLogins";
 
     [Theory]
     [InlineData(GuestAccess.Loopback, "127.0.0.1", "ok")]
@@ -57,6 +58,47 @@ public sealed class LoginLimits
         results.Count(result => result == Refused).ShouldBe(10);
     }
 
+    [Theory]
+    [InlineData("admin")]
+    [InlineData("never-logged-in")]
+    [InlineData("unknown")]
+    public async Task No_name_is_blocked_before_its_open_guesses_have_failed(string name)
+    {
+        await using SecuredService node = await StartAsync();
+        await node.AddUserAsync("never-logged-in");
+        var read = new TaskCompletionSource();
+        node.Http.Node.ReadyToRead = read.Task;
+
+        Task<string>[] logins =
+            [.. Enumerable.Range(0, 12).Select(i => node.TryAsync("192.0.2.1", name, i < 11 ? $"{i}" : Password))];
+
+        logins.ShouldAllBe(login => !login.IsCompleted);
+        read.SetResult();
+        (await Task.WhenAll(logins)).ShouldBe([.. Enumerable.Repeat(Refused, 10), Blocked, Blocked]);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(64, 1)]
+    [InlineData(1, 64)]
+    public async Task Many_first_logins_at_the_same_time_succeed(int users, int addresses)
+    {
+        await using SecuredService node = await StartAsync();
+        for (int i = 0; i < users; i++)
+        {
+            await node.AddUserAsync($"user{i}");
+        }
+
+        var read = new TaskCompletionSource();
+        node.Http.Node.ReadyToRead = read.Task;
+
+        Task<string>[] logins =
+            [.. Enumerable.Range(0, 64).Select(i => node.TryAsync($"192.0.2.{i % addresses}", $"user{i % users}", Password))];
+        read.SetResult();
+
+        (await Task.WhenAll(logins)).ShouldAllBe(result => result == "ok");
+    }
+
     [Fact]
     public async Task Guesses_count_although_the_client_does_not_wait_for_the_answer()
     {
@@ -65,7 +107,7 @@ public sealed class LoginLimits
         var guess = new Credentials(System.Net.IPAddress.Parse("192.0.2.1")) { User = "admin", Secret = "guess" };
         for (int i = 0; i < 10; i++)
         {
-            await Should.ThrowAsync<OperationCanceledException>(node.Access.LogInAsync(guess, new(canceled: true)).AsTask());
+            await Should.ThrowAsync<Broker.ProblemException>(node.Access.LogInAsync(guess, new(canceled: true)).AsTask());
         }
 
         (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("security.maxFailedLogins");
