@@ -29,7 +29,7 @@ internal sealed class Cluster : IDisposable
     public IReadOnlyList<int> Ports { get; }
 
     /// <summary>The AMQP ports in the same order, if the benchmark chose them.</summary>
-    public IReadOnlyList<int> AmqpPorts { get; private init; } = [];
+    public IReadOnlyList<int> AmqpPorts { get; init; } = [];
 
     /// <summary>Starts `raftmq dev` and waits until every node answers and one leads.</summary>
     /// <param name="server">The path of raftmq.dll.</param>

@@ -14,10 +14,10 @@ internal sealed class NodeSet : IStarted
     private const long MostBytes = 1L << 40;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
-    private NodeSet(IReadOnlyList<ServedNode> nodes)
+    private NodeSet(IReadOnlyList<ServedNode> nodes, IReadOnlyList<int> amqpPorts)
     {
         Nodes = nodes;
-        Cluster = new Cluster([.. nodes.Select(node => node.Port)], this);
+        Cluster = new Cluster([.. nodes.Select(node => node.Port)], this) { AmqpPorts = amqpPorts };
     }
 
     public IReadOnlyList<ServedNode> Nodes { get; }
@@ -34,10 +34,11 @@ internal sealed class NodeSet : IStarted
     /// <param name="count">How many nodes.</param>
     /// <param name="folder">Where their data and configurations are put.</param>
     /// <param name="tlsFolder">The certificates of all nodes; null for clear text.</param>
-    public static NodeSet Start(string server, int count, string folder, string? tlsFolder = null)
+    /// <param name="hasAmqp">Whether the nodes listen for AMQP clients.</param>
+    public static NodeSet Start(string server, int count, string folder, string? tlsFolder = null, bool hasAmqp = false)
     {
         Cluster.RequireServer(server);
-        var set = new NodeSet(Configure(Path.ChangeExtension(server, null), count, folder, tlsFolder));
+        NodeSet set = Configure(Path.ChangeExtension(server, null), count, folder, tlsFolder, hasAmqp);
         try
         {
             foreach (ServedNode node in set.Nodes)
@@ -79,9 +80,10 @@ internal sealed class NodeSet : IStarted
         }
     }
 
-    private static ServedNode[] Configure(string program, int count, string folder, string? tlsFolder)
+    private static NodeSet Configure(string program, int count, string folder, string? tlsFolder, bool hasAmqp)
     {
-        using var ports = new ReservedPorts(2 * count);
+        using var ports = new ReservedPorts((hasAmqp ? 3 : 2) * count);
+        int[] amqpPorts = [.. ports.Ports.Skip(2 * count)];
         var members = Enumerable
             .Range(1, count)
             .Select(id => new
@@ -103,18 +105,28 @@ internal sealed class NodeSet : IStarted
             string home = Directory.CreateDirectory(Path.Combine(folder, $"node{id}")).FullName;
             string configuration = Path.Combine(home, "node.json");
             string data = Path.Combine(home, "data");
-            object tls = new { };
+            var settings = new Dictionary<string, object>
+            {
+                ["nodeId"] = id,
+                ["dataFolder"] = data,
+                ["members"] = members,
+                ["limits"] = limits,
+            };
+            if (hasAmqp)
+            {
+                settings["amqpListen"] = $"127.0.0.1:{amqpPorts[id - 1]}";
+            }
+
             if (tlsFolder is not null)
             {
-                tls = new { folder = tlsFolder };
+                settings["tls"] = new { folder = tlsFolder };
                 TlsPorts.Add(ports.Ports[id - 1], tlsFolder);
             }
 
-            File.WriteAllText(
-                configuration, JsonSerializer.Serialize(new { nodeId = id, dataFolder = data, members, limits, tls }));
+            File.WriteAllText(configuration, JsonSerializer.Serialize(settings));
             nodes[id - 1] = new ServedNode(program, id, ports.Ports[id - 1], configuration, data);
         }
 
-        return nodes;
+        return new NodeSet(nodes, amqpPorts);
     }
 }

@@ -16,6 +16,7 @@ internal static class AmqpCommand
 {
     private const int InFlight = 1_024;
     private const int Prefetch = 512;
+    private const int TlsConnections = 64;
 
     /// <summary>The rows that count messages, by the name for <c>--only</c>.</summary>
     private static readonly Dictionary<string, Row> Counted = new()
@@ -55,16 +56,26 @@ internal static class AmqpCommand
             }
         });
 
+        var tls = new Option<bool>("--tls") { Description = "Only compare clear text with TLS, on two new clusters." };
+
         var command = new Command("amqp", "Publish and consume with the stock client of RabbitMQ.")
         {
-            seconds, only, rabbit, kills, server, data, json,
+            seconds, only, rabbit, kills, server, data, json, tls,
         };
         command.SetAction(async (arguments, _) =>
         {
             var report = new Report($"amqp --seconds {arguments.GetValue(seconds)}");
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
-            using Cluster cluster = Cluster.Start(arguments.GetRequiredValue(server), 3, folder.Path);
             var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
+            if (arguments.GetValue(tls))
+            {
+                await new TlsComparison(arguments.GetRequiredValue(server), 3, folder.Path)
+                    .RunAsync(report, (loaded, password) => PublishWithManyAsync(loaded, password, duration));
+                report.Save(arguments.GetValue(json));
+                return;
+            }
+
+            using Cluster cluster = Cluster.Start(arguments.GetRequiredValue(server), 3, folder.Path);
             int? other = arguments.GetValue(rabbit) is { } address ? IPEndPoint.Parse(address).Port : null;
             string[] rows = arguments.GetRequiredValue(only);
             foreach (string row in Counted.Keys.Intersect(rows))
@@ -128,6 +139,31 @@ internal static class AmqpCommand
             report.Add("  RabbitMQ", $"{row}RabbitMq", others, "messages/s", "#,0");
             report.Add("  ratio", $"{row}Ratio", rate / others, "times", "0.00");
         }
+    }
+
+    /// <returns>The messages per second of many connections that share the window.</returns>
+    private static async Task<double> PublishWithManyAsync(Cluster cluster, string? password, TimeSpan duration)
+    {
+        int port = LeaderPort(cluster);
+        var clients = new List<AmqpClient>();
+        try
+        {
+            while (clients.Count < TlsConnections)
+            {
+                clients.Add(await AmqpClient.ConnectAsync(
+                    port, "bench", password is null ? null : (TlsComparison.User, password)));
+            }
+
+            await PublishAsync();
+            return (await PublishAsync()).Sum(load => load.Messages / load.Elapsed.TotalSeconds);
+        }
+        finally
+        {
+            await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));
+        }
+
+        Task<(long Messages, TimeSpan Elapsed)[]> PublishAsync() =>
+            Task.WhenAll(clients.Select(client => client.PublishAsync(100, InFlight / TlsConnections, duration)));
     }
 
     private static async Task CompareLatenciesAsync(Report report, Cluster cluster, int? other, TimeSpan duration)

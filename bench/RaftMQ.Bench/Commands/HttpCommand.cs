@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using System.Text;
 using RaftMQ.Bench.Clusters;
 using RaftMQ.Bench.Load;
 using RaftMQ.Bench.Measures;
@@ -56,14 +57,15 @@ internal static class HttpCommand
         {
             connections, seconds, warmUp, target, nodes, server, data, url, json, tls,
         };
-        command.SetAction(arguments =>
+        command.SetAction(async (arguments, _) =>
         {
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
             var report = new Report(
                 $"http --connections {arguments.GetValue(connections)} --target {arguments.GetValue(target)}");
             if (arguments.GetValue(tls))
             {
-                new TlsComparison(arguments.GetRequiredValue(server), arguments.GetValue(nodes), folder.Path).Run(report, Load);
+                await new TlsComparison(arguments.GetRequiredValue(server), arguments.GetValue(nodes), folder.Path)
+                    .RunAsync(report, (loaded, password) => Task.FromResult(Load(loaded, password).PerSecond));
                 report.Save(arguments.GetValue(json));
                 return;
             }
@@ -77,8 +79,10 @@ internal static class HttpCommand
                 TimeSpan.FromSeconds(arguments.GetValue(warmUp)), TimeSpan.FromSeconds(arguments.GetValue(seconds)), floor);
             report.Save(arguments.GetValue(json));
 
-            LoadResult Load(Cluster loaded, string headerLines)
+            LoadResult Load(Cluster loaded, string? password)
             {
+                string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{TlsComparison.User}:{password}"));
+                string headerLines = password is null ? "" : $"Authorization: Basic {login}\r\n";
                 loaded.CreateTopic(Topic);
                 return ClosedLoop.Run(
                     PortsOf(loaded, arguments.GetValue(target)), Put(headerLines), 200, arguments.GetValue(connections),

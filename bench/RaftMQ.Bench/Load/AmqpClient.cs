@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Security;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 
@@ -23,9 +24,23 @@ internal sealed class AmqpClient : IAsyncDisposable
         (_connection, _channel, _queue) = (connection, channel, queue);
 
     /// <summary>Connects to a server of this machine, and declares a replicated queue.</summary>
-    public static async Task<AmqpClient> ConnectAsync(int port, string queue)
+    /// <param name="port">The AMQP port.</param>
+    /// <param name="queue">The name of the queue.</param>
+    /// <param name="login">The user for a port with TLS; null for clear text and the guest.</param>
+    public static async Task<AmqpClient> ConnectAsync(int port, string queue, (string User, string Password)? login = null)
     {
         var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = port, AutomaticRecoveryEnabled = false };
+        if (login is not null)
+        {
+            (factory.UserName, factory.Password) = login.Value;
+
+            // The benchmark has made the authority itself, and the system does not know it.
+            factory.Ssl = new SslOption("localhost", enabled: true)
+            {
+                AcceptablePolicyErrors = SslPolicyErrors.RemoteCertificateChainErrors,
+            };
+        }
+
         IConnection connection = await factory.CreateConnectionAsync();
         IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(
             publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true));
