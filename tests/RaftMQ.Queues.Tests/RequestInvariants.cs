@@ -8,7 +8,9 @@ namespace RaftMQ.Queues.Tests;
 /// </summary>
 internal sealed class RequestInvariants
 {
-    /// <summary>Queues whose consumers got messages before only one of them could be active.</summary>
+    /// <summary>
+    /// Queues whose consumers got messages while several could be active.
+    /// </summary>
     private readonly HashSet<uint> _severalActive = [];
     private Dictionary<(uint Queue, ulong Position), int> _failures = [];
 
