@@ -108,8 +108,8 @@ internal sealed class ReplicaContext(
     /// because its disk stalls, or because it refuses their version. Clients are refused at once.
     /// Otherwise they would wait for their deadline, and then not know the outcome.
     /// </summary>
-    public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= PatienceMs
-        || NowMs - VersionRefusedMs < PatienceMs;
+    public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= LagLimitMs
+        || NowMs - VersionRefusedMs < LagLimitMs;
 
     /// <summary>
     /// Whether this voter has applied everything that its leader has committed, as far as it has
@@ -123,7 +123,7 @@ internal sealed class ReplicaContext(
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.TickMilliseconds;
 
     /// <summary>In this time a disk writes a batch, and a leader repeats a lost entry.</summary>
-    private int PatienceMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
+    private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
 
     public void UpdateTime(TickInput tick)
     {

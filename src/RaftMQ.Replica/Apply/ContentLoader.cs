@@ -109,7 +109,7 @@ internal sealed class ContentLoader(ReplicaContext context)
             ((IContentRequest request, TakenMessage[] messages, _), int place) = _asked[i];
             if (!request.HasEnded)
             {
-                messages[place] = new TakenMessage(request.Taken[place], Decode(contents[i], MessageOf(_asked[i])));
+                messages[place] = new TakenMessage(request.Taken[place], MessageContent.Of(contents[i]));
             }
         }
 
@@ -118,23 +118,6 @@ internal sealed class ContentLoader(ReplicaContext context)
         _loading.Clear();
         _asked = [];
         return loaded;
-    }
-
-    /// <summary>
-    /// The contents in a received snapshot are checked only by their checksums, so a peer can send
-    /// bytes that are no content. They become the body.
-    /// </summary>
-    private MessageContent Decode(ReadOnlyMemory<byte> piece, Message message)
-    {
-        try
-        {
-            return MessageContent.Of(piece);
-        }
-        catch (FormatException)
-        {
-            context.WrongMessages.OnApplied(new LogIndex(message.Entry), "a message in it cannot be decoded");
-            return new MessageContent(default, default, piece);
-        }
     }
 
     /// <summary>

@@ -5,7 +5,6 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Replica.Tests.Batches;
 
@@ -58,17 +57,6 @@ public sealed class ContentLoaderTests
         loaded.ShouldBe(take);
         TextsOf(messages).ShouldBe(["first", "second", "third"]);
         messages.Select(message => message.Delivery).ShouldBe(take.Taken);
-    }
-
-    [Fact]
-    public void Bytes_from_a_snapshot_that_are_no_content_become_the_body_and_are_reported()
-    {
-        _contents.TryLoad(TakeOf(OnDisk(entry: 900, "x").Delivery)).ShouldBeNull();
-        _contents.LoadNext();
-
-        TextsOf(_contents.OnLoaded(["no content"u8.ToArray()]).ShouldHaveSingleItem().Messages).ShouldBe(["no content"]);
-
-        _node.Reports.OfType<InvalidEntryApplied>().ShouldHaveSingleItem().Entry.ShouldBe(new LogIndex(900));
     }
 
     [Fact]
