@@ -34,6 +34,12 @@ public sealed class LongPoll(Deliveries deliveries)
             }
         });
         OperationResult result = await caller.SubmitAsync(take, end.Token);
+        if (result.Outcome == RequestOutcome.OutcomeUnknown)
+        {
+            // A refusal would say that nothing was taken.
+            return result;
+        }
+
         try
         {
             // A message may come before the watch has seen that the right has ended.

@@ -1,8 +1,8 @@
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Limits the memory of messages that clients have taken and not received yet. A few small ones are
-/// not counted, because the number of connections limits them.
+/// Limits the memory of messages on their way from or to clients. Small ones are not counted,
+/// because the number of connections and channels limits them.
 /// </summary>
 /// <param name="limit">The most bytes.</param>
 public sealed class BodyBudget(long limit)

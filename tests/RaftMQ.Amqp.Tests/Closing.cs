@@ -94,6 +94,28 @@ public sealed class Closing
     }
 
     [Fact]
+    public async Task A_node_that_stops_tells_a_client_without_confirms_at_once()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(
+            limits: options => options with { LastConfirmsMs = int.MaxValue });
+        var pause = new TaskCompletionSource();
+        cluster.Queues.Pause = pause.Task;
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "one"u8, 131_072);
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+        await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+
+        await cluster.StopListeningAsync(1, TimeSpan.Zero);
+
+        await client.ReadAsync(AmqpMethod.ConnectionClose);
+        pause.SetResult();
+    }
+
+    [Fact]
     public async Task Both_sides_may_close_a_channel_at_the_same_time()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();

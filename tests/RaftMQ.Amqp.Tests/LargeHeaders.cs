@@ -8,7 +8,7 @@ public sealed class LargeHeaders
 {
     private const int FrameBytes = 131_072;
 
-    private static readonly MessageProperties _large = new() { Headers = FieldTable.Of([new("h", new string('x', 2_000))]) };
+    private static readonly MessageProperties _large = new() { Headers = FieldTable.Of([new("h", new string('x', 6_000))]) };
 
     [Fact]
     public async Task A_user_who_may_not_publish_is_refused_before_the_body()
@@ -24,7 +24,7 @@ public sealed class LargeHeaders
     [Fact]
     public async Task Large_headers_of_all_channels_share_the_limit_and_free_it_again()
     {
-        await using AmqpCluster cluster = await StartAsync(maxUnfinishedBytes: 5_000);
+        await using AmqpCluster cluster = await StartAsync(maxUnfinishedBytes: 15_000);
 
         (await SendOnChannelsAsync(3)).ShouldStartWith("ConnectionClose 506");
         (await SendOnChannelsAsync(2)).ShouldBe("ConnectionCloseOk");
@@ -55,6 +55,21 @@ public sealed class LargeHeaders
             frames.Content(channel, _large.Encode(), new byte[channel == 3 ? 5_000 : 1], 4_096);
         }
 
+        frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
+
+        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldBe("ConnectionCloseOk");
+    }
+
+    [Fact]
+    public async Task A_message_with_usual_headers_passes_while_the_limit_is_reached()
+    {
+        await using AmqpCluster cluster = await StartAsync(maxUnfinishedBytes: 100);
+        var usual = new MessageProperties { Headers = FieldTable.Of([new("h", new string('x', 2_000))]) };
+        FrameWriter frames = RawClient.WithChannel();
+        AddWithoutBody(frames, 1);
+        frames.Add(2, AmqpMethod.ChannelOpen, "");
+        frames.Add(2, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(2, usual.Encode(), new byte[1], FrameBytes);
         frames.Add(0, AmqpMethod.ConnectionClose, (ushort)200, "", 0u);
 
         (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldBe("ConnectionCloseOk");

@@ -30,7 +30,7 @@ internal sealed class Confirms(AmqpChannel channel)
     private int _underWay;
     private TaskCompletionSource? _idle;
 
-    /// <summary>The numbers of messages so far. Only one thread writes each.</summary>
+    /// <summary>How many messages were added and reported. Only one thread writes each.</summary>
     private volatile int _added;
     private volatile int _reported;
 
@@ -39,8 +39,8 @@ internal sealed class Confirms(AmqpChannel channel)
     /// <summary>Whether the client wants to know that its messages are stored.</summary>
     public bool IsOn { get; set; }
 
-    /// <summary>Whether the result of a message is not reported yet. For any thread.</summary>
-    public bool ArePending => _reported != _added;
+    /// <summary>Whether the client still waits for a confirm. Any thread may ask.</summary>
+    public bool ArePending => IsOn && _reported != _added;
 
     /// <summary>Adds a message to those that are published next. Nothing of it is kept.</summary>
     /// <returns>Ends when there is space for more.</returns>

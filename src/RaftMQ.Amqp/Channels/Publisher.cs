@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Node;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
@@ -26,8 +27,8 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
     /// memory.</summary>
     private readonly byte[] _head = new byte[HeadBytes];
 
-    /// <summary>The size of properties that did not fit there, and count as unfinished.</summary>
-    private int _largePropertyBytes;
+    /// <summary>The size of large properties, which count as unfinished.</summary>
+    private long _largePropertyBytes;
     private int _headBytes;
     private ReadOnlyMemory<byte> _exchange;
     private ReadOnlyMemory<byte> _routingKey;
@@ -86,7 +87,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
         {
             // Only a client that may publish this message may keep memory for its parts.
             var target = new MessageContent(_exchange, _routingKey, default);
-            return _received == 0 && _largePropertyBytes == 0 ? ValueTask.CompletedTask
+            return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask
                 : channel.Session.RequirePermissionAsync(
                     new Publish(target) { VirtualHost = channel.Session.VirtualHost.Number });
         }
@@ -154,8 +155,13 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
 
     private byte[] KeepLarge(ReadOnlySpan<byte> properties)
     {
-        channel.Unfinished.Reserve(properties.Length);
-        _largePropertyBytes = properties.Length;
+        long counted = BodyBudget.CountedBytes(properties.Length);
+        if (counted > 0)
+        {
+            channel.Unfinished.Reserve(counted);
+            _largePropertyBytes = counted;
+        }
+
         return properties.ToArray();
     }
 

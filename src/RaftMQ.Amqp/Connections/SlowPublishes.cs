@@ -44,7 +44,7 @@ internal sealed class SlowPublishes : IDisposable
             {
                 _session.Close(new AmqpException(
                     ReplyCode.FrameError,
-                    $"a message on channel {number} is not complete after {_limitMs} ms; send its frames without a pause"));
+                    $"a message on channel {number} is not complete after {_limitMs} ms; send it faster, or send smaller ones"));
                 return;
             }
         }

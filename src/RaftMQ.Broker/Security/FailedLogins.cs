@@ -20,10 +20,10 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     private readonly Dictionary<(IPAddress? Address, string? User), int> _failures = [];
     private readonly ConcurrentDictionary<(IPAddress Address, string User), bool> _succeeded = [];
 
-    /// <summary>The passwords that are being verified, with the same keys as failures.</summary>
+    /// <summary>How many guesses are being verified, with the same keys as failures.</summary>
     private readonly Dictionary<(IPAddress? Address, string? User), int> _open = [];
 
-    /// <summary>Ends with the next of them; null if there is none.</summary>
+    /// <summary>Completes when the next open guess ends; null if there is none.</summary>
     private volatile TaskCompletionSource? _guessEnded;
     private volatile bool _hasFailures;
     private long _windowBegan;

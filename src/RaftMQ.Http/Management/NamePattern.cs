@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -12,7 +13,8 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal sealed partial class NamePattern
 {
-    private const int MostCharacters = 100;
+    private const int MostCharacters = 512;
+    private const int MostRepetitions = 100;
 
     /// <summary>No match begins after this time, and no match takes longer.</summary>
     private static readonly TimeSpan _time = TimeSpan.FromMilliseconds(250);
@@ -23,9 +25,12 @@ internal sealed partial class NamePattern
     /// <exception cref="ProblemException">The pattern is wrong or not allowed.</exception>
     public NamePattern(string text)
     {
-        if (text.Length > MostCharacters || Forbidden().IsMatch(text))
+        if (text.Length > MostCharacters || Forbidden().IsMatch(text) || RepetitionsIn(text) > MostRepetitions)
         {
-            throw Refused("is not allowed", $"use at most {MostCharacters} characters, without {{n}}, *?, +? and (?");
+            throw Refused(
+                "is not allowed",
+                $"use at most {MostCharacters} characters and {MostRepetitions} counted repetitions, "
+                + "lazy loops only as .*? or .+?, and (? only as (?: or (?i)");
         }
 
         try
@@ -52,6 +57,10 @@ internal sealed partial class NamePattern
         }
     }
 
+    /// <summary>The product of all counts, because loops may be nested.</summary>
+    private static double RepetitionsIn(string text) => Count().Matches(text).Aggregate(
+        1.0, (product, count) => product * Math.Max(1, double.Parse(count.Groups[1].ValueSpan, CultureInfo.InvariantCulture)));
+
     private static ProblemException TooSlow() =>
         Refused($"needs more than {_time.TotalMilliseconds} ms for this list", "use a simpler one");
 
@@ -62,6 +71,10 @@ internal sealed partial class NamePattern
     /// The engine looks at the clock only when it backtracks. A counted or lazy loop over an empty
     /// match can fill the memory without that. Options and comments could hide such a loop.
     /// </summary>
-    [GeneratedRegex(@"\{[0-9]|[*+]\?|\(\?")]
+    [GeneratedRegex(@"(?<!\.)[*+]\?|\}\?|\(\?(?!:|i\))")]
     private static partial Regex Forbidden();
+
+    /// <summary>Finds <c>{n}</c> and <c>{n,}</c>, and the larger number of <c>{n,m}</c>.</summary>
+    [GeneratedRegex(@"\{(?:[0-9]+,)?([0-9]+),?\}")]
+    private static partial Regex Count();
 }

@@ -50,7 +50,7 @@ internal sealed class LargeBody(BodyBudget budget, long? contentLength, int maxB
         {
             if (!budget.TryRaise(_taken, size))
             {
-                // Before another body asks. So the last of several is alone, and fits.
+                // Release inside the lock, so that the last remaining body is alone and fits.
                 Dispose();
                 return false;
             }

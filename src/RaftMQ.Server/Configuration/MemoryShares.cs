@@ -95,8 +95,11 @@ internal static class MemoryShares
     /// <summary>A sixteenth, but at most a useful amount.</summary>
     public static long BodyBytesOf(long available) => Math.Clamp(available / 16, LeastShareBytes, 128 * Megabyte);
 
-    /// <summary>A sixteenth, but at most 32 of the largest messages.</summary>
-    public static long UnfinishedBytesOf(long available) => Math.Clamp(available / 16, LeastShareBytes, 512 * Megabyte);
+    /// <summary>
+    /// A quarter, so that eight of the largest messages fit. AMQP cannot refuse a single message
+    /// that does not fit: its connection is closed.
+    /// </summary>
+    public static long UnfinishedBytesOf(long available) => Math.Clamp(available / 4, LeastShareBytes, 512 * Megabyte);
 
     /// <summary>
     /// A sixteenth. If it is used up, requests to receive messages are refused. So there is no

@@ -35,10 +35,10 @@ public sealed class SharesOfMemory
     }
 
     [Theory]
-    [InlineData(192, 12)]
-    [InlineData(2_048, 128)]
+    [InlineData(192, 48)]
+    [InlineData(1_024, 256)]
     [InlineData(65_536, 512)]
-    public void Incomplete_AMQP_messages_get_a_sixteenth_of_the_memory(long availableMegabytes, long megabytes) =>
+    public void Incomplete_AMQP_messages_get_a_quarter_of_the_memory(long availableMegabytes, long megabytes) =>
         MemoryShares.UnfinishedBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
 
     [Fact]

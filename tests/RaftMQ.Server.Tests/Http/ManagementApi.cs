@@ -137,6 +137,8 @@ public sealed class ManagementApi
     [InlineData("^.*a.*a.*a[^a-z0-9]", 500, "more than 250 ms")]
     [InlineData("(.{0,30}a.{0,30}){30}x", 1, "not allowed")]
     [InlineData("(z?){20000000}", 1, "not allowed")]
+    [InlineData("(((z?){50}){50,}){1,50}", 1, "not allowed")]
+    [InlineData("(a?){2,}?", 1, "not allowed")]
     [InlineData("(a?)+?", 1, "not allowed")]
     [InlineData("(?x)a", 1, "not allowed")]
     [InlineData("(", 1, "not a regular expression")]
@@ -155,13 +157,28 @@ public sealed class ManagementApi
         reply.Body.ShouldContain(reason);
     }
 
+    [Theory]
+    [InlineData("^(?:orders|shard)-")]
+    [InlineData(@"(?i)^Shard-\d{2}$")]
+    [InlineData(".*?-07")]
+    public async Task A_usual_pattern_filters_a_list(string pattern)
+    {
+        await using Service service = await Service.StartAsync(new Queues.EngineLimits());
+        service.Login = "guest:guest";
+        await service.Put("/api/queues/%2F/shard-07");
+        await service.Put("/api/queues/%2F/other");
+
+        (await service.Get($"/api/queues?columns=name&use_regex=true&name={Uri.EscapeDataString(pattern)}"))
+            .ShouldAnswer(200, """[{"name":"shard-07"}]""");
+    }
+
     [Fact]
     public async Task A_pattern_and_the_columns_of_a_list_have_a_limited_length()
     {
         await using Service service = await StartAsync();
 
-        (await service.Get($"/api/queues?use_regex=true&name={new string('a', 100)}")).Status.ShouldBe(200);
-        (await service.Get($"/api/queues?use_regex=true&name={new string('a', 101)}")).Status.ShouldBe(400);
+        (await service.Get($"/api/queues?use_regex=true&name={new string('a', 512)}")).Status.ShouldBe(200);
+        (await service.Get($"/api/queues?use_regex=true&name={new string('a', 513)}")).Status.ShouldBe(400);
         (await service.Get($"/api/queues?columns={string.Join(',', Enumerable.Range(0, 64))}")).Status.ShouldBe(200);
         (await service.Get($"/api/queues?columns={string.Join(',', Enumerable.Range(0, 65))}")).Status.ShouldBe(400);
     }
