@@ -44,14 +44,17 @@ public sealed class Connecting : ChannelTest
     }
 
     [Theory]
-    [InlineData("guest", "ConnectionUpdateSecretOk")]
-    [InlineData("wrong", "ConnectionClose 530")]
-    public async Task A_new_secret_is_verified(string secret, string answer)
+    [InlineData("guest", "anything", "ConnectionUpdateSecretOk")]
+    [InlineData("shop", SecuredCluster.Password, "ConnectionUpdateSecretOk")]
+    [InlineData("shop", "wrong", "ConnectionClose 530")]
+    public async Task A_new_secret_is_verified_except_for_the_guest(string user, string secret, string answer)
     {
-        FrameWriter frames = RawClient.WithChannel();
+        await using AmqpCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", "", "", "");
+        FrameWriter frames = RawClient.WithChannel(user: user, password: user == "guest" ? "guest" : SecuredCluster.Password);
         frames.Add(0, AmqpMethod.ConnectionUpdateSecret, System.Text.Encoding.UTF8.GetBytes(secret), "the old one expires");
 
-        (await RawClient.SendAsync(Cluster, frames.Written.ToArray())).ShouldStartWith(answer);
+        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith(answer);
     }
 
     private Task<string> LogInAsync(string mechanism, byte[] response)

@@ -27,6 +27,12 @@ internal sealed class LoginWatch : IDisposable
     public async Task UpdateSecretAsync(string secret)
     {
         Caller former = _session.Caller;
+        if (former.Login.Method == LoginMethod.Guest)
+        {
+            // The guest's login never ends. RabbitMQ accepts any secret, and amqplib tests that.
+            return;
+        }
+
         try
         {
             Caller renewed = await _access.LogInAsync(
