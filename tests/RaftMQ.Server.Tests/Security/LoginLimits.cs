@@ -174,7 +174,7 @@ public sealed class LoginLimits
         (await node.Http.Get("/v1/whoami")).Status.ShouldBe(401);
     }
 
-    /// <summary>A measurement. It prints the times.</summary>
+    /// <summary>A measurement. It prints the times as multiples of that for admin.</summary>
     [Fact(Explicit = true)]
     public async Task An_unknown_user_takes_as_long_as_a_wrong_password()
     {
@@ -193,9 +193,11 @@ public sealed class LoginLimits
             times[users[i % users.Length]].Add(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
         }
 
-        double[] medians = [.. users.Select(user => times[user].Order().ElementAt(10))];
+        // The three times of a round are compared, because the speed of the machine changes.
+        double[] ratios = [.. users.Select(user =>
+            times[user].Zip(times["admin"], (own, admin) => own / admin).Order().ElementAt(10))];
         TestContext.Current.TestOutputHelper!.WriteLine(
-            string.Join(", ", users.Zip(medians, (user, ms) => $"{user} {ms:F1} ms")));
-        (medians.Max() / medians.Min()).ShouldBeLessThan(1.1);
+            string.Join(", ", users.Zip(ratios, (user, ratio) => $"{user} {ratio:F3}")));
+        (ratios.Max() / ratios.Min()).ShouldBeLessThan(1.1);
     }
 }
