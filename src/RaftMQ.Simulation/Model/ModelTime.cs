@@ -7,6 +7,9 @@ internal sealed class ModelTime(ModelEngine engine)
 {
     private uint _lastServed;
 
+    private ModelQueue? NextDue => engine.Queues.Where(queue => queue.WakeMs <= engine.NowMs)
+        .OrderBy(queue => queue.WakeMs).ThenBy(queue => queue.Number).FirstOrDefault();
+
     /// <summary>The next queue with work after the one that was served last, round and
     /// round.</summary>
     private ModelQueue? NextWithWork => engine.Queues.Where(queue => queue.HasWork)
@@ -17,8 +20,7 @@ internal sealed class ModelTime(ModelEngine engine)
         engine.Keys.DropForgotten();
         engine.Publishing.Ids.DropForgotten(engine.NowMs);
         int work = engine.Limits.WorkPerAdvance / 2;
-        foreach (ModelQueue queue in engine.Queues.Where(queue => queue.WakeMs <= engine.NowMs)
-            .OrderBy(queue => queue.WakeMs).ThenBy(queue => queue.Number).ToArray())
+        while (work > 0 && NextDue is { } queue)
         {
             for (; work > 0 && engine.Queues.Contains(queue) && queue.WakeMs <= engine.NowMs; work--)
             {

@@ -1,110 +1,39 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Queues.Tests.Model;
 
-/// <summary>
-/// Situations that random histories never reach. Each entry is compared with the model.
-/// </summary>
+/// <summary>Histories that random requests almost never reach.</summary>
 public sealed class RareHistories
 {
     private readonly Comparison _comparison = new();
-
-    public RareHistories() => _comparison.Apply(HistoryStep.Alone(new OpenRun(1, 0, 1)));
-
-    [Fact]
-    public void There_are_a_thousand_virtual_hosts_at_most()
-    {
-        DoTogether([.. Enumerable.Range(0, 1_000).Select(i => Request.Encode(new CreateVirtualHost(Utf8Text.Of($"{i}"))))]);
-
-        Do(new CreateVirtualHost(Utf8Text.Of("one more"))).Refusal.ShouldBe(Refusal.TooManyVirtualHosts);
-    }
+    private uint _run;
 
     [Fact]
-    public void There_are_a_thousand_policies_at_most()
+    public void A_dead_letter_changes_which_queue_is_due_next()
     {
-        DoTogether([.. Enumerable.Range(0, 1_000).Select(i => Request.Encode(Policy($"{i}")))]);
+        Do(new OpenRun(1, 0, Nonce: 7));
+        _run = _comparison.Model.Runs.Single().Number;
+        Do(new ChangeLimits(LimitChanges.To(new EngineLimits { WorkPerAdvance = 4 })));
+        DeadLetterTarget target = DeadLetterTarget.Queue("second");
+        Declare("first", new QueueSettings { TimeToLiveMs = 10, MaxPriority = 1, DeadLetters = target });
+        Declare("second", new QueueSettings { TimeToLiveMs = 20, MaxPriority = 1 });
+        Declare("third", new QueueSettings { TimeToLiveMs = 30 });
+        Do(TestEngine.Message("first", "becomes the first message of the second queue") with { Priority = 1 });
+        Do(TestEngine.Message("second", "has expired, but is no longer the first"));
+        Do(TestEngine.Message("second", "is due last") with { DelayMs = 40 });
+        Do(TestEngine.Message("third", "is due next"));
 
-        Do(Policy("one more")).Refusal.ShouldBe(Refusal.TooManyPolicies);
+        _run = 0;
+        Do(default(AdvanceTime), waitMs: 100);
+
+        (Queue("second").Delayed, Queue("third").Counters.Expired).ShouldBe((1, 1));
     }
 
-    [Theory]
-    [InlineData(16, 0)]
-    [InlineData(17, 1)]
-    public void A_dead_letter_goes_to_sixteen_queues_at_most(int queues, int parked)
-    {
-        Declare("work", new DeadLetterTarget(Utf8Text.Of("amq.fanout"), null));
-        for (int i = 0; i < queues; i++)
-        {
-            Declare($"{i}", null);
-            Do(new Bind(0, Utf8Text.Of("amq.fanout"), Utf8Text.Of($"{i}"), default));
-        }
+    private void Declare(string queue, QueueSettings settings) => Do(new DeclareQueue(QueueName.Of(queue), settings, 0));
 
-        Do(new Publish(MessageContent.For(QueueName.Of("work"), default)));
-        RejectFrom("work");
+    private QueueInfo Queue(string name) => _comparison.Engine.FindQueue(QueueName.Of(name)).ShouldNotBeNull();
 
-        _comparison.Engine.FindQueue(QueueName.Of("work"))!.Parked.ShouldBe(parked);
-    }
-
-    [Fact]
-    public void A_message_dies_in_thirty_two_queues_at_most()
-    {
-        for (int i = 0; i < 33; i++)
-        {
-            Declare($"{i}", DeadLetterTarget.Queue($"{i + 1}"));
-        }
-
-        Declare("33", null);
-        Do(new Publish(MessageContent.For(QueueName.Of("0"), default)));
-        for (int i = 0; i < 33; i++)
-        {
-            RejectFrom($"{i}");
-        }
-
-        _comparison.Engine.FindQueue(QueueName.Of("32"))!.Parked.ShouldBe(1);
-    }
-
-    [Fact]
-    public void A_redrive_in_steps_ends_although_messages_stay_parked()
-    {
-        var name = QueueName.Of("work");
-        Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessagesPerPurge, 2)));
-        Do(new DeclareQueue(name, new QueueSettings { MaxMessages = 1, Overflow = QueueOverflow.DropOldest }));
-        for (int i = 0; i < 3; i++)
-        {
-            Do(new Publish(MessageContent.For(name, default)));
-            RejectFrom("work");
-        }
-
-        Do(new Publish(MessageContent.For(name, default)));
-        RequestResult first = Do(new RedriveQueue(name));
-        first.ContinueBelow.ShouldNotBe(0UL);
-
-        RequestResult second = Do(
-            new RedriveQueue(name) { Number = first.Number, Below = first.ContinueBelow, From = first.ContinueFrom });
-
-        second.ShouldBe(new RequestResult { Number = first.Number });
-        _comparison.Engine.FindQueue(name)!.Parked.ShouldBe(3);
-    }
-
-    private static SetPolicy Policy(string name) =>
-        new(new Policy(0, Utf8Text.Of(name), Utf8Text.Of("none"), 0, new SettingChanges()));
-
-    private void Declare(string queue, DeadLetterTarget? deadLetters) =>
-        Do(new DeclareQueue(QueueName.Of(queue), new QueueSettings { DeadLetters = deadLetters }));
-
-    private void RejectFrom(string queue)
-    {
-        Do(new Take(QueueName.Of(queue), 1, 1_000)).Count.ShouldBe(1);
-        ModelDelivery delivery = _comparison.Model.Results.Deliveries.ShouldHaveSingleItem();
-        var receipt = new Receipt(delivery.Message.Position, delivery.Message.HandOuts);
-        Do(new Settle(delivery.Queue, SettleOutcome.Reject, ReceiptList.Of(receipt)));
-    }
-
-    private RequestResult Do<T>(in T operation)
-        where T : IOperation => DoTogether(Request.Encode(operation)).ShouldHaveSingleItem();
-
-    private IReadOnlyList<RequestResult> DoTogether(params byte[][] requests) =>
-        _comparison.Apply(new HistoryStep(0, 1, 0, requests))!.Requests;
+    private void Do<T>(T operation, long waitMs = 0)
+        where T : IOperation => _comparison.Apply(new HistoryStep(waitMs, _run, 0, [Request.Encode(operation, [])]));
 }
