@@ -30,6 +30,9 @@ public interface IQueueService
     /// <summary>Reads the queues. The read is linearizable.</summary>
     ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
 
+    /// <summary>Reads the queues as this node has them. It needs no leader.</summary>
+    ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
+
     /// <summary>Reads messages with their contents, and leaves them where they are.</summary>
     /// <param name="find">Finds the messages. It must be fast and change nothing.</param>
     /// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is

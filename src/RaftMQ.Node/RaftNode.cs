@@ -152,6 +152,14 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         _requests.RunLimitedAsync(new PendingRead<TValue>(read), 0, cancellation);
 
+    /// <summary>
+    /// Reads the queues as far as this node has applied the log. It needs no leader. The limit of
+    /// requests does not apply, so that an overloaded node can still be observed.
+    /// </summary>
+    /// <inheritdoc cref="ReadAsync"/>
+    public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
+        _requests.RunAsync(new PendingRead<TValue>(read) { IsLocal = true }, cancellation);
+
     /// <summary>Reads messages with their contents, and leaves them where they are.</summary>
     /// <param name="find">Finds the messages, on the thread of the replica. It must be fast and
     /// change nothing. All contents together should have a few MiB at most.</param>

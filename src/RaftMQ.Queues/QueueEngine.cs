@@ -186,6 +186,38 @@ public sealed class QueueEngine
     /// </summary>
     public IEnumerable<QueueInfo> Queues() => _state.Queues.InOrder.Select(queue => queue.ToInfo());
 
+    /// <summary>The numbers of each queue. Apply nothing while you read them.</summary>
+    public IEnumerable<(QueueName Name, MessageCounts Counts)> Counts() =>
+        _state.Queues.InOrder.Select(queue => (queue.Name, queue.Counts));
+
+    /// <summary>The numbers of a queue, or null if there is none of this name.</summary>
+    public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
+
+    /// <summary>The counters of the queues that were deleted.</summary>
+    public MessageCounts CountsOfDeleted => new() { Counters = _state.Deleted, Delivered = _state.DeliveredByDeleted };
+
+    /// <summary>
+    /// The sums over all queues. The counters include deleted queues, so they do not fall.
+    /// </summary>
+    public MessageCounts Totals()
+    {
+        MessageCounts totals = CountsOfDeleted;
+        for (int i = 0; i < _state.Queues.Count; i++)
+        {
+            totals = totals.Plus(_state.Queues.InOrder[i].Counts);
+        }
+
+        return totals;
+    }
+
+    /// <summary>The consumers of a queue by priority and age. Apply nothing meanwhile.</summary>
+    public IEnumerable<ConsumerInfo> ConsumersOf(QueueName name) =>
+        (_state.Queues.Find(name)?.Consumers.All() ?? []).Select(id => _state.Consumers.Find(id)!.ToInfo());
+
+    /// <summary>The consumers of a session. Apply nothing while you read them.</summary>
+    public IEnumerable<ConsumerInfo> ConsumersOfSession(ulong session) =>
+        _state.Consumers.OfSessions(session, session).Select(consumer => consumer.ToInfo());
+
     /// <summary>
     /// The names of all queues in the order of their creation. Apply nothing while you read them.
     /// </summary>

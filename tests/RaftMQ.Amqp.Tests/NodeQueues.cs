@@ -65,6 +65,9 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
         node.ReadMessagesAsync(find, isLocal, cancellation);
 
+    public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
+        node.ReadLocalAsync(read, cancellation);
+
     public ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation) =>
         node.ChangeAsync(change, cancellation);
 

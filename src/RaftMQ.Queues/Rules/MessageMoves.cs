@@ -86,6 +86,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             queue.Consumers.Update(consumer);
         }
 
+        queue.Delivered++;
         scope.Results.Add(new Delivery(holder, queue.Number, stored.Position, message)
         {
             Origin = queue.Messages.OriginOf(stored.Position, message),

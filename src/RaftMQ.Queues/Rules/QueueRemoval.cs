@@ -22,6 +22,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 
         QueueCounters counters = queue.Counters;
         state.Deleted = state.Deleted.Plus(counters with { Purged = counters.Purged + queue.Messages.Count });
+        state.DeliveredByDeleted += queue.Delivered;
         queue.Messages.Clear();
         queue.Consumers.Clear();
         queue.Ids.Clear();

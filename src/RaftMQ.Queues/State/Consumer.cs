@@ -50,6 +50,8 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// </summary>
     public bool IsFree => IsSubscribed && Held < Credit && !HoldsAlone;
 
+    public ConsumerInfo ToInfo() => new(id, session, IsSubscribed, Held, Credit, priority, isExclusive);
+
     public static ulong OrderOf(byte priority, ulong since) => ((ulong)(byte.MaxValue - priority) << PriorityShift) | since;
 
     public static byte PriorityIn(ulong order) => (byte)(byte.MaxValue - (order >> PriorityShift));

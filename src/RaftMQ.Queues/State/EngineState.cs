@@ -52,6 +52,9 @@ internal sealed class EngineState
     /// <summary>What happened to the messages of queues that were deleted.</summary>
     public QueueCounters Deleted { get; set; }
 
+    /// <summary>The sum of <see cref="Queue.Delivered"/> of these queues. Not replicated.</summary>
+    public long DeliveredByDeleted { get; set; }
+
     public QueueTable Queues { get; }
 
     public ConsumerTable Consumers { get; }

@@ -63,6 +63,9 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
 
     public QueueCounters Counters { get; set; }
 
+    /// <inheritdoc cref="MessageCounts.Delivered"/>
+    public long Delivered { get; set; }
+
     public QueueMessages Messages { get; } = new(memory, number);
 
     public QueueConsumers Consumers { get; } = new(memory);
@@ -113,6 +116,19 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
                 : due;
         }
     }
+
+    public MessageCounts Counts => new()
+    {
+        Queues = 1,
+        Consumers = Consumers.Subscribed,
+        Ready = Messages.Ready + Messages.Isolated,
+        Held = Messages.Held,
+        Delayed = Messages.Delayed,
+        Parked = Messages.Parked,
+        Bytes = Messages.Bytes,
+        Delivered = Delivered,
+        Counters = Counters,
+    };
 
     public QueueInfo ToInfo() => new(number, name, Settings, owner, NextSequence, Consumers.Count)
     {

@@ -3,9 +3,12 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>A linearizable read of the queues, whatever it returns.</summary>
+/// <summary>A read of the queues, whatever it returns.</summary>
 internal interface IPendingRead
 {
+    /// <summary>Whether it is served at once, however old the state of this node is.</summary>
+    bool IsLocal { get; }
+
     /// <summary>Reads the state, which contains all that the read has to see.</summary>
     void Serve(QueueEngine queues, LogIndex index, NodeId? leader);
 }
@@ -22,13 +25,16 @@ public readonly record struct ReadResult<TValue>(RequestOutcome Outcome, ulong I
     public LimitReached Limit { get; init; }
 }
 
-/// <summary>Reads something of the queues. The read is linearizable on every node.</summary>
+/// <summary>Reads something of the queues. The read is linearizable unless it is local.</summary>
 /// <typeparam name="TValue">The type of what is read.</typeparam>
 /// <param name="read">Reads the value, on the thread of the replica. It must be fast and change
 /// nothing, and the value must not hold on to the state.</param>
 public sealed class PendingRead<TValue>(Func<QueueEngine, TValue> read) : PendingRequest<ReadResult<TValue>>, IPendingRead
 {
     private ReadResult<TValue>? _result;
+
+    /// <inheritdoc/>
+    public bool IsLocal { get; init; }
 
     /// <inheritdoc/>
     public override ReadResult<TValue> Result => _result!.Value;

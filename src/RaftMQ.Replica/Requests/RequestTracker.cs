@@ -37,6 +37,10 @@ internal sealed class RequestTracker
         {
             Operations.Start(operation);
         }
+        else if (request is IPendingRead { IsLocal: true })
+        {
+            ServeRead(request);
+        }
         else if (_context.Refusal is { } outcome)
         {
             End(request, outcome);
@@ -86,8 +90,7 @@ internal sealed class RequestTracker
             }
 
             _deadlines.Remove(request);
-            ((IPendingRead)request).Serve(_context.Machine, _context.Applied.Index, _context.Core.Leader?.Node);
-            _context.Ports.Complete(request);
+            ServeRead(request);
         }
     }
 
@@ -141,6 +144,12 @@ internal sealed class RequestTracker
                 End(request, ifNotDone);
             }
         }
+    }
+
+    private void ServeRead(PendingRequest read)
+    {
+        ((IPendingRead)read).Serve(_context.Machine, _context.Applied.Index, _context.Core.Leader?.Node);
+        _context.Ports.Complete(read);
     }
 
     private void Serve(PendingMessages request)

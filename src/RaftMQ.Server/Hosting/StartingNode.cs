@@ -60,6 +60,10 @@ internal sealed class StartingNode(NodeId self) : IConsumerService
     public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         _node is { } node ? node.ReadAsync(read, cancellation) : ReadOnceOpenAsync(read, cancellation);
 
+    public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
+        _node is { Status.Phase: not NodePhase.Recovering } node ? node.ReadLocalAsync(read, cancellation)
+        : ValueTask.FromResult(new ReadResult<TValue>(RequestOutcome.NotReady, 0, null));
+
     public ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation) =>
         _node is { } node ? node.ChangeAsync(change, cancellation)
         : ValueTask.FromResult(new ChangeResult(ChangeOutcome.NotLeader, null, null));

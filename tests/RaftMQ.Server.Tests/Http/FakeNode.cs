@@ -155,6 +155,18 @@ internal sealed class FakeNode : IQueueService
         }
     }
 
+    /// <summary>How many local reads there were.</summary>
+    public int LocalReads { get; private set; }
+
+    public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            LocalReads++;
+            return new(new ReadResult<TValue>(RequestOutcome.Replied, Queues.LastIndex, Status.Leader, Queues.Read(read)));
+        }
+    }
+
     public ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
         ReadAsync<IReadOnlyList<TakenMessage>>(queues => [.. find(queues).Select(Queues.MessageOf)], cancellation);
