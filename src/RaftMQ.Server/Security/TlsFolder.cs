@@ -11,6 +11,9 @@ internal sealed partial class TlsFolder
     /// <summary>With fewer days left, a warning is logged once a day.</summary>
     public const int WarningDays = 30;
 
+    /// <summary>A file that is locked for more polls in a row is reported.</summary>
+    public const int MostLockedPolls = 20;
+
     private readonly string _path;
     private readonly bool _isNode;
     private readonly TimeProvider _time;
@@ -19,6 +22,7 @@ internal sealed partial class TlsFolder
     private TlsFiles _inForce;
     private TlsFiles _lastRead;
     private string? _loggedProblem;
+    private int _lockedPolls;
     private DateTimeOffset? _warnedAt;
 
     /// <summary>Loads a folder.</summary>
@@ -51,6 +55,7 @@ internal sealed partial class TlsFolder
         try
         {
             (TlsFiles before, _lastRead) = (_lastRead, TlsFiles.Read(_path));
+            _lockedPolls = 0;
             if (_lastRead != before || _lastRead == _inForce)
             {
                 _loggedProblem = null;
@@ -61,9 +66,10 @@ internal sealed partial class TlsFolder
                 LogRenewed(_logger, _path, _current.ExpiresAt.UtcDateTime, _current.Authorities.Certificates.Count);
             }
         }
-        catch (TlsFolderException copying) when (copying.IsLocked)
+        catch (TlsFolderException copying) when (copying.IsLocked && _lockedPolls < MostLockedPolls)
         {
             // The copy is still in progress.
+            _lockedPolls++;
             _lastRead = _inForce;
         }
         catch (TlsFolderException problem)

@@ -159,6 +159,21 @@ public sealed class TlsFolders : IDisposable
     }
 
     [Fact]
+    public void A_file_that_stays_locked_is_reported_once()
+    {
+        _authority.WriteFolder(Folder, _authority.Node());
+        TlsFolder folder = Load();
+        using FileStream key = File.Open(Path.Combine(Folder, "tls.key"), FileMode.Open, FileAccess.Write, FileShare.None);
+
+        for (int i = 0; i < 2 * TlsFolder.MostLockedPolls; i++)
+        {
+            folder.Poll();
+        }
+
+        _log.All.ShouldHaveSingleItem().ShouldContain("tls.key is locked");
+    }
+
+    [Fact]
     public void The_last_30_days_have_one_warning_each()
     {
         _authority.WriteFolder(Folder, _authority.Node(days: 31));
