@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Text;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>A process of the program under test, with its output.</summary>
 internal sealed class RaftMqProcess : IDisposable
 {
-    private static readonly string Program = Path.Combine(AppContext.BaseDirectory, "raftmq.dll");
+    private static readonly string Program = ProgramUnderTest.Assembly;
 
     private readonly StringBuilder _output = new();
     private readonly Lock _gate = new();

@@ -27,6 +27,12 @@ public sealed partial class SourceRules
             .ShouldBeEmpty();
 
     [Fact]
+    public void Using_directives_are_sorted_with_System_first() =>
+        Repository.Sources("src").Concat(Repository.Sources("tests")).Concat(Repository.Sources("bench"))
+            .Where(path => !IsSorted([.. UsedNamespace().Matches(Repository.Read(path)).Select(match => match.Groups[1].Value)]))
+            .ShouldBeEmpty();
+
+    [Fact]
     public void No_file_has_a_vague_name() =>
         Repository.Sources("src").Where(path => VagueName().IsMatch(Path.GetFileNameWithoutExtension(path))).ShouldBeEmpty();
 
@@ -70,6 +76,12 @@ public sealed partial class SourceRules
                 .Where(line => pattern.IsMatch(line.line)).Select(line => line.At));
 
     private static bool IsComment(string line) => line.TrimStart().StartsWith("//", StringComparison.Ordinal);
+
+    private static bool IsSorted(string[] namespaces) => namespaces.SequenceEqual(
+        namespaces.OrderBy(name => name.Split('.')[0] != "System").ThenBy(name => name, StringComparer.OrdinalIgnoreCase));
+
+    [GeneratedRegex(@"^using ([\w.]+);$", RegexOptions.Multiline)]
+    private static partial Regex UsedNamespace();
 
     [GeneratedRegex("Manager|Helper|Util|Common(?!s)")]
     private static partial Regex VagueName();

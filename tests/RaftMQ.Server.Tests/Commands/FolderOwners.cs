@@ -57,6 +57,6 @@ public sealed class FolderOwners : NodeProcessTests
         Assert.SkipUnless(File.Exists("/usr/bin/setpriv"), "`setpriv` of util-linux takes the superuser's privileges away");
         return StartProgram(
             "/usr/bin/setpriv",
-            ["--bounding-set=-all", "--inh-caps=-all", Path.Combine(AppContext.BaseDirectory, "raftmq"), .. arguments]);
+            ["--bounding-set=-all", "--inh-caps=-all", ProgramUnderTest.Executable, .. arguments]);
     }
 }

@@ -18,7 +18,7 @@ public abstract class NodeProcessTests : IAsyncLifetime
     private readonly List<Process> _processes = [];
     private readonly List<ConfigurationFile> _files = [];
 
-    private protected static string ProgramPath { get; } = Path.Combine(AppContext.BaseDirectory, "raftmq");
+    private protected static string ProgramPath { get; } = ProgramUnderTest.Executable;
 
     private protected static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 

@@ -41,7 +41,7 @@ public sealed class NodeSignals : NodeProcessTests
     {
         Assert.SkipUnless(
             OperatingSystem.IsLinux() && File.Exists("/usr/bin/script"), "`script` of util-linux makes the terminal");
-        string program = Path.Combine(AppContext.BaseDirectory, "raftmq");
+        string program = ProgramUnderTest.Executable;
         Process terminal = StartProgram(
             "/usr/bin/script", "-q", "-c", $"exec {program} serve --config {ServeFile().Path} >/dev/null 2>&1", "/dev/null");
         await UntilLeader();
@@ -58,7 +58,7 @@ public sealed class NodeSignals : NodeProcessTests
     {
         // A shell without job control starts background commands with SIGINT ignored (POSIX,
         // "Asynchronous Lists").
-        string program = Path.Combine(AppContext.BaseDirectory, "raftmq");
+        string program = ProgramUnderTest.Executable;
         Process node = StartProgram("/bin/sh", "-c", $"trap '' INT; exec {program} serve --config {ServeFile().Path}");
         await UntilLeader();
 

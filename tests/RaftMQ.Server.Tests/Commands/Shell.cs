@@ -42,7 +42,7 @@ internal static class Shell
 
     private static Process StartWith(string[] variables, string[] arguments)
     {
-        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "raftmq"), arguments)
+        var start = new ProcessStartInfo(ProgramUnderTest.Executable, arguments)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

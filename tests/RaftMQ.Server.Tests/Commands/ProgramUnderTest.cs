@@ -1,0 +1,16 @@
+namespace RaftMQ.Server.Tests.Commands;
+
+/// <summary>The program that tests start as a process.</summary>
+internal static class ProgramUnderTest
+{
+    /// <summary>
+    /// The folder in RAFTMQ_PUBLISHED, otherwise that of the tests. A published program is compiled
+    /// ahead of time, and starts much faster.
+    /// </summary>
+    private static readonly string Folder = Environment.GetEnvironmentVariable("RAFTMQ_PUBLISHED") ?? AppContext.BaseDirectory;
+
+    public static string Executable { get; } = Path.Combine(Folder, "raftmq");
+
+    /// <summary>The file to start with <c>dotnet</c>.</summary>
+    public static string Assembly { get; } = Path.Combine(Folder, "raftmq.dll");
+}
