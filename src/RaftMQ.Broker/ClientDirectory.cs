@@ -14,6 +14,9 @@ public sealed class ClientDirectory
     /// <summary>All clients, in the order of their names.</summary>
     public IReadOnlyList<IListedClient> All => [.. _clients.Values.OrderBy(client => client.Name, StringComparer.Ordinal)];
 
+    /// <summary>The number of clients.</summary>
+    public int Count => _clients.Count;
+
     /// <summary>A client has connected.</summary>
     public void Add(IListedClient client) => _clients[client.Name] = client;
 

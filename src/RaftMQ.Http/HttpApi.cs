@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Http.Endpoints;
 using RaftMQ.Http.Management;
+using RaftMQ.Http.Metrics;
 using RaftMQ.Http.Routing;
 
 namespace RaftMQ.Http;
@@ -46,6 +47,7 @@ public static class HttpApi
         new UserEndpoints(service).Map(routes);
         new TokenEndpoints(service).Map(routes);
         new NodeEndpoints(service).Map(routes);
+        new MetricsEndpoint(service).Map(routes);
         new BackupEndpoint(service).Map(routes);
         new OpenApiEndpoint(service).Map(routes);
         routes.MapOptions();

@@ -3,6 +3,7 @@ using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Fields;
+using RaftMQ.Http.Metrics;
 using RaftMQ.Http.Requests;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -45,6 +46,12 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     /// The limits of the cluster. Until the node knows them, those of its configuration.
     /// </summary>
     internal EngineLimits Limits => queues.Status.Limits ?? options.Limits;
+
+    /// <summary>Null unless <see cref="StartMetrics"/> was called.</summary>
+    internal NodeMetrics? Metrics { get; private set; }
+
+    /// <summary>Records metrics for <c>/metrics</c>, until the result is disposed.</summary>
+    public IDisposable StartMetrics() => Metrics = new NodeMetrics(this);
 
     /// <summary>Reads a JSON object, as large as one with a message may be.</summary>
     /// <param name="request">The request.</param>

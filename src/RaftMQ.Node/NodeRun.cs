@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Consensus;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
@@ -36,6 +37,7 @@ internal sealed class NodeRun : IReplicaPorts
     private readonly QueueReplica _replica;
     private readonly ReplicaDriver _driver;
     private readonly StartProgress _progress;
+    private readonly StageTimer _stages;
     private Exception? _diskFailure;
     private IReadOnlyDictionary<NodeId, string>? _peers;
     private SpokenVersions _versions;
@@ -79,7 +81,8 @@ internal sealed class NodeRun : IReplicaPorts
         _progress.OnRecovered(_folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero, _folder.Recovered.LastIndex);
         var now = new TickInput(MonotonicMs(), WallMs());
         _replica = new QueueReplica(options.ForReplica(), _folder.Identity, _folder.Recovered, _folder.Restored, now, this);
-        _driver = new ReplicaDriver(_replica, now.MonotonicMs);
+        _stages = new StageTimer(_replica.Core);
+        _driver = new ReplicaDriver(_replica, now.MonotonicMs) { OnInput = OnInput };
         _versions = Versions;
     }
 
@@ -135,7 +138,9 @@ internal sealed class NodeRun : IReplicaPorts
                 }
 
                 _replica.BufferBytes = _requestBytes();
+                _stages.BeginTurn();
                 _driver.Step(inputs, MonotonicMs(), WallMs());
+                _stages.UpdateIndexes();
                 UpdateNetwork();
                 _progress.OnApplied(_replica.AppliedIndex, _replica.Core.Log.Last.Index);
                 _onTurn(_replica, IsStopping, new DiskGauges(_log.Gauge, _disk.Gauge));
@@ -158,6 +163,12 @@ internal sealed class NodeRun : IReplicaPorts
                 _inbox.Post(input);
             }
         }
+    }
+
+    private void OnInput(ReplicaInput input)
+    {
+        _stages.OnInput(input);
+        ReplicaCounters.Record(input);
     }
 
     private void UpdateNetwork()
@@ -236,9 +247,26 @@ internal sealed class NodeRun : IReplicaPorts
 
     bool IReplicaPorts.Send(PeerMessage message) => _network.TrySend(message);
 
-    void IReplicaPorts.AskDisk(DiskWork work) => (work is PersistBatch ? _log : _disk).Post(work);
+    void IReplicaPorts.AskDisk(DiskWork work)
+    {
+        if (work is PersistBatch)
+        {
+            _stages.OnAppended();
+        }
 
-    void IReplicaPorts.Complete(PendingRequest request) => ((RequestSource)request.Owner!).Complete();
+        (work is PersistBatch ? _log : _disk).Post(work);
+    }
+
+    void IReplicaPorts.Complete(PendingRequest request)
+    {
+        var source = (RequestSource)request.Owner!;
+        if (source.Times.Arrived != 0)
+        {
+            _stages.OnCompleted((PendingOperation)request, ref source.Times);
+        }
+
+        source.Complete();
+    }
 
     void IReplicaPorts.Reply(in DirectReply reply)
     {
@@ -254,5 +282,9 @@ internal sealed class NodeRun : IReplicaPorts
         _network.Identify(identity);
     }
 
-    void IReplicaPorts.Report(ReplicaEvent happened) => _report(happened);
+    void IReplicaPorts.Report(ReplicaEvent happened)
+    {
+        ReplicaCounters.Record(happened);
+        _report(happened);
+    }
 }

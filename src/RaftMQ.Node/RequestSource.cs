@@ -1,4 +1,5 @@
 using System.Threading.Tasks.Sources;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;
 
@@ -9,6 +10,11 @@ namespace RaftMQ.Node;
 /// </summary>
 internal abstract class RequestSource
 {
+    private PublishTimes _times;
+
+    /// <summary>When it has passed each stage, if it is a publish that is measured.</summary>
+    public ref PublishTimes Times => ref _times;
+
     /// <summary>The request has ended.</summary>
     public abstract void Complete();
 }
@@ -28,6 +34,7 @@ internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<T
     {
         (_request, _inbox) = (request, inbox);
         request.Owner = this;
+        Times = StageTimer.OnArrived(request);
     }
 
     /// <summary>Ends with the result. Call it once, after the request was posted.</summary>
@@ -44,6 +51,11 @@ internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<T
     {
         _source.GetResult(token);
         _registration.Dispose();
+        if (Times.Arrived != 0 && _request is PendingOperation publish)
+        {
+            StageTimer.OnConfirmed(publish, Times);
+        }
+
         return _request.Result;
     }
 

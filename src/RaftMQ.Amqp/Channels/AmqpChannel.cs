@@ -142,6 +142,7 @@ internal sealed class AmqpChannel
         }
 
         _isClosing = true;
+        RefusalCounters.RecordAmqpError((int)reason.Code);
         Reply(AmqpMethod.ChannelClose, writer =>
         {
             writer.Short((ushort)reason.Code);

@@ -1,5 +1,6 @@
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
@@ -20,6 +21,8 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
     public AmqpChannel Channel => channel;
 
     public string Tag => tag;
+
+    public required QueueName Queue { get; init; }
 
     /// <summary>The tag as each delivery has it.</summary>
     public ReadOnlyMemory<byte> EncodedTag { get; } = FrameWriter.Encode(tag);

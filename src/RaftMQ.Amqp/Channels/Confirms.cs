@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -186,6 +187,7 @@ internal sealed class Confirms(AmqpChannel channel)
         }
 
         Confirm(ref confirmed);
+        RefusalCounters.RecordAmqpPublish(new OperationResult(outcome, null) { Reply = reply }, Session.Queues.Status);
         Session.Blocked.OnRefused(outcome, reply.Refusal, content.EncodedBytes);
         if (reply.Refusal is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge)
         {

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
@@ -97,6 +98,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         frames.EndFrame();
         ReadOnlyMemory<byte> properties = DeliveryHeaders.AddTo(content.Properties, _delivery);
         frames.Content(consumer.Channel.Number, properties.Span, content.Body.Span, consumer.Channel.Session.MaxFrameBytes);
+        MessageSpans.RecordDelivery(consumer.Queue, content, "amqp");
     }
 
     /// <summary>The socket has taken it.</summary>

@@ -96,7 +96,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         RemoveCancelled();
-        var consumer = new AmqpConsumer(channel, tag, needsNoAck: (flags & NoAck) != 0, repliesAtOnce: (flags & NoWait) == 0);
+        var consumer = new AmqpConsumer(channel, tag, needsNoAck: (flags & NoAck) != 0, repliesAtOnce: (flags & NoWait) == 0)
+        {
+            Queue = queue,
+        };
         if (!_consumers.TryAdd(tag, consumer))
         {
             throw new AmqpException(ReplyCode.NotAllowed, $"attempt to reuse consumer tag '{tag}'");

@@ -1,5 +1,6 @@
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
@@ -34,6 +35,7 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         try
         {
             Send(result.Messages[0], await channel.Session.ReadAsync(state => state.FindQueue(queue)?.Ready ?? 0), needsNoAck);
+            MessageSpans.RecordDeliveries(queue, result.Messages, "amqp");
         }
         finally
         {

@@ -297,6 +297,7 @@ internal sealed class AmqpConnection : IDisposable
             return;
         }
 
+        RefusalCounters.RecordAmqpError((int)reason.Code);
         _isClosedWithoutFault = reason.Code is ReplyCode.ConnectionForced or ReplyCode.ResourceError;
         _session.HasEnded = true;
         _closing = SendCloseAsync(reason, method);

@@ -53,6 +53,7 @@ public sealed class AccessControl
             // A name that no user has may be a password that was typed in the wrong place.
             string? name = shown.User ?? shown.Certificate?.Name;
             bool isKnown = name is not null && (name == Login.Guest.User || Accounts.Latest.FindUser(name) is not null);
+            RefusalCounters.RecordFailedLogin();
             Audit.RecordRefusal(isKnown ? name : null, shown.Address, refused.Problem);
             throw;
         }

@@ -58,6 +58,7 @@ public static partial class PermissionTable
             "DELETE /api/bindings/{vhost}/e/{source}/{kind}/{target}/{key}"]),
         (_usesHost with { ReadsQueue = true }, ["GET /v1/queues/{queue}/messages", "POST /v1/queues/{queue}/settle"]),
         (_monitor with { NeedsNoLeader = true }, ["GET /v1/node", "GET /v1/cluster", "GET /api/nodes", "GET /api/nodes/{node}"]),
+        (_monitor with { NeedsNoLeader = true }, ["GET /metrics"]),
         (_monitor, [
             "GET /api/definitions", "GET /api/connections", "GET /api/connections/{connection}",
             "GET /api/connections/{connection}/channels", "GET /api/vhosts/{vhost}/connections", "GET /api/channels"]),

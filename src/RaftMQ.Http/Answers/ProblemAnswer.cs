@@ -116,11 +116,13 @@ internal static class ProblemAnswer
         }), MediaType.Json);
     }
 
-    private static bool IsOfTheCourse(PathString path) => !path.StartsWithSegments("/v1") && !path.StartsWithSegments("/healthz");
+    private static bool IsOfTheCourse(PathString path) =>
+        !path.StartsWithSegments("/v1") && !path.StartsWithSegments("/healthz") && !path.StartsWithSegments("/metrics");
 
     /// <summary>Sets the headers that say why, and what a client can do.</summary>
     public static void SetReason(HttpResponse response, Problem problem)
     {
+        RefusalCounters.RecordHttp(problem.Reason);
         response.Headers[HeaderNames.Reason] = problem.Reason.Token;
         if (problem.Reason == Reason.NotAuthenticated)
         {

@@ -94,6 +94,7 @@ public sealed class ClientConnections(HttpOptions options)
 
     private byte[] Refusal(bool isOfTheCourse)
     {
+        RefusalCounters.RecordHttp(Reason.Overloaded);
         var problem = new Problem(Reason.Overloaded, $"{options.MaxConnections} connections are open (http.maxConnections)")
         {
             Limit = options.MaxConnections,

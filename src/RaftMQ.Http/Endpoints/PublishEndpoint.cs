@@ -7,6 +7,7 @@ using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Node;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
@@ -120,14 +121,14 @@ internal sealed class PublishEndpoint(HttpService service)
         {
             MediaType.RequireNotEncoded(request);
             using RequestBody body = await service.Bodies.ReadAsync(request, maxBytes);
-            return [QueueRequest.Of(target.Read(query, request, body.Bytes.ToArray(), maxBytes), key)];
+            return [RequestOf(target.Read(query, request, body.Bytes.ToArray(), maxBytes), key)];
         }
 
         string[] names = [.. MessageFields.Names, .. target.Fields];
         JsonFields fields = await service.ReadJsonAsync(request, MessageFields.Example, [.. names, "messages"]);
         if (fields.Objects("messages", MostMessages, names) is not { } list)
         {
-            return [QueueRequest.Of(target.Read(fields, maxBytes), key)];
+            return [RequestOf(target.Read(fields, maxBytes), key)];
         }
 
         if (names.FirstOrDefault(fields.Has) is { } other)
@@ -139,8 +140,10 @@ internal sealed class PublishEndpoint(HttpService service)
         // Each message has a key of its own, so a repeated list never publishes one twice.
         return
         [
-            .. list.Select((message, place) => QueueRequest.Of(target.Read(message, maxBytes), KeyOf(key, place))),
+            .. list.Select((message, place) => RequestOf(target.Read(message, maxBytes), KeyOf(key, place))),
         ];
+
+        QueueRequest RequestOf(Publish publish, byte[] ownKey) => QueueRequest.Of(RequestTrace.AddTo(publish, request), ownKey);
     }
 
     /// <summary>Whether the body is the message itself.</summary>

@@ -3,6 +3,7 @@ using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
@@ -61,6 +62,7 @@ internal sealed class ReceiveEndpoint(HttpService service)
 
         if (_results.TryAccept(context, result, queue))
         {
+            MessageSpans.RecordDeliveries(take.Queue, result.Messages, "http");
             await service.Deliveries.SendAsync(
                 result, hasKey, accepts,
                 () => isRaw ? MessageAnswer.SendRawAsync(context, take.Queue, result)

@@ -53,7 +53,8 @@ internal sealed class TransactionEndpoint(HttpService service)
         }
 
         var transaction = new Transaction(
-            [.. settles.Select(settle => settle.Operation)], [.. publishes.Select(publish => publish.Operation)]);
+            [.. settles.Select(settle => settle.Operation)],
+            [.. publishes.Select(publish => RequestTrace.AddTo(publish.Operation, context.Request))]);
         QueueRequest request = QueueRequest.Of(transaction, RequestKey.Read(context.Request));
         OperationResult result = await context.SubmitAsync(request);
         PublishTarget[] targets =

@@ -7,6 +7,7 @@ using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Logging;
 using RaftMQ.Server.Security;
+using RaftMQ.Server.Telemetry;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Commands;
@@ -131,6 +132,8 @@ internal static partial class ServeCommand
                 Guest = configuration.Guest ?? (configuration.TlsFolder is null ? GuestAccess.Loopback : GuestAccess.Off),
             },
             OpenId = configuration.OpenId,
+            HasMetrics = configuration.HasMetrics,
+            Otlp = OtlpSettings.Read(EnvironmentOverrides.OfProcess(), configuration.HasMetrics),
             AllowsInsecure = configuration.AllowInsecure,
             ListenWarning = listen.Warning,
             Peers = new PeerNetworkOptions

@@ -111,6 +111,9 @@ internal sealed record ServeConfiguration
     /// </summary>
     public int ScrubPauseSeconds { get; init; } = 3_600;
 
+    /// <summary>Whether the node records metrics.</summary>
+    public bool HasMetrics { get; init; } = true;
+
     /// <summary>This node's own entry in <see cref="Members"/>.</summary>
     public MemberAddresses Self => Members.First(member => member.Id == NodeId);
 }

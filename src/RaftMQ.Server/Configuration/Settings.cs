@@ -51,6 +51,7 @@ internal static class Settings
         new NumberSetting(
             "repair.scrubPauseSeconds", 0, Week / 1_000, c =>
                 c.ScrubPauseSeconds, (c, v) => c with { ScrubPauseSeconds = (int)v }),
+        new SwitchSetting("metrics.enabled", (c, v) => c with { HasMetrics = v }),
     ];
 
     /// <summary>The prefix of the keys for the limits of the cluster.</summary>

@@ -4,6 +4,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
+using RaftMQ.Server.Telemetry;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Hosting;
@@ -72,6 +73,12 @@ internal sealed record NodePlan
 
     /// <summary>The data folder. It is created if it is missing.</summary>
     public required string DataFolder { get; init; }
+
+    /// <summary>Whether the node records metrics.</summary>
+    public bool HasMetrics { get; init; } = true;
+
+    /// <summary>What the node sends to a collector; null for nothing.</summary>
+    public OtlpSettings? Otlp { get; init; }
 
     /// <summary>Whether browsers can show the HTTP API.</summary>
     public bool HasReferencePage { get; init; }

@@ -10,6 +10,7 @@ using RaftMQ.Server.Commands;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Logging;
 using RaftMQ.Server.Security;
+using RaftMQ.Server.Telemetry;
 using RaftMQ.Storage.Files;
 using RaftMQ.Transport;
 
@@ -64,6 +65,8 @@ internal static partial class NodeProcess
             Scheme = plan.Scheme,
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
         };
+        using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;
+        using IDisposable? metrics = plan.HasMetrics ? service.StartMetrics() : null;
         var ports = new PortSecurity(plan, logger);
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(

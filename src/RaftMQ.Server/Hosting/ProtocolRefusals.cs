@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Microsoft.AspNetCore.Http.Features;
+using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 
@@ -33,6 +34,7 @@ internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>
         }
 
         (Reason reason, string? limit) = Of(refused.StatusCode);
+        RefusalCounters.RecordHttp(reason);
         response.Headers[HeaderNames.Reason] = reason.Token;
         response.Headers.CacheControl = "no-store";
         if (limit is not null)

@@ -18,9 +18,11 @@ internal sealed class Service : IAsyncDisposable
 {
     private readonly ClientListener _listener;
     private readonly HttpClient _client;
+    private readonly IDisposable _metrics;
 
-    private Service(FakeNode node, ClientConnections connections, ClientListener listener)
+    private Service(FakeNode node, ClientConnections connections, ClientListener listener, IDisposable metrics)
     {
+        _metrics = metrics;
         Node = node;
         Connections = connections;
         _listener = listener;
@@ -54,7 +56,7 @@ internal sealed class Service : IAsyncDisposable
         ClientListener listener = await ClientListener.StartAsync(
             new IPEndPoint(IPAddress.Loopback, 0), connections, app => HttpApi.Use(app, api, NullLogger.Instance),
             NullLoggerFactory.Instance);
-        return new Service(node, connections, listener);
+        return new Service(node, connections, listener, api.StartMetrics());
     }
 
     /// <summary>Logs in with each request from now on, for example with "guest:guest".</summary>
@@ -117,6 +119,7 @@ internal sealed class Service : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _client.Dispose();
+        _metrics.Dispose();
         await _listener.StopAsync(TimeSpan.FromSeconds(1));
         await _listener.DisposeAsync();
     }

@@ -115,6 +115,7 @@ internal static class ExpectedAccess
             DELETE /api/bindings/{vhost}/e/{source}/{kind}/{target}/{key}
             """),
         (Watchers, """
+            GET /metrics
             GET /v1/node
             GET /v1/cluster
             GET /api/nodes

@@ -1,0 +1,48 @@
+using System.Diagnostics.Metrics;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Node.Telemetry;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+/// <summary>Counts what this process has refused. No client can choose a label.</summary>
+public static class RefusalCounters
+{
+    private const string ErrorType = "error.type";
+
+    private static readonly Counter<long> _refusals = Signals.Meter.CreateCounter<long>(
+        "raftmq.refusals", "{refusal}", "HTTP requests and AMQP publishes that were refused, by their code");
+
+    private static readonly Counter<long> _amqpErrors = Signals.Meter.CreateCounter<long>(
+        "raftmq.amqp.errors", "{error}", "AMQP channels and connections that the node has closed, by their reply code");
+
+    private static readonly Counter<long> _logins = Signals.Meter.CreateCounter<long>(
+        "raftmq.logins.failed", "{login}", "Logins that were refused");
+
+    /// <summary>Shows counters with 0, so that a monitor sees their first increase.</summary>
+    public static void Begin()
+    {
+        _logins.Add(0);
+        _refusals.Add(0, new(Signals.Protocol, "http"), new(ErrorType, Reason.Internal.Token));
+        _amqpErrors.Add(0, new KeyValuePair<string, object?>(ErrorType, "541"));
+    }
+
+    /// <summary>An HTTP request was refused.</summary>
+    public static void RecordHttp(Reason reason) => _refusals.Add(1, new(Signals.Protocol, "http"), new(ErrorType, reason.Token));
+
+    /// <summary>A message of an AMQP client was refused.</summary>
+    public static void RecordAmqpPublish(in OperationResult result, NodeStatus status)
+    {
+        if (_refusals.Enabled && Outcomes.ProblemOfExchange(result, "", status) is { } problem)
+        {
+            _refusals.Add(1, new(Signals.Protocol, "amqp"), new(ErrorType, problem.Reason.Token));
+        }
+    }
+
+    /// <summary>An AMQP channel or connection was closed with an error.</summary>
+    public static void RecordAmqpError(int replyCode) =>
+        _amqpErrors.Add(1, new KeyValuePair<string, object?>(ErrorType, $"{replyCode}"));
+
+    internal static void RecordFailedLogin() => _logins.Add(1);
+}

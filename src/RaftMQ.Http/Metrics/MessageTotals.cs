@@ -1,0 +1,75 @@
+using System.Diagnostics.Metrics;
+using RaftMQ.Broker;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Http.Metrics;
+
+/// <summary>The metrics of all queues together, from the state of this node.</summary>
+/// <param name="queues">The node.</param>
+internal sealed class MessageTotals(IQueueService queues)
+{
+    /// <summary>The instruments of one collection share one read.</summary>
+    private const int FreshMs = 1_000;
+
+    private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(1);
+
+    private volatile Reading? _last;
+
+    /// <summary>
+    /// Reads the state of this node; null if it cannot answer soon. Also null until it has caught
+    /// up once: while it replays its log, old messages would look like new traffic.
+    /// </summary>
+    public static async Task<TValue?> ReadAsync<TValue>(IQueueService queues, Func<QueueEngine, TValue> read)
+        where TValue : class
+    {
+        NodeStatus status = queues.Status;
+        if (status is { IsCaughtUp: false, CaughtUpAtMs: null })
+        {
+            return null;
+        }
+
+        Task<ReadResult<TValue>> reading = queues.ReadLocalAsync(read, CancellationToken.None).AsTask();
+        await ((Task)reading).WaitAsync(_readTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return reading.IsCompletedSuccessfully ? (await reading).Value : null;
+    }
+
+    public void AddTo(Meter meter)
+    {
+        foreach (MessageMetric metric in MessageMetric.All)
+        {
+            IEnumerable<Measurement<long>> Observe() =>
+                Current() is { } totals ? metric.Values.Select(value => new Measurement<long>(value.Of(totals), value.Tags)) : [];
+
+            if (metric.IsCounter)
+            {
+                meter.CreateObservableCounter($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
+            }
+            else
+            {
+                meter.CreateObservableGauge($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
+            }
+        }
+    }
+
+    /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
+    public async Task RefreshAsync() =>
+        _last = await ReadAsync(queues, state => new Reading(state.Totals())) ?? new Reading(null);
+
+    /// <summary>An exporter cannot await. It collects on a thread of its own.</summary>
+    private MessageCounts? Current()
+    {
+        if (_last is not { } last || Environment.TickCount64 - last.AtMs > FreshMs)
+        {
+            RefreshAsync().GetAwaiter().GetResult();
+        }
+
+        return _last!.Totals;
+    }
+
+    private sealed record Reading(MessageCounts? Totals)
+    {
+        public long AtMs { get; } = Environment.TickCount64;
+    }
+}

@@ -1,0 +1,124 @@
+using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Node.Telemetry;
+
+/// <summary>
+/// Adds the spans of this node to the trace of a message, if its publisher has sampled it. The
+/// spans are made afterwards from recorded times, so the replica's thread does no work for them.
+/// </summary>
+public static class MessageSpans
+{
+    private const string Destination = "messaging.destination.name";
+
+    private static readonly Stage[] _stages = Enum.GetValues<Stage>();
+    private static readonly SpanBudget _publishes = new(TimeProvider.System);
+    private static readonly SpanBudget _deliveries = new(TimeProvider.System);
+
+    /// <summary>A message is on its way to a client.</summary>
+    /// <param name="queue">Its queue.</param>
+    /// <param name="content">The message.</param>
+    /// <param name="protocol">The protocol of the client.</param>
+    public static void RecordDelivery(QueueName queue, in MessageContent content, string protocol)
+    {
+        if (!Signals.Spans.HasListeners())
+        {
+            return;
+        }
+
+        using Activity? span = Start("deliver", "receive", ActivityKind.Producer, queue.Utf8, content, _deliveries, default);
+        span?.SetTag(Signals.Protocol, protocol);
+    }
+
+    /// <summary>The messages of a take are on their way to a client.</summary>
+    /// <param name="queue">Their queue.</param>
+    /// <param name="messages">The messages.</param>
+    /// <param name="protocol">The protocol of the client.</param>
+    public static void RecordDeliveries(QueueName queue, IReadOnlyList<TakenMessage> messages, string protocol)
+    {
+        for (int i = 0; Signals.Spans.HasListeners() && i < messages.Count; i++)
+        {
+            RecordDelivery(queue, messages[i].Content, protocol);
+        }
+    }
+
+    /// <summary>A request with publishes has its result.</summary>
+    internal static void RecordPublishes(PendingOperation operation, in PublishTimes times)
+    {
+        QueueRequest request = operation.Request;
+        if (!_publishes.HasMore || !TraceHeaders.MayBeSampled(request.Encoded.Span))
+        {
+            return;
+        }
+
+        IEnumerable<Publish> publishes =
+            request.ListCount > 0 ? RequestList.Read(request.Encoded).Select(each => (Publish)each.ReadOperation())
+            : request.Kind == OperationKind.Transaction ? ((Transaction)Request.Decode(request.Encoded)).Publishes
+            : [(Publish)Request.Decode(request.Encoded)];
+        OperationResult result = operation.Result;
+        foreach ((int place, Publish publish) in publishes.Index())
+        {
+            Refusal refusal = place < result.Published.Count ? result.Published[place].Refusal : result.Reply.Refusal;
+            string? error = result.Outcome != RequestOutcome.Replied ? result.Outcome.ToString()
+                : refusal != Refusal.None ? refusal.ToString() : null;
+            RecordPublish(publish.Content, times, error);
+        }
+    }
+
+    private static void RecordPublish(in MessageContent content, in PublishTimes times, string? error)
+    {
+        (long confirmed, DateTime now) = (Stopwatch.GetTimestamp(), DateTime.UtcNow);
+        ReadOnlyMemory<byte> destination = content.Exchange.IsEmpty ? content.RoutingKey : content.Exchange;
+        using Activity? span = Start(
+            "publish", "send", ActivityKind.Server, destination, content, _publishes, TimeOf(times.Arrived));
+        if (span is not { IsAllDataRequested: true })
+        {
+            return;
+        }
+
+        span.SetTag("error.type", error is null ? null : JsonNamingPolicy.KebabCaseLower.ConvertName(error));
+        span.SetStatus(error is null ? ActivityStatusCode.Unset : ActivityStatusCode.Error);
+        span.SetEndTime(now);
+        foreach (Stage stage in _stages)
+        {
+            if (times.Of(stage, confirmed) is var (begin, end))
+            {
+                using Activity? child = Signals.Spans.StartActivity(
+                    StageMetrics.NameOf(stage), ActivityKind.Internal, span.Context, startTime: TimeOf(begin));
+                child?.SetEndTime(TimeOf(end));
+            }
+        }
+
+        DateTime TimeOf(long timestamp) => now - Stopwatch.GetElapsedTime(timestamp, confirmed);
+    }
+
+    /// <summary>Starts a span as the semantic conventions for messaging describe it.</summary>
+    private static Activity? Start(
+        string operation, string type, ActivityKind kind, ReadOnlyMemory<byte> destination, in MessageContent content,
+        SpanBudget budget, DateTimeOffset start)
+    {
+        if (!TraceHeaders.MayBeSampled(content.Properties.Span) || !budget.TryTake()
+            || !MessageProperties.TryRead(content.Properties, out MessageProperties properties)
+            || TraceHeaders.SampledContextOf(properties) is not { } parent)
+        {
+            return null;
+        }
+
+        string name = Encoding.UTF8.GetString(destination.Span);
+        return Signals.Spans.StartActivity($"{operation} {name}", kind, parent, [Signals.MessagingSystem], startTime: start)
+            ?.SetTag("messaging.operation.name", operation)
+            .SetTag("messaging.operation.type", type)
+            .SetTag(Destination, name)
+            .SetTag("messaging.rabbitmq.destination.routing_key", Encoding.UTF8.GetString(content.RoutingKey.Span))
+            .SetTag("messaging.message.id", properties.MessageId)
+            .SetTag("messaging.message.conversation_id", properties.CorrelationId)
+            .SetTag("messaging.message.body.size", content.Body.Length);
+    }
+}

@@ -1,0 +1,52 @@
+using System.Diagnostics.Metrics;
+using RaftMQ.Replica;
+using RaftMQ.Replica.Events;
+
+namespace RaftMQ.Node.Telemetry;
+
+/// <summary>Counts changes of the leader, and snapshots.</summary>
+public static class ReplicaCounters
+{
+    private static readonly Counter<long> _leaders = Signals.Meter.CreateCounter<long>(
+        "raftmq.raft.leader.changes", "{change}", "New leaders that this node has seen, with the first one");
+
+    private static readonly Counter<long> _snapshots = Signals.Meter.CreateCounter<long>(
+        "raftmq.snapshots", "{snapshot}", "Snapshots that this node has written, installed from the leader, or failed to store");
+
+    /// <summary>Shows the counters with 0, so that a monitor sees their first increase.</summary>
+    public static void Begin()
+    {
+        _leaders.Add(0);
+        foreach (string outcome in (string[])["written", "installed", "failed"])
+        {
+            AddSnapshots(0, outcome);
+        }
+    }
+
+    internal static void Record(ReplicaEvent happened)
+    {
+        switch (happened)
+        {
+            case LeaderChanged or LeadershipGained:
+                _leaders.Add(1);
+                break;
+            case SnapshotInstalled:
+                AddSnapshots(1, "installed");
+                break;
+            case SnapshotNotStored:
+                AddSnapshots(1, "failed");
+                break;
+        }
+    }
+
+    internal static void Record(ReplicaInput input)
+    {
+        if (input is SnapshotSavedInput { Bytes: > 0 })
+        {
+            AddSnapshots(1, "written");
+        }
+    }
+
+    private static void AddSnapshots(long count, string outcome) =>
+        _snapshots.Add(count, new KeyValuePair<string, object?>("outcome", outcome));
+}

@@ -1,0 +1,26 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+
+namespace RaftMQ.Node.Telemetry;
+
+/// <summary>
+/// The sources of metrics and spans of this process (<c>docs/reference/metrics.md</c>). Without a
+/// listener they record nothing.
+/// </summary>
+public static class Signals
+{
+    /// <summary>The name of all meters and of the source of spans.</summary>
+    public const string Name = "RaftMQ";
+
+    /// <summary>The attribute for the protocol of a client: http or amqp.</summary>
+    public const string Protocol = "network.protocol.name";
+
+    /// <summary>The meter of all counters and histograms.</summary>
+    public static Meter Meter { get; } = new(Name);
+
+    /// <summary>The source of all spans.</summary>
+    internal static ActivitySource Spans { get; } = new(Name);
+
+    /// <summary>Says in the semantic conventions for messaging which broker this is.</summary>
+    internal static KeyValuePair<string, object?> MessagingSystem { get; } = new("messaging.system", "raftmq");
+}

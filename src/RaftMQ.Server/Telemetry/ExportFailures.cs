@@ -1,0 +1,33 @@
+using System.Diagnostics.Tracing;
+using RaftMQ.Node.Connections;
+
+namespace RaftMQ.Server.Telemetry;
+
+/// <summary>Logs that an export has failed. The SDK reports that only as an event.</summary>
+internal sealed partial class ExportFailures(ILogger logger) : EventListener
+{
+    private readonly LogLimiter _limiter = new(1, TimeSpan.FromMinutes(10), TimeProvider.System);
+
+    protected override void OnEventSourceCreated(EventSource eventSource)
+    {
+        if (eventSource.Name == "OpenTelemetry-Exporter-OpenTelemetryProtocol")
+        {
+            EnableEvents(eventSource, EventLevel.Warning);
+        }
+    }
+
+    /// <summary>The values of an event may hold secrets, so only its name is logged.</summary>
+    protected override void OnEventWritten(EventWrittenEventArgs eventData)
+    {
+        if (_limiter.MayLog(out int suppressed))
+        {
+            LogFailed(logger, eventData.EventName, suppressed);
+        }
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "ExportFailed",
+        Message = "an OTLP export has failed ({Cause}); check the collector, OTEL_EXPORTER_OTLP_ENDPOINT and "
+            + "OTEL_EXPORTER_OTLP_PROTOCOL ({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogFailed(ILogger logger, string? cause, int suppressed);
+}
