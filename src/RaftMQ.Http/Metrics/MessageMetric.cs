@@ -26,10 +26,16 @@ internal sealed record MessageMetric(string Name, string Unit, string Help, para
             "messages.removed", "Messages that left a queue without being accepted",
             new(c => c.Counters.Removed, Reason("discarded")), new(c => c.Counters.Expired, Reason("expired")),
             new(c => c.Counters.Purged, Reason("purged")), new(c => c.Counters.Dropped, Reason("dropped")),
-            new(c => c.Counters.Moved, Reason("moved"))),
+            new(c => c.Counters.Moved, Reason("moved"))) with
+        {
+            IsRare = true,
+        },
     ];
 
     public bool IsCounter { get; init; }
+
+    /// <summary>Whether most queues have 0. Single queues then leave the series out.</summary>
+    public bool IsRare { get; init; }
 
     private static MessageMetric Counter(string name, string help, params Value[] values) =>
         new(name, Message, help, values) { IsCounter = true };

@@ -30,7 +30,7 @@ internal static class QueueMetrics
                 byte[] begin = Encoding.UTF8.GetBytes($"{name}{{{own}");
                 for (int next = 0; next < selected.Length;)
                 {
-                    next = Fill(piece, begin, value, selected, next);
+                    next = Fill(piece, begin, value, metric.IsRare, selected, next);
                     await output.WriteAsync(piece.WrittenMemory, clientGone);
                     piece.ResetWrittenCount();
                 }
@@ -42,12 +42,16 @@ internal static class QueueMetrics
 
     /// <returns>The first queue that is not written yet.</returns>
     private static int Fill(
-        ArrayBufferWriter<byte> piece, byte[] begin, MessageMetric.Value value, (byte[] Labels, MessageCounts Counts)[] queues,
-        int next)
+        ArrayBufferWriter<byte> piece, byte[] begin, MessageMetric.Value value, bool omitsZero,
+        (byte[] Labels, MessageCounts Counts)[] queues, int next)
     {
         for (; next < queues.Length && piece.WrittenCount < PieceBytes; next++)
         {
-            PrometheusText.WriteSample(piece, begin, queues[next].Labels, value.Of(queues[next].Counts));
+            long number = value.Of(queues[next].Counts);
+            if (number != 0 || !omitsZero)
+            {
+                PrometheusText.WriteSample(piece, begin, queues[next].Labels, number);
+            }
         }
 
         return next;

@@ -91,10 +91,11 @@ public sealed partial class MetricsAndTraces
         return File.ReadAllText(Path.Combine(folder.FullName, path));
     }
 
-    /// <summary>The totals and the single queues of all nodes, after a publish.</summary>
+    /// <summary>The totals and the single queues of all nodes, after a publish and a purge.</summary>
     private async Task<string[]> AllLinesAsync()
     {
         int leader = await PublishOnLeaderAsync("jobs");
+        await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/purge");
         IEnumerable<Task<string[]>> totals = cluster.Secure.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id));
         return [.. (await Task.WhenAll(totals)).SelectMany(lines => lines), .. await cluster.ScrapeAsync(leader, "?queue=*")];
     }

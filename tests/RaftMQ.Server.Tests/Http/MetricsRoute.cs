@@ -89,7 +89,7 @@ public sealed class MetricsRoute : IAsyncLifetime
 
         string[] lines = (await _service.Get("/metrics?queue=*")).Body.Split('\n');
 
-        lines.Count(line => line.StartsWith("raftmq_queue_", StringComparison.Ordinal)).ShouldBe(250 * 14);
+        lines.Count(line => line.StartsWith("raftmq_queue_", StringComparison.Ordinal)).ShouldBe(250 * 9);
         lines.Distinct().Count().ShouldBe(lines.Length);
     }
 
