@@ -38,6 +38,12 @@ public sealed partial class RaftCore
     public int ElectionTimeoutTicks => _timeout.Ticks;
 
     /// <summary>
+    /// For display: the election timer in ticks, and the votes or pre-votes of a candidate.
+    /// </summary>
+    public (int ElapsedTicks, int TimeoutTicks, bool IsPreVote, int Votes) Election =>
+        (_electionElapsedTicks, _electionTimeoutTicks, _isPreVote, _votes.Count);
+
+    /// <summary>
     /// Whether this server may become the leader. It must be a voter, or the configuration in force
     /// removed it and is not committed yet. In the second case only this server may have a complete
     /// log, so it may have to lead to commit its own removal. It does not count its own vote then

@@ -69,6 +69,9 @@ internal sealed class EventQueue
         public bool IsBefore(in Key other) => At < other.At || (At == other.At && Sequence < other.Sequence);
     }
 
+    /// <summary>The time of the next event; <see cref="long.MaxValue"/> if there is none.</summary>
+    public long NextAt => _count == 0 ? long.MaxValue : _heap[0].At;
+
     public void Add(
         long at, EventKind kind, int node, int other = 0, ulong process = 0, ulong otherProcess = 0, object? subject = null)
     {

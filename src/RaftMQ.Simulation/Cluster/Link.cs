@@ -47,6 +47,9 @@ internal sealed class Link
     /// <summary>Until then nothing arrives. Then all waiting messages arrive.</summary>
     public long StalledUntil { get; set; }
 
+    /// <summary>What is added to the delay of each message, in microseconds.</summary>
+    public long ExtraDelayUs { get; set; }
+
     /// <summary>How many faults cut this direction now.</summary>
     public int Cuts { get; set; }
 

@@ -83,23 +83,29 @@ internal sealed class SimulatedCluster
     /// <returns>Whether the condition became true.</returns>
     public bool Run(Func<bool> until, long atMostUs)
     {
-        long end = Now + atMostUs;
-        while (Findings.First is null && !until())
+        var wait = new Wait(this, until, atMostUs);
+        while (!wait.IsOver())
         {
-            if (Now >= end || !Schedule.TryTake(out ScheduledEvent due))
-            {
-                return false;
-            }
-
-            Now = due.At;
-            Dispatch(due);
-            while (_whenEvents.TryPeek(out _, out (long Events, int Order) first) && first.Events <= Events)
-            {
-                _whenEvents.Dequeue()();
-            }
+            HandleNext();
         }
 
-        return Findings.First is null;
+        return wait.IsMet;
+    }
+
+    /// <summary>Handles the next event, if there is one.</summary>
+    public void HandleNext()
+    {
+        if (!Schedule.TryTake(out ScheduledEvent due))
+        {
+            return;
+        }
+
+        Now = due.At;
+        Dispatch(due);
+        while (_whenEvents.TryPeek(out _, out (long Events, int Order) first) && first.Events <= Events)
+        {
+            _whenEvents.Dequeue()();
+        }
     }
 
     /// <summary>A node refuses to start, because its data folder is damaged.</summary>

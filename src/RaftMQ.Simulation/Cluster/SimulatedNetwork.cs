@@ -40,6 +40,9 @@ internal sealed partial class SimulatedNetwork
     /// <summary>Whether these conditions apply. Otherwise the whole network is healthy.</summary>
     public bool HasFaults { get; set; }
 
+    /// <summary>Gets each message that is sent, and when it arrives; null if it is lost.</summary>
+    public Action<PeerMessage, long?>? OnSent { get; set; }
+
     /// <summary>The direction from one node to another.</summary>
     public Link this[int from, int to] => _links[(from * (_nodes + 1)) + to];
 
@@ -67,6 +70,7 @@ internal sealed partial class SimulatedNetwork
 
         if (link.IsCut || _random.PerMillion(conditions.LossPerMillion))
         {
+            OnSent?.Invoke(message, null);
             return true;
         }
 
@@ -110,7 +114,7 @@ internal sealed partial class SimulatedNetwork
 
     private void Put(Link link, SimulatedNode from, int to, NetworkConditions conditions, PeerMessageInput input)
     {
-        long delay = conditions.MinDelayUs + _random.Exponential(conditions.MeanDelayUs);
+        long delay = conditions.MinDelayUs + _random.Exponential(conditions.MeanDelayUs) + link.ExtraDelayUs;
         bool isSlow = conditions.SlowNode != 0 && (conditions.SlowNode == from.Id || conditions.SlowNode == to);
         long arrival = Math.Max(_cluster.Now + (isSlow ? delay * SlowFactor : delay), link.StalledUntil);
         if (!conditions.Reorders)
@@ -120,6 +124,7 @@ internal sealed partial class SimulatedNetwork
 
         link.LastArrivalAt = Math.Max(link.LastArrivalAt, arrival);
         _cluster.Schedule.Add(arrival, EventKind.Deliver, to, from.Id, link.ConnectedProcess, from.ProcessNumber, input);
+        OnSent?.Invoke(input.Message, arrival);
     }
 
     private NetworkConditions ConditionsOf(int from, int to) =>

@@ -115,6 +115,9 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             case PendingMessages { Owner: SimulatedOutbox outbox } load:
                 outbox.OnLoaded(load.Result);
                 break;
+            case { Owner: Action onEnded }:
+                onEnded();
+                break;
             case PendingChange { Result: var result } change:
                 Trace(TraceKind.Report, (long)result.Outcome, text: $"{change.Change}: {result.Outcome} {result.Reason}");
                 break;

@@ -80,6 +80,12 @@ internal sealed class SimulatedProcess : IDisposable
     /// <summary>What clients sent and the replica has not handled yet.</summary>
     public IReadOnlyList<ReplicaInput> WaitingForReplica => [.. _inbox.Where(input => input is ClientInput)];
 
+    /// <summary>How many turns the replica has had. It changes only in a turn.</summary>
+    public long Turns { get; private set; }
+
+    /// <summary>When the next tick is due, in microseconds of simulated time.</summary>
+    public long NextTickAt => Node.Clock.WhenMonotonic(_driver.NextTickMs);
+
     private bool IsTickDue => Node.Clock.MonotonicMs(_cluster.Now) >= _driver.NextTickMs;
 
     /// <summary>The attempt of a client that starts with this input, if there is one.</summary>
@@ -219,6 +225,7 @@ internal sealed class SimulatedProcess : IDisposable
         IReadOnlyDictionary<NodeId, string> peers = Replica.Peers;
         long tickDueMs = _driver.NextTickMs;
         bool crashed = false;
+        Turns++;
         try
         {
             _driver.MaxInputsPerTurn = Node.AppliesNow(_plan.Settings.ShortensTurns) ? 1 : _plan.MaxInputsPerTurn;

@@ -75,7 +75,7 @@ internal sealed class RandomSettings
 
     public WalOptions Wal { get; }
 
-    public ReplicaOptions Replica { get; }
+    public ReplicaOptions Replica { get; set; }
 
     /// <summary>The maximum number of inputs in one turn.</summary>
     public int MaxInputsPerTurn { get; }

@@ -35,6 +35,7 @@ internal sealed class LivenessPhase
     /// </summary>
     private readonly List<SimulatedNode> _staying = [];
     private Membership[] _inForce = [];
+    private bool _isAsExpected = true;
 
     public LivenessPhase(SimulatedCluster cluster, Plan plan)
     {
@@ -43,13 +44,13 @@ internal sealed class LivenessPhase
         _random = plan.Random.Fork(Purpose.Liveness);
     }
 
-    public void Run()
+    public IEnumerable<Wait> Run()
     {
         _cluster.Clients.MayAsk = false;
         if (!PickCore())
         {
             Record("no quorum can vote: safety only");
-            return;
+            yield break;
         }
 
         Record("liveness, core " + string.Join(' ', _core.Select(node => node.Id)));
@@ -77,16 +78,21 @@ internal sealed class LivenessPhase
 
         // A slow link from outside may still hold messages of an earlier leader, which delay an
         // election. The time starts when the last of them has arrived.
-        _cluster.Run(() => HasLeader(), DelayFromOutsideUs());
-        bool endsAll = Expect(() => HasLeader(), TimeoutsToALeader, "no leader")
-            && Expect(() => !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "a request does not end");
+        yield return new Wait(_cluster, HasLeader, DelayFromOutsideUs());
+        using IEnumerator<IEnumerable<Wait>> expectations = Expectations().GetEnumerator();
+        while (_isAsExpected && expectations.MoveNext())
+        {
+            foreach (Wait wait in expectations.Current)
+            {
+                yield return wait;
+            }
+        }
 
-        // A new voter may replace the leader, which then hands over.
-        if (endsAll && IsServed() && Expect(() => HasLeader(), TimeoutsToALeader, "no leader at the end"))
+        if (_isAsExpected)
         {
             int changes = _cluster.LeaderChanges;
             NodeId? leader = Leader?.Replica?.Identity.Server.Node;
-            _cluster.Run(() => false, StableTimeouts * ElectionTimeoutUs);
+            yield return new Wait(_cluster, () => false, StableTimeouts * ElectionTimeoutUs);
 
             // A learner that has just caught up may have replaced the leader.
             bool hasLeft = leader is { } former
@@ -114,22 +120,23 @@ internal sealed class LivenessPhase
     /// </summary>
     private bool ForwardsToLeader => _plan.Replica.Forward && _staying.Count > 0;
 
-    private bool IsServed()
+    /// <summary>What must happen, in this order.</summary>
+    private IEnumerable<IEnumerable<Wait>> Expectations()
     {
+        yield return Expect(HasLeader, TimeoutsToALeader, "no leader");
+        yield return Expect(() => !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "a request does not end");
         _cluster.Clients.BeginProbes(ForwardsToLeader ? _staying.Select(node => node.Id) : [Probe.Leader]);
-        if (!Expect(() => _cluster.Clients.Probes.Left == 0, TimeoutsToTheEnd, "a request is not answered"))
-        {
-            return false;
-        }
-
+        yield return Expect(() => _cluster.Clients.Probes.Left == 0, TimeoutsToTheEnd, "a request is not answered");
         _cluster.Clients.BeginDrain();
-        return Expect(() => IsDrained() && !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "the queues are not empty")
-            && Expect(() => _newcomers.TrueForAll(IsVoter), TimeoutsToTheEnd, "a new node is not a voter")
-            && Expect(IsRaised, TimeoutsToTheEnd, "the cluster does not get the version that all members support")
-            && Expect(AreEqual, TimeoutsToTheEnd, "the states are not equal")
-            && Expect(
-                KnowIfTheyAreMembers, TimeoutsToTheEnd,
-                "a member believes that it was removed, or a removed node does not know it");
+        yield return Expect(() => IsDrained() && !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "the queues are not empty");
+        yield return Expect(() => _newcomers.TrueForAll(IsVoter), TimeoutsToTheEnd, "a new node is not a voter");
+        yield return Expect(IsRaised, TimeoutsToTheEnd, "the cluster does not get the version that all members support");
+        yield return Expect(AreEqual, TimeoutsToTheEnd, "the states are not equal");
+        yield return Expect(
+            KnowIfTheyAreMembers, TimeoutsToTheEnd, "a member believes that it was removed, or a removed node does not know it");
+
+        // A new voter may replace the leader, which then hands over.
+        yield return Expect(HasLeader, TimeoutsToALeader, "no leader at the end");
     }
 
     private long DelayFromOutsideUs() => _cluster.Nodes.Where(node => !_core.Contains(node))
@@ -321,7 +328,7 @@ internal sealed class LivenessPhase
                 && replica.Core.Log.Last.Index.Value == committed);
     }
 
-    private bool Expect(Func<bool> condition, int timeouts, string otherwise)
+    private IEnumerable<Wait> Expect(Func<bool> condition, int timeouts, string otherwise)
     {
         // A late message of a previous leader may lengthen the election timeout meanwhile. A large
         // snapshot in small pieces takes long, so the time starts again while it makes progress.
@@ -329,7 +336,9 @@ internal sealed class LivenessPhase
         for (long left = timeouts * ElectionTimeoutUs; !came && left > 0
             && _cluster.Findings.First is null; left = begun + (timeouts * ElectionTimeoutUs) - _cluster.Now)
         {
-            came = _cluster.Run(condition, left);
+            var wait = new Wait(_cluster, condition, left);
+            yield return wait;
+            came = wait.IsMet;
             (begun, furthest) = FurthestOfSnapshots > furthest ? (_cluster.Now, FurthestOfSnapshots) : (begun, furthest);
         }
 
@@ -339,7 +348,7 @@ internal sealed class LivenessPhase
                 "I19", $"{otherwise} within {timeouts} election timeouts without faults in the core ({Describe()})");
         }
 
-        return came && _cluster.Findings.First is null;
+        _isAsExpected = came && _cluster.Findings.First is null;
     }
 
     private long FurthestOfSnapshots => _cluster.Nodes.Sum(node => node.FurthestOfSnapshots);

@@ -43,6 +43,24 @@ internal sealed class Plan
         Network = DrawNetwork(Random.Fork(Purpose.Network));
     }
 
+    /// <summary>A cluster without clients and faults, for the playground to control.</summary>
+    /// <param name="seed">The seed.</param>
+    /// <param name="initialNodes">See <see cref="InitialNodes"/>.</param>
+    /// <param name="nodes">See <see cref="Nodes"/>.</param>
+    /// <param name="adjust">Changes the default settings of the replicas.</param>
+    public Plan(ulong seed, int initialNodes, int nodes, Func<ReplicaOptions, ReplicaOptions> adjust)
+        : this(new RunOptions { Seed = seed, Events = 0, Profile = Profile.NoFaults })
+    {
+        (InitialNodes, Nodes, Clients, Vulnerable) = (initialNodes, nodes, 0, []);
+        Settings.Replica = adjust(new ReplicaOptions
+        {
+            Members = [.. Enumerable.Range(1, initialNodes).Select(MemberOf)],
+            Seed = 0,
+            FreshCluster = ClusterId.None,
+            MaxBatchBytes = Wal.MaxPayloadBytes,
+        });
+    }
+
     public RandomSource Random { get; }
 
     /// <summary>How many nodes the first log entry names.</summary>

@@ -21,9 +21,7 @@ public static class Run
     public static RunResult Make(RunOptions options)
     {
         SimulatedCluster cluster = RunCluster(options);
-        HistoryResult? result = cluster.Findings.First is null ? Check(cluster) : null;
-        Record(cluster, "final recovery");
-        FinalRecovery.Check(cluster);
+        HistoryResult? result = CheckAtEnd(cluster);
         Finding? failure = cluster.Findings.First;
         return new RunResult
         {
@@ -44,15 +42,36 @@ public static class Run
     /// <summary>Runs a cluster until all clients have their answers, or until a failure.</summary>
     internal static SimulatedCluster RunCluster(RunOptions options)
     {
-        var plan = new Plan(options);
-        var cluster = new SimulatedCluster(plan, options.Trace);
-        RunWithFaults(cluster, plan, options.Events, options.Horizon ?? options.Events);
-        if (cluster.Findings.First is null)
+        var run = new SteppedRun(options);
+        while (!run.HasEnded)
         {
-            new LivenessPhase(cluster, plan).Run();
+            run.Step();
         }
 
-        return cluster;
+        return run.Cluster;
+    }
+
+    /// <summary>What a run waits for. The code between two waits starts the next phase.</summary>
+    internal static IEnumerable<Wait> Phases(SimulatedCluster cluster, RunOptions options)
+    {
+        foreach (Wait wait in WithFaults(cluster, cluster.Plan, options.Events, options.Horizon ?? options.Events))
+        {
+            yield return wait;
+        }
+
+        foreach (Wait wait in cluster.Findings.First is null ? new LivenessPhase(cluster, cluster.Plan).Run() : [])
+        {
+            yield return wait;
+        }
+    }
+
+    /// <summary>Checks the history, unless the run has failed, and then every disk.</summary>
+    internal static HistoryResult? CheckAtEnd(SimulatedCluster cluster)
+    {
+        HistoryResult? result = cluster.Findings.First is null ? Check(cluster) : null;
+        Record(cluster, "final recovery");
+        FinalRecovery.Check(cluster);
+        return result;
     }
 
     /// <summary>What clients saw in a finished run, and what was committed.</summary>
@@ -63,7 +82,7 @@ public static class Run
         return new History(cluster.Clients.Operations, [.. reference?.Entries ?? []]);
     }
 
-    private static void RunWithFaults(SimulatedCluster cluster, Plan plan, int events, int horizon)
+    private static IEnumerable<Wait> WithFaults(SimulatedCluster cluster, Plan plan, int events, int horizon)
     {
         Record(cluster, $"{plan.InitialNodes} of {plan.Nodes} nodes, {plan.Clients} clients");
         RandomSource starts = plan.Random.Fork(Purpose.Shape).Fork(1);
@@ -75,8 +94,9 @@ public static class Run
         if (!plan.HasFaultsAtStart)
         {
             Record(cluster, "bootstrap");
-            bool isCreated = cluster.Run(() => IsWhole(cluster), FormationUs);
-            if (!isCreated && cluster.Findings.First is null)
+            var creation = new Wait(cluster, () => IsWhole(cluster), FormationUs);
+            yield return creation;
+            if (!creation.IsMet && cluster.Findings.First is null)
             {
                 cluster.Findings.Report("I19", "no cluster with all members after 30 seconds without faults");
             }
@@ -85,7 +105,7 @@ public static class Run
         Record(cluster, "faults");
         cluster.Clients.BeginAll();
         cluster.Faults.Begin(horizon);
-        cluster.Run(() => cluster.Events >= events, LongestFaultPhaseUs);
+        yield return new Wait(cluster, () => cluster.Events >= events, LongestFaultPhaseUs);
         cluster.Faults.End();
     }
 

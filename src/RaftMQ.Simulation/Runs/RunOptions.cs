@@ -23,6 +23,12 @@ public sealed record RunOptions
 
     /// <summary>Receives each line of the trace; null if there is no trace.</summary>
     public Action<string>? Trace { get; init; }
+
+    /// <summary>The part after "#" of the URL at which the playground shows this run.</summary>
+    public string ToAddress() =>
+        $"run={Seed}&events={Events}" + (Horizon is { } horizon ? $"&horizon={horizon}" : string.Empty)
+        + (Profile == Profile.Any ? string.Empty : $"&profile={Profile}")
+        + (Without.Count == 0 ? string.Empty : $"&without={string.Join(',', Without.Order())}");
 }
 
 /// <summary>Limits what a seed may choose, to test one area for longer.</summary>

@@ -1,0 +1,39 @@
+using RaftMQ.Simulation.Cluster;
+
+namespace RaftMQ.Simulation.Runs;
+
+/// <summary>
+/// Goes through <see cref="Run.Phases"/> one event at a time, so that the playground can stop a run
+/// anywhere.
+/// </summary>
+internal sealed class SteppedRun
+{
+    private readonly IEnumerator<Wait> _waits;
+
+    public SteppedRun(RunOptions options)
+    {
+        Cluster = new SimulatedCluster(new Plan(options), options.Trace);
+        _waits = Run.Phases(Cluster, options).GetEnumerator();
+        HasEnded = !_waits.MoveNext();
+        EndWaits();
+    }
+
+    public SimulatedCluster Cluster { get; }
+
+    public bool HasEnded { get; private set; }
+
+    /// <summary>Handles the next event. The run must not have ended.</summary>
+    public void Step()
+    {
+        Cluster.HandleNext();
+        EndWaits();
+    }
+
+    private void EndWaits()
+    {
+        while (!HasEnded && _waits.Current.IsOver())
+        {
+            HasEnded = !_waits.MoveNext();
+        }
+    }
+}

@@ -1,0 +1,22 @@
+using RaftMQ.Simulation.Cluster;
+
+namespace RaftMQ.Simulation.Runs;
+
+/// <summary>
+/// A wait until a condition is true, the time is over, or a check has failed. It begins now.
+/// </summary>
+internal sealed class Wait(SimulatedCluster cluster, Func<bool> until, long atMostUs)
+{
+    private readonly long _endsAt = cluster.Now + atMostUs;
+
+    /// <summary>After the wait: whether the condition became true and no check failed.</summary>
+    public bool IsMet { get; private set; }
+
+    /// <summary>Tests the condition. Call this before each event.</summary>
+    public bool IsOver()
+    {
+        bool isOpen = cluster.Findings.First is null && !until();
+        IsMet = !isOpen && cluster.Findings.First is null;
+        return !isOpen || cluster.Now >= _endsAt || cluster.Schedule.NextAt == long.MaxValue;
+    }
+}
