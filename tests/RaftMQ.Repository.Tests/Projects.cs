@@ -14,6 +14,8 @@ public sealed partial class Projects
         ["Replica"] = ["Consensus", "Queues", "Storage"],
         ["Simulation"] = ["Replica", "Storage", "Queues", "Consensus"],
         ["Simulator"] = ["Simulation", "Replica", "Storage", "Queues", "Consensus"],
+        ["Playground"] = ["Simulation", "Replica", "Storage", "Queues", "Consensus"],
+        ["Playground.Browser"] = ["Playground"],
         ["Node"] = ["Replica", "Storage", "Queues", "Consensus"],
         ["Transport"] = ["Node", "Replica", "Storage", "Consensus"],
         ["Contracts"] = [],
@@ -23,7 +25,7 @@ public sealed partial class Projects
         ["Server"] = ["Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
     };
 
-    private static readonly string[] Deterministic = ["Consensus", "Queues", "Storage", "Replica", "Simulation"];
+    private static readonly string[] Deterministic = ["Consensus", "Queues", "Storage", "Replica", "Simulation", "Playground"];
 
     public static TheoryData<string> All =>
         [
@@ -45,9 +47,11 @@ public sealed partial class Projects
     [MemberData(nameof(All))]
     public void A_project_refers_to_what_its_code_uses_and_to_nothing_more(string project)
     {
+        // "Playground.Browser" is inside the namespace "Playground", and needs no using for it.
         IEnumerable<string> used = Repository.Sources($"src/RaftMQ.{project}")
             .SelectMany(path => Namespace().Matches(Repository.Read(path)))
             .Select(match => match.Groups[1].Value)
+            .Append(project.Split('.')[0])
             .Distinct()
             .Except([project]);
 

@@ -23,6 +23,7 @@ public sealed class Arguments
     [InlineData("--seeds", "--seeds")]
     [InlineData("--seeds 1..3 --trace", "--trace needs one run; choose it with --seed")]
     [InlineData("--shrink", "--shrink needs one run; choose it with --seed")]
+    [InlineData("--seeds 1..3 --open", "--open needs one run; choose it with --seed")]
     [InlineData("--seed 1 --shrink --trace", "--trace and --shrink cannot be combined")]
     [InlineData("--regressions nowhere.txt", "--regressions: nowhere.txt cannot be read")]
     [InlineData("--seeds 1..3 --json no/such/folder/figures.json", "--json: no/such/folder/figures.json cannot be written")]

@@ -1,4 +1,5 @@
 using RaftMQ.Simulation.Runs;
+using RaftMQ.Simulator.Commands;
 
 namespace RaftMQ.Simulator.Tests;
 
@@ -13,6 +14,16 @@ public sealed class OneRun
         output.Split('\n')[0].ShouldBe("seed 7 begins");
         output.ShouldContain("seed 7: 100 events, trace hash ");
         output.ShouldEndWith("no failure\n");
+    }
+
+    [Theory]
+    [InlineData(6, "run=6&events=100&profile=Disks")]
+    [InlineData(7, "run=7&events=100&profile=Disks&at=end")]
+    public void A_failed_run_is_opened_at_its_end(ulong seed, string address)
+    {
+        var options = new RunOptions { Seed = seed, Events = 100, Profile = Profile.Disks };
+
+        OpenAction.AddressOf(options, StubRuns.FailingAt(7)(options)).ShouldBe(address);
     }
 
     [Fact]

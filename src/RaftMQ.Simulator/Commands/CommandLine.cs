@@ -66,24 +66,25 @@ internal sealed class CommandLine(
 
     private int Simulate(ParseResult parsed)
     {
-        bool traces = parsed.GetValue(_options.Trace);
-        bool shrinks = parsed.GetValue(_options.Shrink);
-        if (!traces && !shrinks)
+        Option<bool>[] forOneRun = [_options.Trace, _options.Shrink, _options.Open];
+        Option<bool>[] asked = [.. forOneRun.Where(option => parsed.GetValue(option))];
+        if (asked.Length == 0)
         {
             return new SimulateAction(make, digestsElsewhere, output, errors, stop, _options).Run(parsed);
         }
 
-        string asked = traces ? "--trace" : "--shrink";
         ulong seed = parsed.GetValue(_options.Seed)
-            ?? throw new InvalidArgumentsException($"{asked} needs one run; choose it with --seed; see --help");
-        if (traces && shrinks)
+            ?? throw new InvalidArgumentsException($"{asked[0].Name} needs one run; choose it with --seed; see --help");
+        if (asked.Length > 1)
         {
             throw new InvalidArgumentsException(
-                "--trace and --shrink cannot be combined; first shrink the run, then trace the result; see --help");
+                $"{asked[0].Name} and {asked[1].Name} cannot be combined; use one after the other; see --help");
         }
 
         RunOptions options = _options.Shared(parsed) with { Seed = seed };
-        return traces ? TraceAction.Run(make, options, output) : ShrinkAction.Run(make, options, output, stop.Token);
+        return asked[0] == _options.Trace ? TraceAction.Run(make, options, output)
+            : asked[0] == _options.Shrink ? ShrinkAction.Run(make, options, output, stop.Token)
+            : OpenAction.Run(make, options, output, stop.Token);
     }
 
     private static string WhatIsWrong(ParseResult parsed) => parsed.UnmatchedTokens.Count > 0

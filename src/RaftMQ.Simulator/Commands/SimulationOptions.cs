@@ -68,6 +68,11 @@ internal sealed class SimulationOptions
         Description = "With --seed: look for a shorter run with fewer faults that still fails.",
     };
 
+    public Option<bool> Open { get; } = new("--open")
+    {
+        Description = "With --seed: show the run in the playground, in a browser. A failed run opens at its failure.",
+    };
+
     public Option<bool> Digests { get; } = new("--digests")
     {
         Hidden = true,
@@ -76,7 +81,7 @@ internal sealed class SimulationOptions
 
     public IEnumerable<Option> All =>
         [Seeds, Fresh, Seed, Regressions, Events, Horizon, Profile, Without, Workers, Minutes, StopAtFailure, SituationMinimums,
-        Double, Json, Trace, Shrink, Digests];
+        Double, Json, Trace, Shrink, Open, Digests];
 
     /// <summary>The options that all runs of a command line share. Its seed is not used.</summary>
     public RunOptions Shared(ParseResult parsed) => new()

@@ -19,6 +19,6 @@ internal static class FailureReport
         }
 
         output.WriteLine($"replay: {ReplayCommand.Of(failure.Options)}");
-        output.WriteLine("        --trace prints every event, --shrink looks for a shorter run");
+        output.WriteLine("        --trace prints every event, --shrink looks for a shorter run, --open shows it in a browser");
     }
 }

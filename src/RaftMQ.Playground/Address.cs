@@ -1,0 +1,91 @@
+using System.Globalization;
+using RaftMQ.Simulation.Runs;
+
+namespace RaftMQ.Playground;
+
+/// <summary>
+/// Everything that decides what the playground shows. It is the part of the URL after "#"
+/// (docs/guides/playground.md).
+/// </summary>
+internal sealed record Address
+{
+    public const int MostInitialNodes = 7;
+
+    public ulong Seed { get; init; } = 1;
+
+    public int Nodes { get; init; } = 5;
+
+    /// <summary>The name of a story, or null. A story has its own seed and nodes.</summary>
+    public string? Story { get; init; }
+
+    /// <summary>The last step of the story that may begin, from 1.</summary>
+    public int Step { get; init; } = 1;
+
+    /// <summary>A run of the simulator, with its own clients and faults; or null.</summary>
+    public RunOptions? Run { get; init; }
+
+    /// <summary>What the visitor did, in the order of time.</summary>
+    public IReadOnlyList<TimedAction> Actions { get; init; } = [];
+
+    /// <summary>The position in simulated microseconds; null for the beginning.</summary>
+    public long? At { get; init; }
+
+    /// <exception cref="FormatException">The text is not an address.</exception>
+    public static Address Parse(string text)
+    {
+        var address = new Address();
+        foreach (string pair in text.TrimStart('#').Split('&', StringSplitOptions.RemoveEmptyEntries))
+        {
+            string[] parts = pair.Split('=', 2);
+            address = address.With(parts[0], parts.Length == 2 ? parts[1] : string.Empty);
+        }
+
+        return address is { At: long.MaxValue, Run: null }
+            ? throw new FormatException("only a run of the simulator has an end; give \"at\" in microseconds") : address;
+    }
+
+    /// <summary>The address without its position.</summary>
+    public override string ToString()
+    {
+        string actions = Actions.Count == 0 ? string.Empty : "&do=" + string.Join(',', Actions);
+        return Run is { } run ? run.ToAddress()
+            : Story is null ? $"seed={Seed}&nodes={Nodes}{actions}" : $"story={Story}&step={Step}{actions}";
+    }
+
+    private Address With(string key, string value) => (key, Run) switch
+    {
+        ("seed", _) => this with { Seed = Number(key, value, 0, ulong.MaxValue) },
+        ("nodes", _) => this with { Nodes = (int)Number(key, value, 1, MostInitialNodes) },
+        ("story", _) => this with { Story = value },
+        ("step", _) => this with { Step = (int)Number(key, value, 1, 99) },
+        ("do", _) => this with { Actions = [.. value.Split(',').Select(ParseAction).OrderBy(action => action.At)] },
+        ("at", _) => this with { At = value == "end" ? long.MaxValue : (long)Number(key, value, 0, long.MaxValue) },
+        ("run", _) => this with { Run = new RunOptions { Seed = Number(key, value, 0, ulong.MaxValue), Events = 20_000 } },
+        ("events", { } run) => this with { Run = run with { Events = (int)Number(key, value, 1, int.MaxValue) } },
+        ("horizon", { } run) => this with { Run = run with { Horizon = (int)Number(key, value, 1, int.MaxValue) } },
+        ("profile", { } run) => this with { Run = run with { Profile = Name<Profile>(key, value) } },
+        ("without", { } run) =>
+            this with { Run = run with { Without = value.Split(',').Select(kind => Name<FaultKind>(key, kind)).ToHashSet() } },
+        _ => throw new FormatException($"\"{key}\" does not belong here in the address; remove it"),
+    };
+
+    private static TimedAction ParseAction(string text) => text.Split('.', 2) is [var at, var action]
+        ? new TimedAction((long)Number("do", at, 0, long.MaxValue), action)
+        : throw new FormatException($"\"{text}\" is not an action; write it like 500000.crash.1");
+
+    private static ulong Number(string key, string text, ulong least, ulong most) =>
+        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value) && value >= least && value <= most
+            ? value : throw new FormatException($"{key} must be a number from {least} to {most}, not \"{text}\"");
+
+    private static T Name<T>(string key, string text)
+        where T : struct, Enum => Enum.TryParse(text, ignoreCase: true, out T value) && Enum.IsDefined(value) ? value
+        : throw new FormatException($"{key} cannot be \"{text}\"; use one of {string.Join(", ", Enum.GetNames<T>())}");
+}
+
+/// <summary>An action of the visitor.</summary>
+/// <param name="At">The simulated time, in microseconds.</param>
+/// <param name="Text">The action, for example "crash.1".</param>
+internal sealed record TimedAction(long At, string Text)
+{
+    public override string ToString() => $"{At}.{Text}";
+}

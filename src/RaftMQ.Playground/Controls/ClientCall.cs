@@ -1,0 +1,34 @@
+using RaftMQ.Playground.Views;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Simulation.Cluster;
+
+namespace RaftMQ.Playground.Controls;
+
+/// <summary>One request of a client to one process.</summary>
+internal sealed class ClientCall
+{
+    /// <summary>How long clients wait for a reply, in microseconds.</summary>
+    public const long PatienceUs = 1_000_000;
+
+    /// <summary>The name of the client in the picture.</summary>
+    public required string Client { get; init; }
+
+    public required SimulatedProcess Process { get; init; }
+
+    public required QueueRequest Request { get; init; }
+
+    public required string Label { get; init; }
+
+    public required Func<OperationResult, string> LabelOfReply { get; init; }
+
+    /// <summary>Gets the reply of the queues, or null if there is none.</summary>
+    public required Action<OperationResult?> OnEnded { get; init; }
+
+    /// <summary>When the client gives up, in simulated microseconds.</summary>
+    public required long GivesUpAt { get; init; }
+
+    /// <summary>The reply on its way.</summary>
+    public Flight? Reply { get; set; }
+
+    public bool IsConnected => Process.Node.Process == Process;
+}

@@ -1,0 +1,51 @@
+using RaftMQ.Simulation.Cluster;
+
+namespace RaftMQ.Playground.Controls;
+
+/// <summary>Lets the clients publish, receive and acknowledge by themselves, in turns.</summary>
+internal sealed class Traffic(SimulatedCluster cluster, Publisher publisher, Consumer[] consumers)
+{
+    private const long IntervalUs = 60_000;
+    private const int MostWaiting = 3;
+
+    private bool _isScheduled;
+    private int _turns;
+
+    public bool IsOn { get; private set; }
+
+    public void Switch(bool isOn)
+    {
+        IsOn = isOn;
+        if (!_isScheduled)
+        {
+            Act();
+        }
+    }
+
+    private void Act()
+    {
+        _isScheduled = IsOn;
+        if (!IsOn)
+        {
+            return;
+        }
+
+        Consumer consumer = consumers[_turns / 3 % 2];
+        switch (_turns++ % 3)
+        {
+            case 0 when publisher.Waiting < MostWaiting:
+                publisher.Publish(node: null, repeats: true);
+                break;
+            case 1 when consumer.State == "idle":
+                consumer.Receive();
+                break;
+            case 2:
+                Array.ForEach(consumers, each => each.Acknowledge());
+                break;
+            default:
+                break;
+        }
+
+        cluster.At(cluster.Now + IntervalUs, Act);
+    }
+}

@@ -1,0 +1,127 @@
+using System.Text.Json;
+using RaftMQ.Playground.Playbacks;
+using RaftMQ.Playground.Stories;
+using RaftMQ.Playground.Views;
+
+namespace RaftMQ.Playground;
+
+/// <summary>
+/// The playground of one visitor. A command sets a goal, <see cref="Work"/> runs the cluster
+/// towards it, and <see cref="Show"/> describes the result. Going back creates a new cluster and
+/// replays the seed and the actions.
+/// </summary>
+public sealed class Session
+{
+    /// <summary>The longest step forward or back, in microseconds: one heartbeat.</summary>
+    private const long LongestStepUs = 50_000;
+
+    private Playback _playback;
+    private long _target;
+    private Func<bool>? _isAtGoal;
+    private long _furthest;
+    private long _shownVersion = -1;
+
+    /// <summary>Opens an address. The goal is its position.</summary>
+    /// <param name="address">The part of the URL after "#".</param>
+    /// <exception cref="FormatException">The address is wrong.</exception>
+    public Session(string address)
+    {
+        var parsed = Address.Parse(address);
+        _playback = Playback.Of(parsed);
+        if (parsed.At is { } at)
+        {
+            SetGoal(at);
+        }
+        else
+        {
+            SetGoal(long.MaxValue, () => _playback.Story is not { } story || story.Step == story.LastStep);
+        }
+    }
+
+    /// <summary>The simulated time, in microseconds.</summary>
+    public long Now => _playback.Now;
+
+    internal Playback Playback => _playback;
+
+    /// <summary>The names and titles of all stories, as JSON.</summary>
+    public static string Stories() => JsonSerializer.Serialize(
+        [.. StoryCatalog.All().Select(story => new StoryTitle(story.Name, story.Title))], FrameJson.Default.StoryTitleArray);
+
+    /// <summary>Goes on for a time, in microseconds.</summary>
+    public void Play(long lengthUs) => SetGoal(Now + lengthUs);
+
+    /// <summary>Goes to a time, in microseconds.</summary>
+    public void Seek(long at)
+    {
+        if (at < Now)
+        {
+            Restart(_playback.Address);
+        }
+
+        SetGoal(at);
+    }
+
+    /// <summary>Goes to the next event that is more than a heartbeat.</summary>
+    public void StepForward()
+    {
+        int marks = _playback.Journal.Marks.Count;
+        SetGoal(Now + LongestStepUs, () => _playback.Journal.Marks.Count > marks);
+    }
+
+    /// <summary>Goes to the previous event that is more than a heartbeat.</summary>
+    public void StepBack() => Seek(Math.Max(Now - LongestStepUs, _playback.Journal.Marks.LastOrDefault(mark => mark < Now)));
+
+    /// <summary>Goes to the beginning of a step of the story, and forgets all actions.</summary>
+    /// <param name="step">The step, from 1.</param>
+    public void GoToStep(int step)
+    {
+        if (_playback.Story is not { } story)
+        {
+            return;
+        }
+
+        if (step <= story.Step || _playback.Address.Actions.Count > 0)
+        {
+            Restart(_playback.Address with { Actions = [] });
+        }
+
+        (_playback.Story!.LastStep, _furthest) = (step, 0);
+        SetGoal(long.MaxValue, () => _playback.Story!.Step == _playback.Story.LastStep);
+    }
+
+    /// <summary>Does something now. Later actions are forgotten, and a story is left.</summary>
+    /// <param name="action">The action, for example "crash.1".</param>
+    /// <exception cref="FormatException">There is no such action.</exception>
+    public void Do(string action)
+    {
+        _playback.Record(action);
+        _furthest = 0;
+        SetGoal(Now);
+    }
+
+    /// <summary>Runs the cluster for a few events.</summary>
+    /// <returns>Whether the goal is reached, or the cluster cannot go on.</returns>
+    public bool Work()
+    {
+        bool isDone = _playback.Advance(_target, _isAtGoal, moments: 8);
+        _furthest = Math.Max(_furthest, Now);
+        return isDone;
+    }
+
+    /// <summary>What the page shows, as JSON; empty if only the time has changed.</summary>
+    /// <param name="isPaused">Whether the page stands still. Then it gets the trace, too.</param>
+    public string Show(bool isPaused)
+    {
+        if (!isPaused && _shownVersion == _playback.Version)
+        {
+            return string.Empty;
+        }
+
+        _shownVersion = _playback.Version;
+        return JsonSerializer.Serialize(Frames.Of(_playback, _furthest, withTrace: isPaused), FrameJson.Default.Frame);
+    }
+
+    private void SetGoal(long target, Func<bool>? isAtGoal = null) => (_target, _isAtGoal) = (target, isAtGoal);
+
+    private void Restart(Address address) => (_playback, _shownVersion) = (Playback.Of(address), -1);
+}

@@ -1,0 +1,77 @@
+using RaftMQ.Playground.Views;
+
+namespace RaftMQ.Playground.Stories;
+
+/// <summary>Makes the moves of a story when their time has come.</summary>
+/// <param name="story">The story.</param>
+/// <param name="scene">The cluster.</param>
+/// <param name="carryOut">Carries out an action at the current time.</param>
+internal sealed class StoryPlayer(Story story, Scene scene, Action<string> carryOut)
+{
+    private const long LongestWaitUs = 20_000_000;
+
+    private readonly List<ClaimView> _claims = [];
+    private Step _current = story.Preparation;
+    private int _move;
+    private long _moveBeganAt;
+
+    /// <summary>The current step, from 1; 0 during the preparation.</summary>
+    public int Step { get; private set; }
+
+    /// <summary>The story stops at the end of this step.</summary>
+    public int LastStep { get; set => field = Math.Clamp(value, Math.Min(1, story.Steps.Length), story.Steps.Length); }
+
+    public bool IsAtEndOfStep => Step == LastStep && _move == _current.Moves.Count;
+
+    /// <returns>Whether the preparation is complete.</returns>
+    public bool Prepare()
+    {
+        MakeMoves();
+        return _move == _current.Moves.Count;
+    }
+
+    /// <returns>Whether anything has changed.</returns>
+    public bool Act()
+    {
+        (int step, int move) = (Step, _move);
+        for (MakeMoves(); _move == _current.Moves.Count && Step < LastStep; MakeMoves())
+        {
+            (_current, _move) = (story.Steps[Step++], 0);
+            _claims.Clear();
+        }
+
+        return (step, move) != (Step, _move);
+    }
+
+    public StoryView View(bool isLeft) => new(
+        story.Name, Step, story.Steps.Length, _current.Sentence, [.. _claims],
+        IsFast: !isLeft && _move < _current.Moves.Count && _current.Moves[_move].IsFast, isLeft);
+
+    private void MakeMoves()
+    {
+        for (; _move < _current.Moves.Count; (_move, _moveBeganAt) = (_move + 1, scene.Now))
+        {
+            Move move = _current.Moves[_move];
+            if (move.Until?.Invoke(scene) == false)
+            {
+                if (scene.Now - _moveBeganAt < LongestWaitUs)
+                {
+                    return;
+                }
+
+                _claims.Add(new ClaimView("What this step waits for happens within 20 seconds", Holds: false));
+            }
+
+            if (move.Action is { } action)
+            {
+                carryOut(action);
+            }
+
+            move.Read?.Invoke(scene);
+            if (move.Claim is var (text, holds))
+            {
+                _claims.Add(new ClaimView(text(scene), holds(scene)));
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using System.Text.Json.Serialization;
+
+namespace RaftMQ.Playground.Views;
+
+/// <summary>
+/// Everything that the page shows at one time. Times are simulated microseconds. The scripts in
+/// RaftMQ.Playground.Browser read it as JSON.
+/// </summary>
+internal sealed record Frame
+{
+    /// <summary>The address without the position.</summary>
+    public required string Address { get; init; }
+
+    public required long Start { get; init; }
+
+    /// <summary>The latest time that the visitor has seen, also before going back.</summary>
+    public required long Furthest { get; init; }
+
+    public required bool IsStopped { get; init; }
+
+    /// <summary>The index of the first entry in <see cref="NodeView.Terms"/>.</summary>
+    public required ulong FirstIndex { get; init; }
+
+    public required NodeView[] Nodes { get; init; }
+
+    public required EntryView[] Entries { get; init; }
+
+    /// <summary>The directions of links that have a fault.</summary>
+    public required LinkView[] Links { get; init; }
+
+    public required Flight[] Flights { get; init; }
+
+    public required QueueView[] Queues { get; init; }
+
+    public required Note[] Notes { get; init; }
+
+    /// <summary>Null in a run of the simulator.</summary>
+    public ClientsView? Clients { get; init; }
+
+    public StoryView? Story { get; init; }
+
+    public RunView? Run { get; init; }
+
+    public FailureView? Failure { get; init; }
+
+    public IReadOnlyList<string>? Trace { get; init; }
+}
+
+/// <summary>A node. Of a node that is down, it shows what is on the disk.</summary>
+internal sealed record NodeView(int Id, string State, string Role, ulong Term, uint VotedFor)
+{
+    public ulong Base { get; init; }
+
+    public ulong Last { get; init; }
+
+    public ulong Commit { get; init; }
+
+    /// <summary>The terms of the shown entries; 0 where the log has none.</summary>
+    public ulong[] Terms { get; init; } = [];
+
+    public int Votes { get; init; }
+
+    public int Majority { get; init; }
+
+    /// <summary>The longest time that the election timer can have; 0 if it does not run.</summary>
+    public long TimerUs { get; init; }
+
+    public long TimerEndsAt { get; init; }
+}
+
+internal sealed record EntryView(ulong Index, ulong Term, string Label, string Text);
+
+internal sealed record LinkView(int From, int To, string State);
+
+internal sealed record QueueView(string Name, long Ready, long Held, long Done, MessageView[] Messages);
+
+internal sealed record MessageView(string Name, string State, string? Holder, int Deliveries);
+
+internal sealed record ClientsView(ClientView[] Publications, ClientView[] Consumers, bool HasTraffic, bool CanAddNode);
+
+internal sealed record ClientView(string Name, string State, string? Message);
+
+internal sealed record StoryTitle(string Name, string Title);
+
+internal sealed record StoryView(string Name, int Step, int Steps, string Sentence, ClaimView[] Claims, bool IsFast, bool IsLeft);
+
+internal sealed record ClaimView(string Text, bool Holds);
+
+internal sealed record RunView(string Seed, long Events, int Clients, string Faults, string TraceHash);
+
+internal sealed record FailureView(string Invariant, string Message, int[] Nodes);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, GenerationMode = JsonSourceGenerationMode.Serialization)]
+[JsonSerializable(typeof(Frame))]
+[JsonSerializable(typeof(StoryTitle[]))]
+internal sealed partial class FrameJson : JsonSerializerContext;

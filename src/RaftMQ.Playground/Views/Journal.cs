@@ -1,0 +1,52 @@
+using RaftMQ.Simulation.Cluster;
+
+namespace RaftMQ.Playground.Views;
+
+/// <summary>What happened last, in sentences, and when anything worth a step happened.</summary>
+internal sealed class Journal(SimulatedCluster cluster)
+{
+    private const int Kept = 10;
+
+    private readonly Queue<Note> _notes = new();
+    private int _lastNumber;
+
+    /// <summary>The last notes, the oldest first.</summary>
+    public IEnumerable<Note> Notes => _notes;
+
+    /// <summary>The times at which single steps stop, in ascending order.</summary>
+    public List<long> Marks { get; } = [];
+
+    /// <summary>Adds a note about a node, or with 0 about anything else.</summary>
+    public void Add(int node, string kind, string text)
+    {
+        _notes.Enqueue(new Note(++_lastNumber, cluster.Now, node, kind, text));
+        if (_notes.Count > Kept)
+        {
+            _notes.Dequeue();
+        }
+
+        Mark();
+    }
+
+    public void Mark()
+    {
+        if (Marks.Count == 0 || Marks[^1] != cluster.Now)
+        {
+            Marks.Add(cluster.Now);
+        }
+    }
+
+    public void Clear() => _notes.Clear();
+}
+
+/// <summary>One sentence of the journal.</summary>
+internal sealed record Note(int Number, long At, int Node, string Kind, string Text);
+
+/// <summary>The kinds of notes. They are classes in the style sheet.</summary>
+internal static class NoteKind
+{
+    public const string Election = "election";
+    public const string Log = "log";
+    public const string Client = "client";
+    public const string Fault = "fault";
+}

@@ -1,0 +1,123 @@
+using RaftMQ.Consensus;
+using RaftMQ.Simulation.Cluster;
+
+namespace RaftMQ.Playground.Views;
+
+/// <summary>Compares each node with what it was before, and writes the changes down.</summary>
+internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryTexts entries)
+{
+    private readonly Seen[] _seen = [.. cluster.Nodes.Select(_ => new Seen())];
+
+    /// <summary>The base of the log and the commit index of a node, when it last ran.</summary>
+    public (ulong Base, ulong Commit) LastSeenOf(int node) => (_seen[node - 1].Base, _seen[node - 1].Commit);
+
+    /// <summary>Call this after each moment.</summary>
+    public void Update()
+    {
+        for (int id = 1; id <= _seen.Length; id++)
+        {
+            Seen seen = _seen[id - 1];
+            SimulatedProcess? process = cluster.Nodes[id].Process;
+            if (process != seen.Process)
+            {
+                journal.Add(id, NoteKind.Fault, process is null ? $"Node {id} is down." : $"Node {id} starts.");
+                seen.Copy(process);
+            }
+            else if (process is not null && seen.DiffersFrom(process))
+            {
+                if (process.IsPaused != seen.IsPaused)
+                {
+                    journal.Add(id, NoteKind.Fault, process.IsPaused ? $"Node {id} is paused." : $"Node {id} continues.");
+                }
+
+                TellElection(id, seen, process.Replica.Core);
+                TellLog(id, seen, process.Replica.Core);
+                seen.Copy(process);
+            }
+        }
+    }
+
+    private void TellElection(int id, Seen seen, RaftCore core)
+    {
+        Term term = core.CurrentTerm;
+        bool isNew = core.Role != seen.Role || term != seen.Term || core.Election.IsPreVote != seen.IsPreVote;
+        string? text = core.Role switch
+        {
+            Role.Leader when isNew => $"leads term {term}",
+            Role.Candidate when isNew && core.Election.IsPreVote => "hears no leader, and asks for pre-votes",
+            Role.Candidate when isNew => $"starts term {term}, and asks for votes",
+            Role.Follower when seen.Role == Role.Leader => "steps down",
+
+            // The first entry of a cluster comes with a vote for its creator.
+            Role.Follower when seen.Last == LogPosition.Zero => null,
+            Role.Follower when core.VotedFor is { } candidate && (term != seen.Term || !seen.HasVoted) =>
+                $"votes for node {candidate.Node} in term {term}",
+            _ => null,
+        };
+        if (text is not null)
+        {
+            journal.Add(id, NoteKind.Election, $"Node {id} {text}.");
+        }
+    }
+
+    private void TellLog(int id, Seen seen, RaftCore core)
+    {
+        RaftLog log = core.Log;
+        if (log.Base.Index.Value > seen.Base)
+        {
+            string how = log.Base.Index > seen.Last.Index ? "installs the leader's snapshot" : "deletes its log";
+            journal.Add(id, NoteKind.Log, $"Node {id} {how} up to entry {log.Base.Index}.");
+        }
+        else if (seen.Last.Index > log.Base.Index && !log.Holds(seen.Last))
+        {
+            journal.Add(id, NoteKind.Log, $"Node {id} drops entry {seen.Last.Index}, because the leader's log differs.");
+        }
+
+        if (core.Role == Role.Leader && core.CommitIndex.Value > seen.Commit)
+        {
+            journal.Add(id, NoteKind.Log, $"Node {id} commits entry {core.CommitIndex}: a majority has it.");
+        }
+
+        if (core.Role == Role.Leader && log.Last.Index > seen.Last.Index)
+        {
+            string text = entries.Of(log.Last.Index.Value, log.Last.Term.Value).Text;
+            journal.Add(id, NoteKind.Log, $"Node {id} appends entry {log.Last.Index}: {text}.");
+        }
+    }
+
+    private sealed class Seen
+    {
+        public SimulatedProcess? Process { get; private set; }
+
+        public bool IsPaused { get; private set; }
+
+        public Role Role { get; private set; }
+
+        public bool IsPreVote { get; private set; }
+
+        public Term Term { get; private set; }
+
+        public bool HasVoted { get; private set; }
+
+        public LogPosition Last { get; private set; }
+
+        public ulong Base { get; private set; }
+
+        public ulong Commit { get; private set; }
+
+        private long Turns { get; set; }
+
+        public bool DiffersFrom(SimulatedProcess process) => process.Turns != Turns || process.IsPaused != IsPaused;
+
+        public void Copy(SimulatedProcess? process)
+        {
+            Process = process;
+            if (process is { Replica.Core: var core })
+            {
+                (Turns, IsPaused, Role, IsPreVote) = (process.Turns, process.IsPaused, core.Role, core.Election.IsPreVote);
+                (Term, HasVoted) = (core.CurrentTerm, core.VotedFor is not null);
+                (Last, Base, Commit) = (core.Log.Last, core.Log.Base.Index.Value, core.CommitIndex.Value);
+            }
+        }
+    }
+}
