@@ -28,4 +28,7 @@ internal static partial class Log
         "node {Node}: {Damage}. The damaged files are set aside. The node continues with an empty folder, "
         + "and the other nodes send it all data again")]
     public static partial void SetAside(ILogger logger, uint node, string damage);
+
+    [LoggerMessage(8, LogLevel.Error, "a question of node {Node} failed with an internal error, please report it")]
+    public static partial void InquiryFailed(ILogger logger, Exception defect, uint node);
 }

@@ -52,7 +52,11 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
         _requests = new ClientRequests(options, _inbox, () => Status.Leader);
         _popped = new BodyBudget(options.MaxPoppedBytes);
         _status = new NodeStatus { Identity = new ServerIdentity(ClusterId.None, new ServerId(options.Node, 0)) };
+        Inquiries = new PeerInquiries(network, () => Status.Identity, logger);
     }
+
+    /// <summary>Questions to and from other nodes.</summary>
+    public PeerInquiries Inquiries { get; }
 
     /// <summary>The current state of the node. Never blocks.</summary>
     public NodeStatus Status => Volatile.Read(ref _status);
@@ -237,14 +241,28 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
 
     void IPeerEvents.OnStranger(NodeId node, ClusterVersions understands) => _inbox.Post(new StrangerInput(node, understands));
 
-    void IPeerEvents.OnLinkUp(ServerId server, ClusterVersions understands) => _inbox.Post(new LinkUpInput(server, understands));
+    void IPeerEvents.OnLinkUp(ServerId server, ClusterVersions understands)
+    {
+        Inquiries.OnLinkUp(server);
+        _inbox.Post(new LinkUpInput(server, understands));
+    }
 
-    void IPeerEvents.OnLinkDown(ServerId server) => _inbox.Post(new LinkDownInput(server));
+    void IPeerEvents.OnLinkDown(ServerId server)
+    {
+        Inquiries.OnLinkDown(server);
+        _inbox.Post(new LinkDownInput(server));
+    }
 
     void IPeerEvents.OnProcessEnded(ServerId server) => _inbox.Post(new ProcessEndedInput(server));
 
     void IPeerEvents.OnMessage(ClusterId cluster, PeerMessage message)
     {
+        if (message is Inquiry inquiry)
+        {
+            Inquiries.OnMessage(cluster, inquiry);
+            return;
+        }
+
         // All other nodes together may send more than fits into memory. They send it again. A
         // single batch always fits.
         int bytes = message is BatchMessage batch ? batch.Entry.Length : 0;

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Node;
 using RaftMQ.Replica.Peers;
 
 namespace RaftMQ.Transport.Codec;
@@ -29,6 +30,7 @@ internal static class PeerMessageCodec
         RaftPeerMessage { Message: InstallSnapshotResponse } => FrameType.InstallSnapshotResponse,
         BatchMessage => FrameType.Batch,
         StatusReport => FrameType.StatusReport,
+        Inquiry => FrameType.Inquiry,
         BootstrapMessage => FrameType.BootstrapMessage,
         _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),
     };
@@ -50,6 +52,7 @@ internal static class PeerMessageCodec
         RaftPeerMessage { Message: InstallSnapshotResponse } => InstallSnapshotCodec.ResponseBytes,
         BatchMessage batch => batch.Entry.Length,
         StatusReport => StatusReportCodec.Bytes,
+        Inquiry inquiry => InquiryCodec.Size(inquiry),
         BootstrapMessage bootstrap => BootstrapMessageCodec.Size(bootstrap),
         _ => throw new ArgumentException($"there is no frame type for {message.GetType().Name}", nameof(message)),
     };
@@ -93,6 +96,9 @@ internal static class PeerMessageCodec
                 break;
             case StatusReport report:
                 StatusReportCodec.Write(ref writer, report);
+                break;
+            case Inquiry inquiry:
+                InquiryCodec.Write(ref writer, inquiry);
                 break;
             case BootstrapMessage bootstrap:
                 BootstrapMessageCodec.Write(ref writer, bootstrap);
@@ -159,6 +165,7 @@ internal static class PeerMessageCodec
         FrameType.InstallSnapshotResponse => new RaftPeerMessage(InstallSnapshotCodec.ReadResponse(ref reader, from, to)),
         FrameType.Batch => new BatchMessage(from, to, reader.Rest()),
         FrameType.StatusReport => StatusReportCodec.Read(ref reader, from, to),
+        FrameType.Inquiry => InquiryCodec.Read(ref reader, from, to),
         FrameType.BootstrapMessage => BootstrapMessageCodec.Read(ref reader, from, to),
         _ => throw new PeerProtocolException($"a frame of type {(byte)type} instead of a message"),
     };

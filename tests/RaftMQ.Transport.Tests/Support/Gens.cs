@@ -1,6 +1,7 @@
 using CsCheck;
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Node;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
@@ -58,6 +59,9 @@ internal static class Gens
         Gen.Select(Server, Server, EntryAt, Gen.ULong,
             (from, to, entry, index) => (PeerMessage)new BootstrapMessage(from, to, entry(new LogIndex(index)))),
         Gen.Select(Server, Server, Payload, (from, to, entry) => (PeerMessage)new BatchMessage(from, to, entry)),
+        Gen.Select(
+            Server, Server, Gen.ULong, Gen.Bool, Payload,
+            (from, to, number, isAnswer, body) => (PeerMessage)new Inquiry(from, to, number, isAnswer, body)),
         Gen.Select(
             Server, Server, Gen.Long, Gen.Int[0, 2], Gen.Byte, Gen.Long,
             (from, to, wallMs, refusal, limit, value) => (PeerMessage)new StatusReport(from, to, wallMs)

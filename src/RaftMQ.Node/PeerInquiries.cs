@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using RaftMQ.Consensus;
+using RaftMQ.Storage.Identity;
+
+namespace RaftMQ.Node;
+
+/// <summary>
+/// Asks other nodes of the cluster what only they know, and answers their questions. It needs a
+/// link, but no leader. Nothing is sent twice. May be used from any thread.
+/// </summary>
+public sealed class PeerInquiries
+{
+    /// <summary>So many questions are answered at a time. Further ones are dropped.</summary>
+    private const int MostAnswers = 256;
+
+    private readonly IPeerNetwork _network;
+    private readonly Func<ServerIdentity> _self;
+    private readonly ILogger _logger;
+    private readonly ConcurrentDictionary<NodeId, ServerId> _linked = [];
+    private readonly ConcurrentDictionary<(ServerId, ulong), TaskCompletionSource<ReadOnlyMemory<byte>>> _waiting = [];
+
+    /// <summary>Starts at random, so that no answer to a previous process fits.</summary>
+    private ulong _lastNumber = (ulong)Random.Shared.NextInt64();
+    private int _answering;
+
+    internal PeerInquiries(IPeerNetwork network, Func<ServerIdentity> self, ILogger logger) =>
+        (_network, _self, _logger) = (network, self, logger);
+
+    /// <summary>Answers a question, on the thread pool. Without it, none is answered.</summary>
+    public Func<ReadOnlyMemory<byte>, Task<byte[]>>? Answer { get; set; }
+
+    /// <summary>Asks a node.</summary>
+    /// <param name="node">Another node.</param>
+    /// <param name="question">The question.</param>
+    /// <param name="timeout">How long to wait.</param>
+    /// <returns>The answer; empty if there is no link, or no answer in time.</returns>
+    public async Task<ReadOnlyMemory<byte>> AskAsync(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout)
+    {
+        if (!_linked.TryGetValue(node, out ServerId server))
+        {
+            return default;
+        }
+
+        ulong number = Interlocked.Increment(ref _lastNumber);
+        var answer = new TaskCompletionSource<ReadOnlyMemory<byte>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _waiting[(server, number)] = answer;
+        if (_network.TrySend(new Inquiry(_self().Server, server, number, IsAnswer: false, question)))
+        {
+            await ((Task)answer.Task).WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        _waiting.TryRemove((server, number), out _);
+        return answer.Task.IsCompleted ? answer.Task.Result : default;
+    }
+
+    internal void OnLinkUp(ServerId server) => _linked[server.Node] = server;
+
+    internal void OnLinkDown(ServerId server) => _linked.TryRemove(KeyValuePair.Create(server.Node, server));
+
+    internal void OnMessage(ClusterId cluster, Inquiry inquiry)
+    {
+        // A node without a cluster may connect, too, but it must not learn or change anything.
+        if (!cluster.IsSet || cluster != _self().Cluster)
+        {
+            return;
+        }
+
+        if (inquiry.IsAnswer)
+        {
+            _waiting.GetValueOrDefault((inquiry.From, inquiry.Number))?.TrySetResult(inquiry.Body);
+        }
+        else if (Answer is { } answer && Volatile.Read(ref _answering) < MostAnswers)
+        {
+            Interlocked.Increment(ref _answering);
+            _ = Task.Run(() => AnswerAsync(inquiry, answer));
+        }
+    }
+
+    private async Task AnswerAsync(Inquiry question, Func<ReadOnlyMemory<byte>, Task<byte[]>> answer)
+    {
+        try
+        {
+            byte[] body = await answer(question.Body).ConfigureAwait(false);
+            _network.TrySend(new Inquiry(question.To, question.From, question.Number, IsAnswer: true, body));
+        }
+        catch (Exception defect)
+        {
+            Log.InquiryFailed(_logger, defect, question.From.Node.Value);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _answering);
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using RaftMQ.Consensus;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Node.Tests;
+
+/// <summary>What a node can find out without a leader.</summary>
+public sealed class Inquiries
+{
+    [Fact]
+    public async Task A_node_gets_the_answer_of_another_one_and_none_of_a_stopped_one()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        cluster[2].Inquiries.Answer = question => Task.FromResult<byte[]>([.. question.Span, 2]);
+
+        (await AskAsync(cluster[1], 2, TestCluster.Patience)).ShouldBe([7, 2]);
+        (await AskAsync(cluster[1], 3, TimeSpan.FromMilliseconds(10))).ShouldBeEmpty();
+        await cluster.StopAsync(2, handOver: false);
+        (await AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan)).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_question_from_outside_the_cluster_is_not_answered()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        int answered = 0;
+        cluster[2].Inquiries.Answer = _ => Task.FromResult<byte[]>([(byte)Interlocked.Increment(ref answered)]);
+        var question = new Inquiry(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsAnswer: false, default);
+
+        ((IPeerEvents)cluster[2]).OnMessage(ClusterId.None, question);
+        ((IPeerEvents)cluster[2]).OnMessage(new ClusterId(UInt128.One), question);
+
+        (await AskAsync(cluster[1], 2, TestCluster.Patience)).ShouldBe([1]);
+        answered.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_local_read_works_without_a_majority()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(Ask.Declare("orders"), CancellationToken.None);
+        await cluster.StopAsync(2, handOver: false);
+        await cluster.StopAsync(3, handOver: false);
+
+        ReadResult<int> read = await cluster[1].ReadLocalAsync(queues => queues.QueueCount, CancellationToken.None);
+
+        (read.Outcome, read.Value).ShouldBe((RequestOutcome.Replied, 1));
+    }
+
+    private static async Task<byte[]> AskAsync(RaftNode from, uint node, TimeSpan timeout) =>
+        (await from.Inquiries.AskAsync(new NodeId(node), new byte[] { 7 }, timeout)).ToArray();
+}
