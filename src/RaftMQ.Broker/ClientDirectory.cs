@@ -34,6 +34,9 @@ public interface IListedClient
     /// <c>127.0.0.1:51738 -> 127.0.0.1:5672</c>.</summary>
     string Name { get; }
 
+    /// <summary>The number of its session. No process uses one twice.</summary>
+    uint Session { get; }
+
     /// <summary>Who it is.</summary>
     Caller Caller { get; }
 

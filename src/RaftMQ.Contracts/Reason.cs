@@ -351,6 +351,10 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason NoSuchToken = new(
         "no-such-token", 404, "the token does not exist", "raftmq token list shows all ids");
 
+    /// <summary>No node has a connection with this id.</summary>
+    public static readonly Reason NoSuchConnection = new(
+        "no-such-connection", 404, "the connection does not exist", "raftmq connection list shows all ids");
+
     /// <summary>There are too many users, permissions or tokens.</summary>
     public static readonly Reason TooManyAccounts = new(
         "too-many-accounts", 429, "the cluster has the maximum number of users, permissions or tokens",
@@ -442,6 +446,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         NoSuchUser,
         UserExists,
         NoSuchToken,
+        NoSuchConnection,
         TooManyAccounts,
         MethodNotAllowed,
         NotFound,

@@ -48,6 +48,8 @@ public static class HttpApi
         new TokenEndpoints(service).Map(routes);
         new NodeEndpoints(service).Map(routes);
         new MetricsEndpoint(service).Map(routes);
+        new OverviewEndpoints(service).Map(routes);
+        new ConnectionEndpoints(service).Map(routes);
         new BackupEndpoint(service).Map(routes);
         new OpenApiEndpoint(service).Map(routes);
         routes.MapOptions();
@@ -57,6 +59,7 @@ public static class HttpApi
     {
         new QueueListEndpoint(service).Map(routes);
         new QueueEndpoints(service).Map(routes);
+        new ConsumerListEndpoint(service).Map(routes);
         new PeekEndpoint(service).Map(routes);
         new PublishEndpoint(service).Map(routes);
         new ReceiveEndpoint(service).Map(routes);

@@ -4,6 +4,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Metrics;
+using RaftMQ.Http.Peers;
 using RaftMQ.Http.Requests;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -17,6 +18,8 @@ namespace RaftMQ.Http;
 /// <param name="version">The version of the program.</param>
 public sealed class HttpService(IQueueService queues, NodeOptions options, ClientConnections connections, string version)
 {
+    private PeerQuestions? _peers;
+
     /// <summary>The clients of other protocols on this node.</summary>
     public ClientDirectory Clients { get; init; } = new();
 
@@ -28,6 +31,9 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
 
     /// <summary>Logs in the clients. By default only the guest and stored users may.</summary>
     public AccessControl Access { get; init; } = new(queues, new AccessOptions(), NullLogger.Instance);
+
+    /// <summary>Questions to and from the other nodes.</summary>
+    public PeerQuestions Peers => LazyInitializer.EnsureInitialized(ref _peers, () => new PeerQuestions(this));
 
     /// <summary>The node. Requests of clients go through their <see cref="Caller"/>.</summary>
     internal IQueueService Queues => queues;

@@ -6,6 +6,9 @@ public readonly record struct MessageCounts
     /// <summary>How many queues are counted.</summary>
     public int Queues { get; init; }
 
+    /// <summary>How many of them have reached a limit, and refuse messages.</summary>
+    public int FullQueues { get; init; }
+
     /// <summary>Consumers that wait for messages.</summary>
     public int Consumers { get; init; }
 
@@ -37,6 +40,7 @@ public readonly record struct MessageCounts
     public MessageCounts Plus(in MessageCounts other) => new()
     {
         Queues = Queues + other.Queues,
+        FullQueues = FullQueues + other.FullQueues,
         Consumers = Consumers + other.Consumers,
         Ready = Ready + other.Ready,
         Held = Held + other.Held,

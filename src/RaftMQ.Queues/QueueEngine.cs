@@ -193,6 +193,12 @@ public sealed class QueueEngine
     /// <summary>The numbers of a queue, or null if there is none of this name.</summary>
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
 
+    /// <summary>
+    /// For how many milliseconds of log time nobody has declared a queue or received from it. It
+    /// says nothing while the queue has consumers.
+    /// </summary>
+    public long UnusedMsOf(QueueName name) => _state.NowMs - _state.Queues.Find(name)?.UsedAtMs ?? 0;
+
     /// <summary>The counters of the queues that were deleted.</summary>
     public MessageCounts CountsOfDeleted => new() { Counters = _state.Deleted, Delivered = _state.DeliveredByDeleted };
 

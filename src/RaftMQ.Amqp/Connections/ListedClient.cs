@@ -29,6 +29,8 @@ internal sealed class ListedClient : IListedClient
 
     public string Name { get; }
 
+    public uint Session => _session.Number;
+
     public Caller Caller => _session.Caller;
 
     public string Mechanism => _handshake.Mechanism;

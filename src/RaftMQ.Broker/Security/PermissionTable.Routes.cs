@@ -22,6 +22,9 @@ public static partial class PermissionTable
         (_anyone, ["* /", "GET /healthz/live", "GET /healthz/ready", "GET /v1/openapi.json"]),
         (_user with { NeedsNoLeader = true }, ["GET /v1/whoami", "GET /status"]),
 
+        // They show a user without a role only its own virtual hosts.
+        (_user with { NeedsNoLeader = true }, ["GET /v1/overview", "GET /v1/events"]),
+
         // Lists have only the virtual hosts that the user may see.
         (_user, [
             "GET /v1/vhosts", "GET /v1/cluster/limits", "* /api/{**path}", "GET /api/whoami", "GET /api/overview",
@@ -42,7 +45,8 @@ public static partial class PermissionTable
             "GET /api/exchanges/{vhost}/{exchange}", "GET /api/exchanges/{vhost}/{exchange}/bindings/source",
             "GET /api/exchanges/{vhost}/{exchange}/bindings/destination", "GET /api/bindings/{vhost}",
             "GET /api/bindings/{vhost}/e/{source}/{kind}/{target}", "GET /api/bindings/{vhost}/e/{source}/{kind}/{target}/{key}",
-            "GET /api/policies/{vhost}", "GET /api/policies/{vhost}/{policy}", "GET /api/definitions/{vhost}"]),
+            "GET /api/policies/{vhost}", "GET /api/policies/{vhost}/{policy}", "GET /api/definitions/{vhost}",
+            "GET /v1/queues/{queue}/consumers"]),
 
         // The rows of their operations check the names.
         (_usesHost, [
@@ -60,12 +64,14 @@ public static partial class PermissionTable
         (_monitor with { NeedsNoLeader = true }, ["GET /v1/node", "GET /v1/cluster", "GET /api/nodes", "GET /api/nodes/{node}"]),
         (_monitor with { NeedsNoLeader = true }, ["GET /metrics"]),
         (_monitor, [
+            "GET /v1/connections",
             "GET /api/definitions", "GET /api/connections", "GET /api/connections/{connection}",
             "GET /api/connections/{connection}/channels", "GET /api/vhosts/{vhost}/connections", "GET /api/channels"]),
         (_operator, [
             "PUT /v1/cluster/limits", "PUT /v1/policies/{policy}", "DELETE /v1/policies/{policy}",
             "PUT /api/policies/{vhost}/{policy}", "DELETE /api/policies/{vhost}/{policy}"]),
-        (_operator with { IsAudited = true }, ["PUT /v1/cluster/leader", "DELETE /api/connections/{connection}"]),
+        (_operator with { IsAudited = true }, [
+            "PUT /v1/cluster/leader", "DELETE /v1/connections/{connection}", "DELETE /api/connections/{connection}"]),
 
         // Commands send their credentials to the addresses of members.
         (_admin with { IsAudited = true }, [

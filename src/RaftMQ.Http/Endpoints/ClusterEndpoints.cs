@@ -5,6 +5,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
+using RaftMQ.Http.Peers;
 using RaftMQ.Http.Reports;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
@@ -15,7 +16,8 @@ namespace RaftMQ.Http.Endpoints;
 
 /// <summary>
 /// The members of the cluster and its limits (<c>docs/reference/cluster.md</c>). Every change may
-/// be sent again. Only the leader changes members; another node redirects to it.
+/// be sent again. Only the leader changes members; another node redirects to it, or
+/// passes the change on.
 /// </summary>
 /// <param name="service">The node.</param>
 internal sealed class ClusterEndpoints(HttpService service)
@@ -117,13 +119,17 @@ internal sealed class ClusterEndpoints(HttpService service)
 
     private async Task ChangeAsync(HttpContext context, ClusterChange change)
     {
+        bool forwards = QueryFields.Read(context.Request, "forward").Flag("forward");
         ChangeResult result = await service.Queues.ChangeAsync(change, context.RequestAborted);
-        Problem? problem = result.Outcome switch
+        string? leader = result.Outcome == ChangeOutcome.NotLeader ? ClientAddressOf(result.Leader) : null;
+        ChangeVerdict verdict =
+            forwards && leader is not null ? await ForwardAsync(change, result.Leader!.Value) : ChangeVerdict.Of(result);
+        Problem? problem = verdict.Outcome switch
         {
             ChangeOutcome.Done => null,
-            ChangeOutcome.Refused => Problem.Of(Reason.ChangeRefused, ChangeRefusalText.Describe(result.Reason!)),
+            ChangeOutcome.Refused => Problem.Of(Reason.ChangeRefused, verdict.Why!),
             ChangeOutcome.Busy => new Problem(Reason.ChangeUnderWay),
-            ChangeOutcome.TooFewVoters => Problem.Of(Reason.TooFewVoters, ChangeRefusalText.Describe(result.Reason!)),
+            ChangeOutcome.TooFewVoters => Problem.Of(Reason.TooFewVoters, verdict.Why!),
             ChangeOutcome.NotLeader => Outcomes.NoLeader(service.Queues.Status),
             _ => new Problem(Reason.OutcomeUnknown),
         };
@@ -131,7 +137,7 @@ internal sealed class ClusterEndpoints(HttpService service)
         {
             JsonAnswer.Write(context.Response, StatusCodes.Status200OK, "{}"u8);
         }
-        else if (result.Outcome == ChangeOutcome.NotLeader && ClientAddressOf(result.Leader) is { } leader)
+        else if (!forwards && leader is not null)
         {
             context.Response.Headers.Location = $"{service.Scheme}://{leader}{context.Request.Path}";
             context.Response.StatusCode = StatusCodes.Status307TemporaryRedirect;
@@ -140,6 +146,16 @@ internal sealed class ClusterEndpoints(HttpService service)
         {
             ProblemAnswer.Write(context, problem);
         }
+    }
+
+    /// <summary>For clients that cannot follow a redirect, such as a page in a browser.</summary>
+    private async Task<ChangeVerdict> ForwardAsync(ClusterChange change, NodeId leader)
+    {
+        // The leader answers within its own request timeout.
+        var timeout = TimeSpan.FromMilliseconds(service.Options.RequestTimeoutMilliseconds + 1_000);
+        var question = new PeerQuestion { Change = ForwardedChange.Of(change) };
+        return (await service.Peers.AskAsync(leader, question, timeout)).Change
+            ?? new ChangeVerdict(ChangeOutcome.OutcomeUnknown, null);
     }
 
     private async ValueTask<T> ReadAsync<T>(HttpContext context, Func<ReadOnlySpan<byte>, T> read)

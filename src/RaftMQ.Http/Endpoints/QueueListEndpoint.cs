@@ -6,7 +6,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Endpoints;
 
-/// <summary>Lists queues by name, in pages.</summary>
+/// <summary>Lists queues in pages.</summary>
 /// <param name="service">The node.</param>
 internal sealed class QueueListEndpoint(HttpService service)
 {
@@ -16,25 +16,21 @@ internal sealed class QueueListEndpoint(HttpService service)
 
     private async Task GetAsync(HttpContext context)
     {
-        var page = NamePage.Read(context.Request);
+        var page = QueuePage.Read(context.Request);
         uint host = VirtualHost.NumberOf(context);
-        ReadResult<QueueInfo[]> result = await service.Queues.ReadAsync<QueueInfo[]>(
-            queues =>
-            [
-                .. page.Find(queues.QueueNames().Where(name => name.VirtualHost == host), name => name.Utf8)
-                    .Select(name => queues.FindQueue(name)!),
-            ],
-            context.RequestAborted);
+        ReadResult<(QueueInfo[], int)> result =
+            await service.Queues.ReadAsync<(QueueInfo[], int)>(queues => page.Find(queues, host), context.RequestAborted);
         if (!_results.TryAccept(context, result))
         {
             return;
         }
 
-        QueueInfo[] found = result.Value!;
+        (QueueInfo[] found, int total) = result.Value;
+        int limit = page.Names.Limit;
         await JsonAnswer.SendAsync(context, result.Index, writer =>
         {
             writer.WriteStartArray("queues");
-            foreach (QueueInfo queue in found.Take(page.Limit))
+            foreach (QueueInfo queue in found.Take(limit))
             {
                 writer.WriteStartObject();
                 QueueFields.Write(writer, queue);
@@ -42,7 +38,8 @@ internal sealed class QueueListEndpoint(HttpService service)
             }
 
             writer.WriteEndArray();
-            writer.WriteString("next", found.Length > page.Limit ? found[page.Limit - 1].Name.ToString() : null);
+            writer.WriteString("next", page.IsByName && found.Length > limit ? found[limit - 1].Name.ToString() : null);
+            writer.WriteNumber("total", total);
         });
     }
 }

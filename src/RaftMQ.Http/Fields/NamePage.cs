@@ -11,17 +11,17 @@ internal sealed record NamePage(byte[] Search, byte[] After, int Limit)
     private const int Usual = 100;
     private const int Most = 1_000;
 
-    private static readonly Comparer<ReadOnlyMemory<byte>> ByBytes =
+    /// <summary>The order of names.</summary>
+    public static readonly Comparer<ReadOnlyMemory<byte>> ByBytes =
         Comparer<ReadOnlyMemory<byte>>.Create((a, b) => a.Span.SequenceCompareTo(b.Span));
 
     /// <summary>Reads the parameters of a request.</summary>
     /// <exception cref="ProblemException">A value is not allowed.</exception>
-    public static NamePage Read(HttpRequest request)
-    {
-        var query = QueryFields.Read(request, "search", "limit", "after");
-        return new NamePage(
-            query.Text("search") ?? [], query.Text("after") ?? [], (int)(query.Number("limit", 1, Most) ?? Usual));
-    }
+    public static NamePage Read(HttpRequest request) => Read(QueryFields.Read(request, "search", "limit", "after"));
+
+    /// <inheritdoc cref="Read(HttpRequest)"/>
+    public static NamePage Read(QueryFields query) =>
+        new(query.Text("search") ?? [], query.Text("after") ?? [], (int)(query.Number("limit", 1, Most) ?? Usual));
 
     /// <summary>The page, and one item more if it is not the last.</summary>
     /// <param name="items">All items.</param>

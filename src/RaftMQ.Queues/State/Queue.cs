@@ -120,6 +120,8 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
     public MessageCounts Counts => new()
     {
         Queues = 1,
+        FullQueues = Settings.Overflow == QueueOverflow.Reject
+            && (Messages.Waiting >= Settings.MaxMessages || Messages.WaitingBytes >= Settings.MaxBytes) ? 1 : 0,
         Consumers = Consumers.Subscribed,
         Ready = Messages.Ready + Messages.Isolated,
         Held = Messages.Held,

@@ -6,6 +6,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Server.Commands.Queues;
 using RaftMQ.Server.Commands.Secure;
 using RaftMQ.Server.Commands.Users;
+using RaftMQ.Server.Commands.Watching;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Commands;
@@ -27,6 +28,8 @@ internal static class CommandLine
         root.Add(SecureCommand.Build());
         root.Add(ClassroomCommand.Build());
         root.Add(ClusterCommand.Build());
+        root.Add(TopCommand.Build());
+        root.Add(ConnectionCommand.Build());
         root.Add(QueueCommand.Build());
         root.Add(ExchangeCommand.Build());
         root.Add(BindCommand.Build());

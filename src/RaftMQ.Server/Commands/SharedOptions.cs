@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Globalization;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -11,6 +12,7 @@ namespace RaftMQ.Server.Commands;
 internal static class SharedOptions
 {
     private const int LongestWaitSeconds = 86_400;
+    private const string DefaultUrl = "http://127.0.0.1:8080";
 
     /// <summary><c>--log-format text|json</c></summary>
     public static Option<LogFormat> LogFormat()
@@ -90,7 +92,7 @@ internal static class SharedOptions
     public static Option<Uri> Url()
     {
         Option<Uri> url = Url("--url");
-        url.DefaultValueFactory = _ => new Uri("http://127.0.0.1:8080");
+        url.DefaultValueFactory = _ => new Uri(DefaultUrl);
         return url;
     }
 
@@ -100,18 +102,16 @@ internal static class SharedOptions
     {
         Description = "Client address of any node of the cluster.",
         HelpName = "URL",
-        CustomParser = result =>
-        {
-            try
-            {
-                return Settings.Url(result.Tokens[0].Value);
-            }
-            catch (FormatException wrong)
-            {
-                result.AddError($"{name}: {wrong.Message}");
-                return null;
-            }
-        },
+        CustomParser = result => UrlOf(result.Tokens[0].Value, name, result),
+    };
+
+    /// <summary><c>--url URL</c>, which may be there several times.</summary>
+    public static Option<Uri[]> Urls() => new("--url")
+    {
+        Description = "Client address of any node. Repeat it to name nodes that are asked if the first one fails.",
+        HelpName = "URL",
+        DefaultValueFactory = _ => [new Uri(DefaultUrl)],
+        CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, "--url", result)).OfType<Uri>()],
     };
 
     /// <summary><c>--client HOST:PORT</c></summary>
@@ -155,6 +155,19 @@ internal static class SharedOptions
         catch (FormatException wrong)
         {
             throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
+        }
+    }
+
+    private static Uri? UrlOf(string text, string option, ArgumentResult result)
+    {
+        try
+        {
+            return Settings.Url(text);
+        }
+        catch (FormatException wrong)
+        {
+            result.AddError($"{option}: {wrong.Message}");
+            return null;
         }
     }
 

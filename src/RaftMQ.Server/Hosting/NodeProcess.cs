@@ -98,6 +98,8 @@ internal static partial class NodeProcess
         await using RaftNode node = RaftNode.Start(
             options, files, network, nodeLogger, happened => EventText.Write(nodeLogger, happened, plan.Scheme));
         startingNode.Open(node);
+        service.Peers.Connect(node.Inquiries.AskAsync);
+        node.Inquiries.Answer = service.Peers.AnswerAsync;
 
         await Task.WhenAny(node.Completion, stop.Requested);
         if (node.Completion.IsCompleted)

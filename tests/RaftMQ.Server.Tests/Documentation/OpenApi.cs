@@ -77,6 +77,9 @@ public sealed class OpenApi : IAsyncLifetime
     [InlineData("/v1/queues/{queue}/messages")]
     [InlineData("/v1/vhosts")]
     [InlineData("/v1/node")]
+    [InlineData("/v1/overview")]
+    [InlineData("/v1/connections")]
+    [InlineData("/v1/queues/{queue}/consumers")]
     [InlineData("/v1/cluster")]
     [InlineData("/v1/cluster/limits")]
     public async Task It_has_every_field_of_an_answer(string path)

@@ -3,7 +3,6 @@ using System.Net.Http.Headers;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker.Security;
-using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
@@ -39,6 +38,8 @@ internal sealed class Service : IAsyncDisposable
 
     public FakeNode Node { get; }
 
+    public required HttpService Api { get; init; }
+
     public ClientConnections Connections { get; }
 
     public IPEndPoint Address => new(IPAddress.Loopback, _listener.Address.Port);
@@ -46,17 +47,18 @@ internal sealed class Service : IAsyncDisposable
     public static Task<Service> StartAsync(EngineLimits? limits = null, HttpOptions? http = null) =>
         StartAsync(limits, http, node => new AccessControl(node, new AccessOptions(), NullLogger.Instance));
 
-    public static async Task<Service> StartAsync(EngineLimits? limits, HttpOptions? http, Func<FakeNode, AccessControl> access)
+    public static async Task<Service> StartAsync(
+        EngineLimits? limits, HttpOptions? http, Func<FakeNode, AccessControl> access, uint number = 1)
     {
         limits ??= SmallLimits;
         var node = new FakeNode(limits);
-        var options = new NodeOptions { Node = new NodeId(1), Members = [], Limits = limits, MemoryBudgetBytes = 7_000_000 };
+        var options = new NodeOptions { Node = new(number), Members = [], Limits = limits, MemoryBudgetBytes = 7_000_000 };
         var connections = new ClientConnections(http ?? new HttpOptions());
         var api = new HttpService(node, options, connections, "0.0.0") { Access = access(node) };
         ClientListener listener = await ClientListener.StartAsync(
             new IPEndPoint(IPAddress.Loopback, 0), connections, app => HttpApi.Use(app, api, NullLogger.Instance),
             NullLoggerFactory.Instance);
-        return new Service(node, connections, listener, api.StartMetrics());
+        return new Service(node, connections, listener, api.StartMetrics()) { Api = api };
     }
 
     /// <summary>Logs in with each request from now on, for example with "guest:guest".</summary>
@@ -112,9 +114,16 @@ internal sealed class Service : IAsyncDisposable
             request.Headers.Add(HeaderNames.IdempotencyKey, key);
         }
 
-        using HttpResponseMessage response = await _client.SendAsync(request, cancellation);
-        return new Reply((int)response.StatusCode, await response.Content.ReadAsStringAsync(cancellation), Headers(response));
+        // An event stream does not end by itself.
+        bool isStream = path.StartsWith("/v1/events", StringComparison.Ordinal);
+        HttpCompletionOption until = isStream ? HttpCompletionOption.ResponseHeadersRead : default;
+        using HttpResponseMessage response = await _client.SendAsync(request, until, cancellation);
+        string body = isStream && response.IsSuccessStatusCode ? "" : await response.Content.ReadAsStringAsync(cancellation);
+        return new Reply((int)response.StatusCode, body, Headers(response));
     }
+
+    /// <summary>Opens an event stream.</summary>
+    public async Task<EventReader> Listen(string query = "") => new(await _client.GetStreamAsync("/v1/events" + query));
 
     public async ValueTask DisposeAsync()
     {

@@ -26,6 +26,8 @@ internal static class ExpectedAccess
         (Users, """
             GET /status
             GET /v1/whoami
+            GET /v1/overview
+            GET /v1/events
             GET /v1/vhosts
             GET /v1/cluster/limits
             GET /api/whoami
@@ -58,6 +60,7 @@ internal static class ExpectedAccess
             GET /v1/queues
             GET /v1/queues/{queue}
             GET /v1/queues/{queue}/bindings
+            GET /v1/queues/{queue}/consumers
             GET /v1/exchanges
             GET /v1/exchanges/{exchange}
             GET /v1/exchanges/{exchange}/bindings
@@ -118,6 +121,7 @@ internal static class ExpectedAccess
             GET /metrics
             GET /v1/node
             GET /v1/cluster
+            GET /v1/connections
             GET /api/nodes
             GET /api/nodes/{node}
             GET /api/definitions
@@ -134,6 +138,7 @@ internal static class ExpectedAccess
             DELETE /v1/policies/{policy}
             PUT /api/policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
             DELETE /api/policies/{vhost}/{policy}
+            DELETE /v1/connections/{connection}
             DELETE /api/connections/{connection}
             """),
         (Admins, """

@@ -21,6 +21,7 @@ public sealed partial class RoutesAndCredentials
     [
         "GET /api/nodes/{node}", "GET /api/connections/{connection}", "GET /api/connections/{connection}/channels",
         "DELETE /api/connections/{connection}", "DELETE /v1/vhosts/{vhost}", "DELETE /api/vhosts/{vhost}", "PUT /v1/users/{user}",
+        "DELETE /v1/connections/{connection}",
     ];
 
     private readonly Dictionary<string, string> _tokens = [];

@@ -20,6 +20,7 @@ internal static class QueueCommand
         RemovalCommands.DeleteQueue(),
         Redrive(),
         ExplainCommand.Build(),
+        Consumers(),
     };
 
     /// <summary>The path of a queue.</summary>
@@ -68,6 +69,19 @@ internal static class QueueCommand
         {
             JsonElement answer = await call.SendAsync(HttpMethod.Get, PathOf(call.Get(queue)));
             call.Print(answer, Rows.Of(answer), "");
+        });
+    }
+
+    private static Command Consumers()
+    {
+        Argument<string> queue = ApiCommand.Queue();
+        var command = new CommandWithExample(
+            "consumers", "List the first 1,000 AMQP consumers of a queue.", "raftmq queue consumers jobs") { queue };
+        return command.Runs(async call =>
+        {
+            JsonElement answer = await call.SendAsync(HttpMethod.Get, $"{PathOf(call.Get(queue))}/consumers?limit=1000");
+            Table table = Rows.Of(answer.GetProperty("consumers"), "id", "session", "state", "held", "prefetch", "priority");
+            call.Print(answer, table, "no consumers");
         });
     }
 

@@ -42,7 +42,7 @@ internal sealed class Table(params string[] titles)
     /// A message or a name may have anything in it. Control characters would end the line, or
     /// change the terminal.
     /// </summary>
-    private static string Printable(string cell) =>
+    public static string Printable(string cell) =>
         cell.Any(char.IsControl) ? JsonEncodedText.Encode(cell, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value : cell;
 
     private static string Cut(string cell) => cell.Length > MostCharacters ? $"{cell[..(MostCharacters - 1)]}…" : cell;

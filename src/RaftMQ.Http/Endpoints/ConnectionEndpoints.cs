@@ -1,0 +1,74 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Answers;
+using RaftMQ.Http.Fields;
+using RaftMQ.Http.Peers;
+using RaftMQ.Http.Routing;
+
+namespace RaftMQ.Http.Endpoints;
+
+/// <summary>Lists and closes the AMQP connections of all nodes.</summary>
+/// <param name="service">The node.</param>
+internal sealed class ConnectionEndpoints(HttpService service)
+{
+    private const int UsualLimit = 100;
+
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapRead("/v1/connections", ListAsync);
+        routes.MapDelete("/v1/connections/{connection}", CloseAsync);
+    }
+
+    private async Task ListAsync(HttpContext context)
+    {
+        var query = QueryFields.Read(context.Request, "search", "offset", "limit");
+        int limit = (int)(query.Number("limit", 1, NodeConnections.MostListed) ?? UsualLimit);
+        int offset = (int)(query.Number("offset", 0, NodeConnections.MostListed - limit) ?? 0);
+        var search = new ConnectionSearch(Encoding.UTF8.GetString(query.Text("search") ?? []), offset + limit);
+        (uint Node, PeerAnswer Answer)[] answers =
+            await service.Peers.AskAllAsync(new PeerQuestion { Connections = search }, _timeout);
+        ConnectionPage[] pages = [.. answers.Select(each => each.Answer.Connections).OfType<ConnectionPage>()];
+        await JsonAnswer.SendAsync(context, 0, writer =>
+        {
+            ConnectionReport[] shown = [.. pages.SelectMany(page => page.Connections).Skip(offset).Take(limit)];
+            writer.WritePropertyName("connections");
+            JsonSerializer.Serialize(writer, shown, PeerJson.Default.ConnectionReportArray);
+            writer.WriteNumber("total", pages.Sum(page => page.Total));
+            writer.WriteStartArray("unreachable");
+            foreach ((uint node, _) in answers.Where(each => each.Answer.Connections is null))
+            {
+                writer.WriteNumberValue(node);
+            }
+
+            writer.WriteEndArray();
+        });
+    }
+
+    private async Task CloseAsync(HttpContext context)
+    {
+        string id = ExactPaths.TextOf(context, "connection");
+        byte[]? reason = QueryFields.Read(context.Request, "reason").Text("reason");
+        var close = new ConnectionClose(id, reason is null ? "closed by an operator" : Encoding.UTF8.GetString(reason));
+        bool? isClosed = NodeOf(id) is { } node
+            ? (await service.Peers.AskAsync(node, new PeerQuestion { Close = close }, _timeout)).Closed : false;
+        if (isClosed != true)
+        {
+            throw new ProblemException(isClosed is null
+                ? Problem.Of(Reason.OutcomeUnknown, $"node {NodeOf(id)} does not answer", "see that it runs, and send it again")
+                : new Problem(Reason.NoSuchConnection));
+        }
+
+        JsonAnswer.Write(context.Response, StatusCodes.Status200OK, "{}"u8);
+    }
+
+    /// <summary>The member that an id begins with; null if there is none.</summary>
+    private NodeId? NodeOf(string id) =>
+        uint.TryParse(id.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number > 0
+            && service.Queues.Status.Membership?.Find(new NodeId(number)) is not null ? new NodeId(number) : null;
+}

@@ -1,0 +1,89 @@
+using System.Text;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Answers;
+using RaftMQ.Http.Fields;
+using RaftMQ.Http.Overviews;
+using RaftMQ.Http.Routing;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Endpoints;
+
+/// <summary>
+/// The overview, once or as a stream (<c>docs/reference/overview.md</c>). It needs no leader.
+/// </summary>
+/// <param name="service">The node.</param>
+internal sealed class OverviewEndpoints(HttpService service)
+{
+    private const int MostStreams = 64;
+    private const int MostStreamsOfUser = 16;
+
+    private readonly OverviewSampler _sampler = new(service);
+    private readonly Lock _gate = new();
+
+    /// <summary>The user of each open stream.</summary>
+    private readonly List<string> _streams = [];
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapRead("/v1/overview", async context =>
+        {
+            QueryFields.Read(context.Request);
+            await JsonAnswer.Write(context, (await _sampler.GetAsync()).For(context.Caller()), OverviewJson.Default.Overview);
+        });
+        routes.MapGet("/v1/events", StreamAsync);
+    }
+
+    private async Task StreamAsync(HttpContext context)
+    {
+        var query = QueryFields.Read(context.Request, "queue", VirtualHost.Parameter);
+        string host = query.Text(VirtualHost.Parameter) is { } named ? Encoding.UTF8.GetString(named) : "/";
+        QueueName? queue = query.Text("queue") is { } name ? await FindAsync(context, Encoding.UTF8.GetString(name), host) : null;
+        string user = context.Caller().Login.User;
+        Open(user);
+        try
+        {
+            await new EventStream(service, context, queue, host).RunAsync(_sampler);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _streams.Remove(user);
+            }
+        }
+    }
+
+    /// <summary>Unlike <see cref="VirtualHostLookup"/>, this needs no leader.</summary>
+    private async Task<QueueName> FindAsync(HttpContext context, string queue, string hostName)
+    {
+        uint host = hostName == "/" ? 0
+            : service.Queues.Status.VirtualHosts.Where(each => each.Name.ToString() == hostName)
+                .Select(each => (uint?)each.Number).FirstOrDefault()
+                ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(hostName));
+        Caller caller = context.Caller();
+        if (!caller.MaySee(host))
+        {
+            await caller.RequireVirtualHostAsync(host, context.RequestAborted);
+        }
+
+        return QueueNames.Check(queue) is { } problem ? throw new ProblemException(problem) : QueueName.Of(queue, host);
+    }
+
+    private void Open(string user)
+    {
+        lock (_gate)
+        {
+            string? full = _streams.Count >= MostStreams ? $"{MostStreams} event streams are open on this node"
+                : _streams.Count(each => each == user) >= MostStreamsOfUser ? $"{user} has {MostStreamsOfUser} event streams"
+                : null;
+            if (full is not null)
+            {
+                throw new ProblemException(new Problem(Reason.Overloaded, full) { Advice = "close one, or ask another node" });
+            }
+
+            _streams.Add(user);
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Overviews;
+
+/// <summary>Everything that the overview shows, for all clients.</summary>
+/// <param name="cluster">What the nodes have said.</param>
+/// <param name="status">The status of this node.</param>
+/// <param name="queues">The queues; null if they could not be read.</param>
+/// <param name="earlier">The queues of the previous sample, for rates.</param>
+internal sealed class OverviewSample(ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? earlier)
+{
+    private readonly Alert[] _ofService = [.. ClusterAlerts.OfService(cluster.Own.Cluster, status)];
+    private readonly Alert[] _ofMembers = [.. ClusterAlerts.OfMembers(cluster, status)];
+    private readonly OverviewNode[] _nodes = [.. cluster.Members.Select(cluster.Describe)];
+
+    /// <summary>When it began, in milliseconds since 1970.</summary>
+    public required long TimeMs { get; init; }
+
+    public bool IsStale => !cluster.Own.IsCurrent;
+
+    /// <summary>The part that a client may see.</summary>
+    public Overview For(Caller caller)
+    {
+        Func<uint, bool>? maySee = caller.Role >= UserRole.Monitor ? null : caller.MaySee;
+        Reading? now = queues?.Sum(maySee);
+        HostSurvey[] hosts = queues?.Visible(maySee).ToArray() ?? [];
+        IEnumerable<Alert> problems = _ofService.Concat(maySee is null ? _ofMembers : []).Concat(QueueAlerts.Of(hosts));
+        ClusterReport own = cluster.Own.Cluster;
+        return new Overview
+        {
+            Node = own.Node,
+            Cluster = own.Cluster,
+            TimeMs = TimeMs,
+            Term = own.Term,
+            Leader = own.Leader,
+            Stale = IsStale,
+            Problems = [.. problems.OrderBy(alert => alert.Severity != Alert.Critical)],
+            Nodes = maySee is null ? _nodes : [],
+            Totals = now?.Totals,
+            Rates = IsStale ? null : now?.RatesSince(earlier?.Sum(maySee)),
+        };
+    }
+}

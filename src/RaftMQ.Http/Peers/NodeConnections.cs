@@ -1,0 +1,71 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Http.Answers;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Http.Peers;
+
+/// <summary>Lists and closes the AMQP connections of this node.</summary>
+/// <param name="service">The node.</param>
+internal sealed class NodeConnections(HttpService service)
+{
+    /// <summary>The most connections in one answer.</summary>
+    public const int MostListed = 1_000;
+
+    // Clients choose these, and an answer must fit into one message between nodes.
+    private const int MostChannels = 100;
+    private const int MostCharacters = 200;
+
+    private uint Node => service.Options.Node.Value;
+
+    public async Task<ConnectionPage> FindAsync(ConnectionSearch search)
+    {
+        IListedClient[] found = [.. service.Clients.All.Where(client => search.Text.Length == 0 || Matches(client, search.Text))];
+        IListedClient[] page = [.. found.Take(Math.Min(search.Limit, MostListed))];
+        ReadResult<(int, int)[]> use = await service.Queues.ReadLocalAsync<(int, int)[]>(
+            queues => [.. page.Select(client => UseOf(client, queues))], CancellationToken.None);
+        return new ConnectionPage([.. page.Select((client, i) => Describe(client, use.Value?[i] ?? default))], found.Length);
+    }
+
+    /// <returns>False if there is no such connection.</returns>
+    public bool Close(ConnectionClose close)
+    {
+        IListedClient? client = service.Clients.All.FirstOrDefault(each => IdOf(each) == close.Id);
+        client?.Close(close.Reason);
+        return client is not null;
+    }
+
+    /// <summary>With the time, because the next process counts its sessions from 1 again.</summary>
+    private string IdOf(IListedClient client) => $"{Node}-{client.Session}-{client.ConnectedAt.ToUnixTimeMilliseconds()}";
+
+    private bool Matches(IListedClient client, string text)
+    {
+        string?[] fields =
+        [
+            IdOf(client), client.Name, client.Caller.Login.User, client.VirtualHost.Name.ToString(),
+            TextOf(FieldJson.ToNode(client.Properties)["connection_name"]),
+        ];
+        return fields.Any(each => each?.Contains(text, StringComparison.Ordinal) == true);
+    }
+
+    private (int Consumers, int Held) UseOf(IListedClient client, QueueEngine queues)
+    {
+        ConsumerInfo[] consumers = [.. queues.ConsumersOfSession(Holder.Of(queues.LastRunOf(Node)?.Number ?? 0, client.Session))];
+        return (consumers.Count(consumer => consumer.IsSubscribed), consumers.Sum(consumer => consumer.Held));
+    }
+
+    private ConnectionReport Describe(IListedClient client, (int Consumers, int Held) use)
+    {
+        JsonObject properties = FieldJson.ToNode(client.Properties);
+        IReadOnlyList<int> channels = client.Channels;
+        return new ConnectionReport(
+            IdOf(client), $"{Node}-{client.Session}", Node, client.Name, TextOf(properties["connection_name"]),
+            TextOf(properties["product"]), client.Caller.Login.User, client.VirtualHost.Name.ToString(), client.IsEncrypted,
+            client.ConnectedAt.ToUnixTimeMilliseconds(), channels.Count, [.. channels.Take(MostChannels)], use.Consumers,
+            use.Held);
+    }
+
+    private static string? TextOf(JsonNode? value) => value is JsonValue some && some.TryGetValue(out string? text)
+        ? string.Concat(text.EnumerateRunes().Take(MostCharacters)) : null;
+}

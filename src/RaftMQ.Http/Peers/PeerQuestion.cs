@@ -1,0 +1,43 @@
+using System.Text.Json.Serialization;
+
+namespace RaftMQ.Http.Peers;
+
+/// <summary>What one node asks another. One property is set.</summary>
+internal sealed record PeerQuestion
+{
+    /// <summary>Asks for <see cref="NodeFacts"/>.</summary>
+    public bool? Facts { get; init; }
+
+    public ConnectionSearch? Connections { get; init; }
+
+    public ConnectionClose? Close { get; init; }
+
+    public ForwardedChange? Change { get; init; }
+}
+
+/// <summary>
+/// The answer to a <see cref="PeerQuestion"/>. All properties are null if the node has not
+/// answered, or does not know the question.
+/// </summary>
+internal sealed record PeerAnswer
+{
+    public static PeerAnswer None { get; } = new();
+
+    public NodeFacts? Facts { get; init; }
+
+    public ConnectionPage? Connections { get; init; }
+
+    /// <summary>Whether the connection existed.</summary>
+    public bool? Closed { get; init; }
+
+    public ChangeVerdict? Change { get; init; }
+}
+
+/// <summary>Generated at build time: no reflection while answering.</summary>
+[JsonSerializable(typeof(PeerQuestion))]
+[JsonSerializable(typeof(PeerAnswer))]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+internal sealed partial class PeerJson : JsonSerializerContext;

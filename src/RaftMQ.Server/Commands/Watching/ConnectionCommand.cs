@@ -1,0 +1,64 @@
+using System.CommandLine;
+using System.Text.Json;
+using RaftMQ.Server.Commands.Queues;
+
+namespace RaftMQ.Server.Commands.Watching;
+
+/// <summary><c>raftmq connection</c>: lists and closes the AMQP connections of all nodes.</summary>
+internal static class ConnectionCommand
+{
+    private const int MostListed = 1_000;
+
+    public static Command Build() => new CommandWithExample(
+        "connection", "List and close the AMQP connections of all nodes.", "raftmq connection list --search billing")
+    {
+        List(), Close(),
+    };
+
+    private static Command List()
+    {
+        var search = new Option<string>("--search")
+        {
+            Description = "Show only those with this text in id, address, name, user or virtual host.",
+            HelpName = "TEXT",
+        };
+        var command = new CommandWithExample("list", "List up to 1,000 connections.", "raftmq connection list") { search };
+        return command.Runs(
+            async call =>
+            {
+                JsonElement answer = await call.SendAsync(
+                    HttpMethod.Get, $"connections?limit={MostListed}&search={Uri.EscapeDataString(call.Get(search) ?? "")}");
+                Table table = Rows.Of(
+                    answer.GetProperty("connections"), "id", "name", "clientName", "user", "vhost", "channelCount", "consumers",
+                    "held");
+                call.Print(answer, table, "no connections");
+                foreach (JsonElement node in answer.GetProperty("unreachable").EnumerateArray())
+                {
+                    await Console.Error.WriteLineAsync($"node {node} does not answer, so its connections are missing");
+                }
+
+                if (answer.GetProperty("total").GetInt32() is > MostListed and var total)
+                {
+                    await Console.Error.WriteLineAsync($"these are the first of {total:N0}; find the others with --search");
+                }
+            },
+            inVirtualHost: false);
+    }
+
+    private static Command Close()
+    {
+        var id = new Argument<string>("ID") { Description = "Id of the connection, from raftmq connection list." };
+        var reason = new Option<string>("--reason") { Description = "What the client is told.", HelpName = "TEXT" };
+        var command = new CommandWithExample(
+            "close", "Close a connection. The messages that it holds return, and its exclusive queues are deleted.",
+            "raftmq connection close 2-17-1798001703800") { id, reason };
+        return command.Runs(
+            async call =>
+            {
+                string query = call.Get(reason) is { } text ? $"?reason={Uri.EscapeDataString(text)}" : "";
+                string path = $"connections/{ApiCommand.SegmentOf(call.Get(id))}{query}";
+                call.Print(await call.SendAsync(HttpMethod.Delete, path), "closed");
+            },
+            inVirtualHost: false);
+    }
+}

@@ -1,0 +1,77 @@
+using System.CommandLine;
+using System.Text.Json;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Commands.Queues;
+using RaftMQ.Server.Operation.Api;
+
+namespace RaftMQ.Server.Commands.Watching;
+
+/// <summary><c>raftmq top</c>: the overview in a terminal.</summary>
+internal static class TopCommand
+{
+    /// <summary>A node takes a new sample after a second, not before.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(1_020);
+
+    public static Command Build()
+    {
+        Option<Uri[]> urls = SharedOptions.Urls();
+        var once = new Option<bool>("--once") { Description = "Print it once. This is the default without a terminal." };
+        var json = new Option<bool>("--json") { Description = "Print one JSON document." };
+        var command = new CommandWithExample(
+            "top", "Show what is wrong, the nodes, and the messages, each second. Ctrl-C ends it.",
+            "raftmq top --url http://127.0.0.1:8080 --url http://127.0.0.1:8081") { urls, once, json };
+        var login = new LoginOptions(command);
+        command.SetAction(async (arguments, cancellation) =>
+        {
+            using var source = new OverviewSource(arguments.GetRequiredValue(urls), login.Read(arguments));
+            Overview overview = await source.ReadAsync(cancellation);
+            if (arguments.GetValue(json) || arguments.GetValue(once) || Console.IsOutputRedirected)
+            {
+                overview = await WithRatesAsync(overview, source, cancellation);
+                await Console.Out.WriteLineAsync(arguments.GetValue(json)
+                    ? JsonSerializer.Serialize(overview, OverviewJson.Default.Overview) : OverviewText.Of(overview));
+            }
+            else
+            {
+                await FollowAsync(overview, source);
+            }
+        });
+        return command;
+    }
+
+    /// <summary>Rates need two samples.</summary>
+    private static async Task<Overview> WithRatesAsync(Overview first, OverviewSource source, CancellationToken cancellation)
+    {
+        if (first.Rates is not null || first.Stale)
+        {
+            return first;
+        }
+
+        await Task.Delay(Interval, cancellation);
+        return await source.ReadAsync(cancellation);
+    }
+
+    private static async Task FollowAsync(Overview overview, OverviewSource source)
+    {
+        using var interruption = new Interruption();
+        using var screen = new Screen(Console.Out);
+        string failure = "";
+        while (!interruption.Token.IsCancellationRequested)
+        {
+            screen.Show(failure + OverviewText.Of(overview), Console.WindowWidth, Console.WindowHeight);
+            try
+            {
+                await Task.Delay(Interval, interruption.Token);
+                (overview, failure) = (await source.ReadAsync(interruption.Token), "");
+            }
+            catch (CommandFailedException failed) when (failed.ExitCode == ExitCode.ClusterRefused)
+            {
+                failure = $"NO NODE ANSWERS, so the rest of this screen is old: {failed.Message}\n\n";
+            }
+            catch (OperationCanceledException)
+            {
+                return;
+            }
+        }
+    }
+}

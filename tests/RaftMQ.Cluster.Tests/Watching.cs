@@ -1,0 +1,94 @@
+using System.Net;
+using System.Text.Json;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>Any node shows and changes what happens on the others.</summary>
+[Collection("cluster")]
+public sealed class Watching
+{
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task One_node_shows_the_whole_cluster_also_when_the_others_die()
+    {
+        int[] ports = ServeCluster.FreePorts(9);
+        Machine[] machines = [.. ports.Chunk(3).Select(own => new Machine(At(own[0]), At(own[1]))
+        {
+            Environment = new Dictionary<string, string> { ["RAFTMQ_AMQP_LISTEN"] = At(own[2]).ToString() },
+        })];
+        using var cluster = new ServeCluster(3, machines: machines);
+        Node leader = await cluster.StartAllAsync();
+        Node[] followers = [.. cluster.Nodes.Where(node => node.Id != leader.Id)];
+        (Node asked, Node other) = (followers[0], followers[1]);
+
+        await UntilAsync([asked], overview => overview.Problems.Count == 0 && overview.Nodes.All(node => node.DiskBytes > 0));
+        await CloseConnectionAsync(asked, other.Id, amqpPort: ports[(3 * other.Id) - 1]);
+        (await asked.SendAsync(HttpMethod.Put, "/v1/cluster/leader?forward=true", To(other), null)).Body.ShouldBe("{}");
+        await cluster.UntilLeadsAsync(other.Id);
+
+        cluster.Kill(other.Id);
+        await UntilAsync([other, asked], view => view.Problems is [{ Code: "member-down" } down] && down.Node == other.Id);
+        cluster.Kill(leader.Id);
+        Overview alone = await UntilAsync([asked], overview => overview.Problems is [{ Code: "no-leader" }, _, _]);
+        (alone.Stale, alone.Totals!.Ready, alone.Totals.Delivered).ShouldBe((true, 1, 1));
+
+        static IPEndPoint At(int port) => new(IPAddress.Loopback, port);
+        static StringContent To(Node node) => new($$"""{"node":{{node.Id}}}""", null, "application/json");
+    }
+
+    private static async Task CloseConnectionAsync(Node asked, int node, int amqpPort)
+    {
+        var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = amqpPort, AutomaticRecoveryEnabled = false };
+        await using IConnection connection = await factory.CreateConnectionAsync("billing", Cancellation);
+        IChannel channel = await connection.CreateChannelAsync(cancellationToken: Cancellation);
+        await channel.QueueDeclareAsync("jobs", true, false, false, cancellationToken: Cancellation);
+        await channel.BasicQosAsync(0, 10, false, Cancellation);
+        await channel.BasicConsumeAsync("jobs", autoAck: false, new AsyncEventingBasicConsumer(channel), Cancellation);
+        await asked.PublishAsync("jobs", "m");
+
+        string[] consumer = (await RunAsync("queue", "consumers", "jobs", "--url", $"{asked.Url}")).Split('\t');
+        consumer[2..5].ShouldBe(["subscribed", "1", "10"]);
+        string[] listed = [];
+        await Eventually.TrueAsync(
+            async () => (listed = (await ListAsync("bill")).TrimEnd().Split('\t'))
+                is [_, _, "billing", "guest", "/", "1", "1", "1"],
+            () => string.Join(' ', listed));
+        listed[0].ShouldStartWith($"{consumer[1]}-");
+        listed[0].ShouldStartWith($"{node}-");
+        (await ListAsync("nobody")).ShouldBeEmpty();
+
+        (await RunAsync("connection", "close", listed[0], "--reason", "enough", "--url", $"{asked.Url}")).ShouldBe("closed\n");
+
+        await Eventually.TrueAsync(() => connection.CloseReason is not null, () => "the connection is open");
+        connection.CloseReason!.ReplyText.ShouldContain("enough");
+        await UntilAsync([asked], overview => overview.Totals is { Ready: 1, Consumers: 0 });
+
+        Task<string> ListAsync(string text) => RunAsync("connection", "list", "--search", text, "--url", $"{asked.Url}");
+    }
+
+    private static async Task<Overview> UntilAsync(Node[] nodes, Func<Overview, bool> fits)
+    {
+        string json = "";
+        await Eventually.TrueAsync(
+            async () => fits(Parse(json = await RunAsync(["top", "--json", .. nodes.Select(node => $"--url={node.Url}")]))),
+            () => json);
+        return Parse(json);
+
+        static Overview Parse(string text) => JsonSerializer.Deserialize(text, OverviewJson.Default.Overview)!;
+    }
+
+    private static async Task<string> RunAsync(params string[] arguments)
+    {
+        using RaftMqProcess process = RaftMqProcess.Start(arguments);
+        int code = await process.ExitAsync();
+
+        // The last lines arrive after the end of the process.
+        process.Process.WaitForExit();
+        code.ShouldBe(0, process.Output);
+        return process.Output;
+    }
+}

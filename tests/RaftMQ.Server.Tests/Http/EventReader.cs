@@ -1,0 +1,37 @@
+using System.Net.ServerSentEvents;
+using System.Text.Json;
+
+namespace RaftMQ.Server.Tests.Http;
+
+/// <summary>Reads an event stream with the parser of .NET.</summary>
+internal sealed class EventReader(Stream stream) : IDisposable
+{
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(30);
+
+    private readonly IAsyncEnumerator<SseItem<string>> _events = SseParser.Create(stream).EnumerateAsync().GetAsyncEnumerator();
+
+    /// <summary>Skips events until one has this name and fits.</summary>
+    public Task<JsonElement> NextAsync(string name, Func<JsonElement, bool>? fits = null) =>
+        FindAsync(name, fits).WaitAsync(_patience);
+
+    public async Task ShouldEndAsync(string reason)
+    {
+        (await NextAsync("end")).GetProperty("reason").GetString().ShouldBe(reason);
+        (await _events.MoveNextAsync().AsTask().WaitAsync(_patience)).ShouldBeFalse();
+    }
+
+    public void Dispose() => stream.Dispose();
+
+    private async Task<JsonElement> FindAsync(string name, Func<JsonElement, bool>? fits)
+    {
+        while (true)
+        {
+            (await _events.MoveNextAsync()).ShouldBeTrue($"the stream has ended before the event {name}");
+            var data = JsonElement.Parse(_events.Current.Data);
+            if (_events.Current.EventType == name && (fits?.Invoke(data) ?? true))
+            {
+                return data;
+            }
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker.Security;
+using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Storage.Identity;
+
+namespace RaftMQ.Server.Tests.Http;
+
+/// <summary>Two fake nodes that answer each other's questions. They share no queues.</summary>
+internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDisposable
+{
+    public static async Task<TwoNodes> StartAsync()
+    {
+        var nodes = new TwoNodes(await StartAsync(1), await StartAsync(2));
+        nodes.Leader.Api.Peers.Connect(async (_, question, _) => await nodes.Follower.Api.Peers.AnswerAsync(question));
+        nodes.Follower.Api.Peers.Connect(async (_, question, _) => await nodes.Leader.Api.Peers.AnswerAsync(question));
+        nodes.Follower.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(1));
+        return nodes;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Leader.DisposeAsync();
+        await Follower.DisposeAsync();
+    }
+
+    private static async Task<Service> StartAsync(uint number)
+    {
+        Service service = await Service.StartAsync(
+            new EngineLimits(), null, node => new AccessControl(node, new AccessOptions(), NullLogger.Instance), number);
+        service.Node.Status = service.Node.Status with
+        {
+            Role = number == 1 ? Role.Leader : Role.Follower,
+            Identity = new ServerIdentity(service.Node.Status.Cluster, new ServerId(new NodeId(number), 1)),
+            IsCaughtUp = true,
+            UnderstoodByLinked = new Dictionary<NodeId, ClusterVersions> { [new(3 - number)] = ClusterVersions.OfThisProgram },
+        };
+        return service;
+    }
+}
