@@ -39,7 +39,9 @@ public sealed class TraceContexts : IAsyncLifetime
     [Fact]
     public async Task A_message_keeps_its_own_context()
     {
-        await PostAsync(Messages, $$$"""{"body":"m","headers":{"traceparent":"{{{Other}}}"}}""", ("traceparent", Parent));
+        string message = $$$"""{"body":"m","headers":{"traceparent":"{{{Other}}}"}}""";
+
+        await PostAsync(Messages, message, ("traceparent", Parent), ("tracestate", "a=b"));
 
         (await HeadersAsync()).ShouldBe([$$"""{"traceparent":"{{Other}}"}"""]);
     }
