@@ -13,6 +13,7 @@ var root = new RootCommand(
     LinksCommand.Build(),
     FailoverCommand.Build(),
     StartCommand.Build(),
+    MetricsCommand.Build(),
     BacklogCommand.Build(),
     SteadyCommand.Build(),
     RestartCommand.Build(),
