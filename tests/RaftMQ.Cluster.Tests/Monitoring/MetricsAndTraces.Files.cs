@@ -91,7 +91,7 @@ public sealed partial class MetricsAndTraces
         return File.ReadAllText(Path.Combine(folder.FullName, path));
     }
 
-    /// <summary>The totals and the single queues of all nodes, after a publish and a purge.</summary>
+    /// <summary>The totals and the single queues, after a publish and a purge.</summary>
     private async Task<string[]> AllLinesAsync()
     {
         int leader = await PublishOnLeaderAsync("jobs");
