@@ -80,7 +80,7 @@ internal sealed record NodePlan
     /// <summary>What the node sends to a collector; null for nothing.</summary>
     public OtlpSettings? Otlp { get; init; }
 
-    /// <summary>Whether browsers can show the HTTP API.</summary>
+    /// <summary>Whether browsers can show the HTTP API and the playground.</summary>
     public bool HasReferencePage { get; init; }
 
     /// <summary>

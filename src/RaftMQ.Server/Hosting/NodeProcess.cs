@@ -131,6 +131,7 @@ internal static partial class NodeProcess
             if (plan.HasReferencePage)
             {
                 ReferencePage.Use(app);
+                PlaygroundPage.Use(app);
             }
 
             HttpApi.Use(app, service, logger);

@@ -41,6 +41,7 @@ internal sealed class DevScreen
         text.AppendLine($"  curl --json '{{\"body\": \"hello\"}}' {url}/v1/queues/orders/messages");
         text.AppendLine($"  curl -X POST {url}/v1/queues/orders/receive").AppendLine();
         text.AppendLine($"  All requests: {url}{ReferencePage.Path}");
+        text.Append(PlaygroundPage.IsIncluded ? $"  Raft, live in your browser: {url}{PlaygroundPage.Path}\n" : string.Empty);
         text.AppendLine($"  RabbitMQ's management API: http://{plan.Nodes[0].ManagementAddress}/api").AppendLine();
         text.AppendLine("  Add or remove a node, in a second terminal and this folder:").AppendLine();
         text.AppendLine($"  {DevCommand.InShell("add", folder)}");
