@@ -1,4 +1,3 @@
-using System.Text.Json;
 using RaftMQ.Playground.Playbacks;
 using RaftMQ.Playground.Stories;
 using RaftMQ.Playground.Views;
@@ -19,7 +18,7 @@ public sealed class Session
     private long _target;
     private Func<bool>? _isAtGoal;
     private long _furthest;
-    private long _shownVersion = -1;
+    private long _shownChanges = -1;
 
     /// <summary>Opens an address. The goal is its position.</summary>
     /// <param name="address">The part of the URL after "#".</param>
@@ -44,8 +43,8 @@ public sealed class Session
     internal Playback Playback => _playback;
 
     /// <summary>The names and titles of all stories, as JSON.</summary>
-    public static string Stories() => JsonSerializer.Serialize(
-        [.. StoryCatalog.All().Select(story => new StoryTitle(story.Name, story.Title))], FrameJson.Default.StoryTitleArray);
+    public static string Stories() => new JsonText()
+        .Objects(null, StoryCatalog.All(), (json, story) => json.Text("name", story.Name).Text("title", story.Title)).ToString();
 
     /// <summary>Goes on for a time, in microseconds.</summary>
     public void Play(long lengthUs) => SetGoal(Now + lengthUs);
@@ -112,16 +111,16 @@ public sealed class Session
     /// <param name="isPaused">Whether the page stands still. Then it gets the trace, too.</param>
     public string Show(bool isPaused)
     {
-        if (!isPaused && _shownVersion == _playback.Version)
+        if (!isPaused && _shownChanges == _playback.Changes)
         {
             return string.Empty;
         }
 
-        _shownVersion = _playback.Version;
-        return JsonSerializer.Serialize(Frames.Of(_playback, _furthest, withTrace: isPaused), FrameJson.Default.Frame);
+        _shownChanges = _playback.Changes;
+        return FrameJson.Of(Frames.Of(_playback, _furthest, withTrace: isPaused));
     }
 
     private void SetGoal(long target, Func<bool>? isAtGoal = null) => (_target, _isAtGoal) = (target, isAtGoal);
 
-    private void Restart(Address address) => (_playback, _shownVersion) = (Playback.Of(address), -1);
+    private void Restart(Address address) => (_playback, _shownChanges) = (Playback.Of(address), -1);
 }

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using RaftMQ.Playground.Views;
 using RaftMQ.Simulation.Runs;
 
@@ -45,6 +47,18 @@ public sealed class Positions
         visitor.Session.Show(isPaused: false).ShouldContain("\"role\":\"leader\"");
         visitor.Session.Show(isPaused: false).ShouldBeEmpty();
         visitor.Do("crash.1").Session.Show(isPaused: false).ShouldContain("\"role\":\"down\"");
+    }
+
+    [Theory]
+    [InlineData("story=figure-8&step=3&at=99000000")]
+    [InlineData("nodes=3&do=0.traffic.on&at=1000000")]
+    [InlineData("run=28&at=3000000")]
+    public void The_json_of_a_frame_is_what_the_framework_would_write(string address)
+    {
+        Frame frame = new Visitor(address).Frame with { Failure = new FailureView("I1", "a \"b\" \\ ü\n", [1, 2]) };
+
+        JsonNode.DeepEquals(JsonNode.Parse(FrameJson.Of(frame)), JsonSerializer.SerializeToNode(frame, JsonSerializerOptions.Web))
+            .ShouldBeTrue();
     }
 
     [Theory]

@@ -2,7 +2,7 @@
 import { narrow } from './dom.js';
 
 const layouts = {
-    wide: { width: 720, height: 500, x: 360, y: 252, across: 212, down: 192, P: [58, 48], A: [662, 48], B: [662, 142] },
+    wide: { width: 720, height: 500, x: 360, y: 256, across: 212, down: 188, P: [58, 48], A: [662, 48], B: [662, 142] },
     narrow: { width: 380, height: 510, x: 190, y: 298, across: 142, down: 156, P: [50, 32], A: [242, 32], B: [333, 32] },
 };
 

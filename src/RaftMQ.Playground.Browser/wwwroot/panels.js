@@ -13,7 +13,7 @@ export function drawPanels(frame) {
         return item;
     });
     if (frame.trace) {
-        set(byId('trace'), { text: frame.trace.toReversed().join('\n') });
+        set(byId('trace'), { text: frame.trace });
     }
 }
 

@@ -16,7 +16,6 @@ export function drawStage(frame, layout, selected) {
         set(group, {
             class: `node ${role}${frame.failure?.nodes.includes(node.id) ? ' failed' : ''}`,
             transform: `${translate(layout.places.get(String(node.id)))} scale(${layout.scale})`,
-            'aria-label': `Node ${node.id}: ${role}, term ${node.term}, ${node.last} entries, ${node.commit} committed`,
             'aria-pressed': String(node.id === selected),
         });
         set(group.parts.term, { text: `term ${node.term}` });
@@ -45,7 +44,7 @@ export function drawTimers(frame, now, isCalm) {
 }
 
 function createNode(parent, node) {
-    const group = svg(parent, 'g', { role: 'button', tabindex: 0, 'data-node': node.id });
+    const group = svg(parent, 'g', { role: 'button', 'aria-roledescription': 'node', tabindex: 0, 'data-node': node.id });
     svg(group, 'circle', { class: 'halo', r: 47 });
     svg(group, 'circle', { class: 'track', r: 38 });
     const timer = svg(group, 'circle', { class: 'timer', r: 38, pathLength: 100, transform: 'rotate(-90)' });

@@ -108,7 +108,7 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
 
         (State, Held) = ("holding", message);
         string again = message.Delivery.Message.IsRedelivered ? ", marked as redelivered" : string.Empty;
-        journal.Add(0, NoteKind.Client, $"Consumer {Name} receives {Body}{again}.");
+        journal.Add(NoteKind.Client, $"Consumer {Name} receives {Body}{again}.");
     }
 
     private void Disconnect(string state, string why)
@@ -140,7 +140,7 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
 
     private void Finish(string state, string what)
     {
-        journal.Add(0, state == "dead" ? NoteKind.Fault : NoteKind.Client, $"Consumer {Name} {what}.");
+        journal.Add(state == "dead" ? NoteKind.Fault : NoteKind.Client, $"Consumer {Name} {what}.");
         (State, Held, _process) = (state, null, null);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class Links(SimulatedCluster cluster, Journal journal)
     public void Set(int from, int to, string state)
     {
         Change(from, to, state);
-        journal.Add(0, NoteKind.Fault, state switch
+        journal.Add(NoteKind.Fault, state switch
         {
             "ok" => $"The link between nodes {from} and {to} works.",
             "oneway" => $"Node {from} reaches node {to}, but nothing comes back.",
@@ -34,7 +34,7 @@ internal sealed class Links(SimulatedCluster cluster, Journal journal)
         }
 
         string names = string.Join(" and ", side.Select(node => node.Id));
-        journal.Add(0, NoteKind.Fault, side.Length == 1 ? $"Node {names} is cut off." : $"Nodes {names} are cut off.");
+        journal.Add(NoteKind.Fault, side.Length == 1 ? $"Node {names} is cut off." : $"Nodes {names} are cut off.");
     }
 
     public void Heal()
@@ -47,7 +47,7 @@ internal sealed class Links(SimulatedCluster cluster, Journal journal)
             }
         }
 
-        journal.Add(0, NoteKind.Fault, "All links work again.");
+        journal.Add(NoteKind.Fault, "All links work again.");
     }
 
     private void Change(int from, int to, string state)

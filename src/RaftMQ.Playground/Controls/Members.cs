@@ -55,7 +55,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
     {
         if (Shown.Contains(node))
         {
-            journal.Add(node.Id, NoteKind.Fault, $"Node {node.Id} loses its disk.");
+            journal.Add(NoteKind.Fault, $"Node {node.Id} loses its disk.");
             node.StaysDown = true;
             node.LoseDisk();
             cluster.At(cluster.Now + RetryUs, () => Restart(node));
@@ -114,7 +114,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
             if (outcome == ChangeOutcome.Refused || (outcome != ChangeOutcome.Done && attemptsLeft == 0))
             {
                 string why = outcome == ChangeOutcome.Refused ? "the leader refuses" : "no leader with a majority answers";
-                journal.Add(0, NoteKind.Fault, $"The operator cannot {change}: {why}.");
+                journal.Add(NoteKind.Fault, $"The operator cannot {change}: {why}.");
             }
             else if (outcome != ChangeOutcome.Done)
             {

@@ -31,7 +31,7 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
     public void DeclareQueue() => calls.Pick()?.Post(new RequestInput(
         new PendingOperation(QueueRequest.Of(new DeclareQueue(Queue, new QueueSettings { RetryDelayMs = 0, MaxFailures = 0 })))
         {
-            Owner = () => journal.Add(0, NoteKind.Client, "The queue exists."),
+            Owner = () => journal.Add(NoteKind.Client, "The queue exists."),
         }));
 
     /// <param name="node">The node for the first attempt; null for the leader.</param>
@@ -53,7 +53,7 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
 
         byte[] body = Encoding.UTF8.GetBytes(publication.Name);
         string again = publication.Attempts++ > 0 ? " again" : string.Empty;
-        journal.Add(0, NoteKind.Client, $"The publisher sends {publication.Name} to node {process.Node.Id}{again}.");
+        journal.Add(NoteKind.Client, $"The publisher sends {publication.Name} to node {process.Node.Id}{again}.");
         calls.Send(new ClientCall
         {
             Client = Name,
@@ -71,14 +71,14 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
         if (result is { Reply: { Refusal: Refusal.None } reply })
         {
             (publication.State, publication.Entry) = ("confirmed", reply.Message.Entry);
-            journal.Add(0, NoteKind.Client, $"The publisher gets the confirmation of {publication.Name}.");
+            journal.Add(NoteKind.Client, $"The publisher gets the confirmation of {publication.Name}.");
             Waiting--;
         }
         else if (publication.Repeats && result is null)
         {
             if (publication.State != "repeating")
             {
-                journal.Add(0, NoteKind.Client, $"The publisher gets no confirmation of {publication.Name}, and will try again.");
+                journal.Add(NoteKind.Client, $"The publisher gets no confirmation of {publication.Name}, and will try again.");
             }
 
             publication.State = "repeating";
@@ -87,7 +87,7 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
         else
         {
             publication.State = "unconfirmed";
-            journal.Add(0, NoteKind.Client, $"The publisher gets no confirmation of {publication.Name}.");
+            journal.Add(NoteKind.Client, $"The publisher gets no confirmation of {publication.Name}.");
             Waiting--;
         }
     }

@@ -70,7 +70,7 @@ internal sealed class ManualPlayback : Playback
 
         if (Start is not null && !HasLeftStory && _player.Act())
         {
-            Version++;
+            Changes++;
         }
 
         while (Start is not null && _actionsDone < _actions.Count && _actions[_actionsDone].At <= Now)

@@ -36,7 +36,7 @@ internal abstract class Playback
     public long? Start { get; protected set; }
 
     /// <summary>Grows with every change other than of the time.</summary>
-    public long Version { get; protected set; }
+    public long Changes { get; protected set; }
 
     /// <summary>The address that leads here.</summary>
     public abstract Address Address { get; }
@@ -106,6 +106,6 @@ internal abstract class Playback
 
         Flights.Update();
         Narrator.Update();
-        Version++;
+        Changes++;
     }
 }

@@ -16,13 +16,13 @@ internal static class ElectionStories
                 .Do("pause.1")
                 .Remember(scene => first = scene.Active.MinBy(scene.TimerMs))
                 .Await(scene => scene.TimerMs(first) <= 20)
-                .Watch(scene => scene.Active.Any(node => scene.RoleOf(node) != "follower"))
+                .Watch(scene => scene.Active.Any(node => scene.RoleOf(node) != "follower")).WatchFor(5_000)
                 .Claim(_ => $"Node {first} had the shortest timer", scene => scene.RoleOf(first) == "pre-candidate"),
             new Step("The first node whose timer runs out asks whether the others would vote for it: the pre-vote.")
                 .Watch(scene => scene.RoleOf(first) == "candidate").WatchFor(5_000)
                 .Claim(_ => $"A majority agrees, so node {first} starts term 2", scene => scene.Term(first) == 2),
             new Step("Now it asks for real votes, and each node gives only one vote in a term.")
-                .Watch(scene => scene.Leader != 0)
+                .Watch(scene => scene.Leader != 0).WatchFor(5_000)
                 .Claim(
                     _ => $"Node {first} has at least 3 of 5 votes, and leads",
                     scene => scene.Leads(first) && scene.Active.Count(node => scene.VoteOf(node) == first) >= 3),

@@ -29,10 +29,10 @@ internal static class FigureEight
                 .Claim("Node 1 leads term 3", scene => scene.Term(1) == 3)
                 .Claim("m1 is on a majority, nodes 1, 2 and 3", scene => scene.Holders(index, 1) == "1 2 3")
                 .Claim("Node 1 knows that, and still does not commit it", scene => scene.Commit(1) < index),
-            new Step("That was wise: node 1 crashes again, and node 5 can win, because its last entry has a later term.")
+            new Step("Node 1 crashes again, and node 5 can win, because its last entry has a later term.")
                 .Do("split.1", "crash.1", "link.3.5.ok", "link.4.5.ok", "restart.5")
                 .Await(scene => scene.RoleOf(5) == "candidate")
-                .Watch(scene => scene.Leads(5))
+                .Watch(scene => scene.Leads(5)).WatchFor(5_000)
                 .Claim("Node 5 leads term 4 without m1", scene => scene.Term(5) == 4 && scene.Holders(index, 1) == "1 2 3")
                 .Claim("Node 3 has m1, and voted for it", scene => scene.VoteOf(3) == 5),
             new Step("Node 5 overwrites m1 everywhere, which is why a leader counts copies only for entries of its own term.")

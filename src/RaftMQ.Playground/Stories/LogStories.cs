@@ -46,7 +46,7 @@ internal static class LogStories
                 .Claim("The publisher gets no confirmation", scene => scene.Message(1).State == "waiting"),
             new Step("Node 1 hears no majority and steps down, while the larger side elects a new leader.")
                 .Await(scene => scene.Active.Any(node => node > 2 && scene.RoleOf(node) != "follower"))
-                .Watch(scene => scene.Leader > 2 && !scene.Leads(1))
+                .Watch(scene => scene.Leader > 2 && !scene.Leads(1)).WatchFor(5_000)
                 .Claim(scene => $"Node {scene.Leader} leads a later term", scene => scene.Term(scene.Leader) > 1),
             new Step("The larger side is a majority, so it commits m2.")
                 .Do("publish")

@@ -27,7 +27,7 @@ internal static class QueueStories
                 .Claim(
                     _ => $"The second attempt is confirmed with entry {index}",
                     scene => scene.Message(1) is { Attempts: 2 } message && message.Entry == index)
-                .Claim("The queue has m1 exactly once", scene => scene.Messages == "m1"));
+                .Claim("Its log entry changes nothing: the queue has m1 once", scene => scene.Messages == "m1"));
     }
 
     public static Story DeadConsumer() => new(

@@ -58,7 +58,7 @@ internal sealed class Flights
     private (string Kind, string Label)? Describe(PeerMessage message) => message switch
     {
         BatchMessage => ("request", "forward"),
-        BootstrapMessage => ("append", "#1"),
+        BootstrapMessage when _cluster.Nodes[(int)message.To.Node.Value].Replica is { Core.Membership: null } => ("append", "#1"),
         RaftPeerMessage { Message: var raft } => raft switch
         {
             AppendEntries { Entries.Length: 0 } => ("heartbeat", string.Empty),

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Playground.Views;
 
 /// <summary>
@@ -43,11 +41,12 @@ internal sealed record Frame
 
     public FailureView? Failure { get; init; }
 
-    public IReadOnlyList<string>? Trace { get; init; }
+    /// <summary>The last lines of the trace, the newest first.</summary>
+    public string? Trace { get; init; }
 }
 
 /// <summary>A node. Of a node that is down, it shows what is on the disk.</summary>
-internal sealed record NodeView(int Id, string State, string Role, ulong Term, uint VotedFor)
+internal sealed record NodeView(int Id, string State, string Role, ulong Term)
 {
     public ulong Base { get; init; }
 
@@ -74,13 +73,11 @@ internal sealed record LinkView(int From, int To, string State);
 
 internal sealed record QueueView(string Name, long Ready, long Held, long Done, MessageView[] Messages);
 
-internal sealed record MessageView(string Name, string State, string? Holder, int Deliveries);
+internal sealed record MessageView(string Name, string State, string? Holder);
 
 internal sealed record ClientsView(ClientView[] Publications, ClientView[] Consumers, bool HasTraffic, bool CanAddNode);
 
 internal sealed record ClientView(string Name, string State, string? Message);
-
-internal sealed record StoryTitle(string Name, string Title);
 
 internal sealed record StoryView(string Name, int Step, int Steps, string Sentence, ClaimView[] Claims, bool IsFast, bool IsLeft);
 
@@ -89,9 +86,3 @@ internal sealed record ClaimView(string Text, bool Holds);
 internal sealed record RunView(string Seed, long Events, int Clients, string Faults, string TraceHash);
 
 internal sealed record FailureView(string Invariant, string Message, int[] Nodes);
-
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, GenerationMode = JsonSourceGenerationMode.Serialization)]
-[JsonSerializable(typeof(Frame))]
-[JsonSerializable(typeof(StoryTitle[]))]
-internal sealed partial class FrameJson : JsonSerializerContext;

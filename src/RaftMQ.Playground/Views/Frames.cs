@@ -40,7 +40,7 @@ internal static class Frames
             Story = playback.Story?.View(manual!.HasLeftStory),
             Run = playback.Address.Run is { } run ? RunOf(cluster, run) : null,
             Failure = cluster.Findings.First is { } finding ? FailureOf(finding, shown) : null,
-            Trace = withTrace ? cluster.Trace.LastLines : null,
+            Trace = withTrace ? string.Join('\n', cluster.Trace.LastLines.Reverse()) : null,
         };
     }
 
@@ -64,7 +64,7 @@ internal static class Frames
             _ => "held",
         };
         string? holder = isManual && state == "held" ? Consumer.NameOf((uint)stored.Holder) : null;
-        return new MessageView(name ?? $"#{entry}", state, holder, stored.Message.HandOuts);
+        return new MessageView(name ?? $"#{entry}", state, holder);
     }
 
     private static EntryView[] EntriesOf(Playback playback, ulong first, NodeView[] nodes)

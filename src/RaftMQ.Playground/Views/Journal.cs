@@ -16,10 +16,9 @@ internal sealed class Journal(SimulatedCluster cluster)
     /// <summary>The times at which single steps stop, in ascending order.</summary>
     public List<long> Marks { get; } = [];
 
-    /// <summary>Adds a note about a node, or with 0 about anything else.</summary>
-    public void Add(int node, string kind, string text)
+    public void Add(string kind, string text)
     {
-        _notes.Enqueue(new Note(++_lastNumber, cluster.Now, node, kind, text));
+        _notes.Enqueue(new Note(++_lastNumber, cluster.Now, kind, text));
         if (_notes.Count > Kept)
         {
             _notes.Dequeue();
@@ -40,7 +39,7 @@ internal sealed class Journal(SimulatedCluster cluster)
 }
 
 /// <summary>One sentence of the journal.</summary>
-internal sealed record Note(int Number, long At, int Node, string Kind, string Text);
+internal sealed record Note(int Number, long At, string Kind, string Text);
 
 /// <summary>The kinds of notes. They are classes in the style sheet.</summary>
 internal static class NoteKind

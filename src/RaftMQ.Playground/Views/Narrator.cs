@@ -20,14 +20,14 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
             SimulatedProcess? process = cluster.Nodes[id].Process;
             if (process != seen.Process)
             {
-                journal.Add(id, NoteKind.Fault, process is null ? $"Node {id} is down." : $"Node {id} starts.");
+                journal.Add(NoteKind.Fault, process is null ? $"Node {id} is down." : $"Node {id} starts.");
                 seen.Copy(process);
             }
             else if (process is not null && seen.DiffersFrom(process))
             {
                 if (process.IsPaused != seen.IsPaused)
                 {
-                    journal.Add(id, NoteKind.Fault, process.IsPaused ? $"Node {id} is paused." : $"Node {id} continues.");
+                    journal.Add(NoteKind.Fault, process.IsPaused ? $"Node {id} is paused." : $"Node {id} continues.");
                 }
 
                 TellElection(id, seen, process.Replica.Core);
@@ -56,7 +56,7 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
         };
         if (text is not null)
         {
-            journal.Add(id, NoteKind.Election, $"Node {id} {text}.");
+            journal.Add(NoteKind.Election, $"Node {id} {text}.");
         }
     }
 
@@ -66,22 +66,22 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
         if (log.Base.Index.Value > seen.Base)
         {
             string how = log.Base.Index > seen.Last.Index ? "installs the leader's snapshot" : "deletes its log";
-            journal.Add(id, NoteKind.Log, $"Node {id} {how} up to entry {log.Base.Index}.");
+            journal.Add(NoteKind.Log, $"Node {id} {how} up to entry {log.Base.Index}.");
         }
         else if (seen.Last.Index > log.Base.Index && !log.Holds(seen.Last))
         {
-            journal.Add(id, NoteKind.Log, $"Node {id} drops entry {seen.Last.Index}, because the leader's log differs.");
+            journal.Add(NoteKind.Log, $"Node {id} drops the end of its log, because the leader's differs.");
         }
 
         if (core.Role == Role.Leader && core.CommitIndex.Value > seen.Commit)
         {
-            journal.Add(id, NoteKind.Log, $"Node {id} commits entry {core.CommitIndex}: a majority has it.");
+            journal.Add(NoteKind.Log, $"Node {id} commits entry {core.CommitIndex}: a majority has it.");
         }
 
         if (core.Role == Role.Leader && log.Last.Index > seen.Last.Index)
         {
             string text = entries.Of(log.Last.Index.Value, log.Last.Term.Value).Text;
-            journal.Add(id, NoteKind.Log, $"Node {id} appends entry {log.Last.Index}: {text}.");
+            journal.Add(NoteKind.Log, $"Node {id} appends entry {log.Last.Index}: {text}.");
         }
     }
 

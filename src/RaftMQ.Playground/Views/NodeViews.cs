@@ -63,7 +63,7 @@ internal static class NodeViews
 
         bool hasTimer = core.Role != Role.Leader && process.Replica.IsMember && !process.IsPaused;
         string state = process.IsPaused ? "paused" : "up";
-        return new(process.Node.Id, state, RoleOf(process.Replica), core.CurrentTerm.Value, core.VotedFor?.Node.Value ?? 0)
+        return new(process.Node.Id, state, RoleOf(process.Replica), core.CurrentTerm.Value)
         {
             Base = core.Log.Base.Index.Value,
             Last = core.Log.Last.Index.Value,
@@ -86,7 +86,7 @@ internal static class NodeViews
             terms[index - first] = disk.TermAt(index);
         }
 
-        return new(node.Id, "down", "down", disk.HardState.CurrentTerm.Value, disk.HardState.VotedFor?.Node.Value ?? 0)
+        return new(node.Id, "down", "down", disk.HardState.CurrentTerm.Value)
         {
             Base = start,
             Last = disk.Last,

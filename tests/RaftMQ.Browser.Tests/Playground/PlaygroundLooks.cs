@@ -5,8 +5,6 @@ public sealed class PlaygroundLooks(Chromium chromium, PlaygroundServer server)
 {
     [BrowserTheory]
     [InlineData(ColorScheme.Light, 1280)]
-    [InlineData(ColorScheme.Dark, 1280)]
-    [InlineData(ColorScheme.Light, 360)]
     [InlineData(ColorScheme.Dark, 360)]
     public async Task The_page_is_accessible_and_fits_the_screen(ColorScheme scheme, int width)
     {

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace RaftMQ.Browser.Tests.Playground;
 
 /// <summary>The stories, played in the browser as a visitor does.</summary>
@@ -42,10 +40,10 @@ public sealed class PlaygroundStories(Chromium chromium, PlaygroundServer server
         await page.GetByLabel("Speed").FillAsync("10");
 
         await page.Locator("#crash").ClickAsync();
-        await Expect(page.Locator(".node.leader")).ToHaveAttributeAsync("aria-label", new Regex("term 2"));
+        await Expect(page.Locator(".node.leader .term")).ToHaveTextAsync("term 2");
         await page.GetByText("Resume the story", new() { Exact = true }).ClickAsync();
 
         await Expect(page.Locator("#sentence")).ToHaveTextAsync(sentence);
-        await Expect(page.Locator(".node.leader")).ToHaveAttributeAsync("aria-label", new Regex("^Node 1: leader, term 1"));
+        await Expect(page.Locator(".node.leader .term")).ToHaveTextAsync("term 1");
     }
 }
