@@ -3,6 +3,7 @@ using RaftMQ.Http.Endpoints;
 using RaftMQ.Http.Management;
 using RaftMQ.Http.Metrics;
 using RaftMQ.Http.Routing;
+using RaftMQ.Http.WebConsole;
 
 namespace RaftMQ.Http;
 
@@ -22,6 +23,7 @@ public static class HttpApi
         app.UseWhen(
             context => context.Request.Path.StartsWithSegments(ManagementApi.Prefix),
             management => management.Use(ManagementFrame.HandleAsync));
+        app.Use(ConsolePages.HandleAsync);
         app.Use(OtherSites.HandleAsync);
         app.UseRouting();
         var access = new AccessCheck(service);
@@ -46,6 +48,7 @@ public static class HttpApi
         new ClusterEndpoints(service).Map(routes);
         new UserEndpoints(service).Map(routes);
         new TokenEndpoints(service).Map(routes);
+        new LoginEndpoints(service).Map(routes);
         new NodeEndpoints(service).Map(routes);
         new MetricsEndpoint(service).Map(routes);
         new OverviewEndpoints(service).Map(routes);
@@ -67,6 +70,7 @@ public static class HttpApi
         new TransactionEndpoint(service).Map(routes);
         new ExchangeEndpoints(service).Map(routes);
         new BindingEndpoints(service).Map(routes);
+        new BindingListEndpoint(service).Map(routes);
         new PolicyEndpoints(service).Map(routes);
     }
 }

@@ -131,6 +131,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             ? new Login(token.User, LoginMethod.Token)
             {
                 TokenId = token.Id,
+                PasswordHash = TokenText.PasswordHashOf(token, known),
                 ExpiresAt = DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiresMs),
             }
             : null;

@@ -21,6 +21,8 @@ public static partial class PermissionTable
     [
         (_anyone, ["* /", "GET /healthz/live", "GET /healthz/ready", "GET /v1/openapi.json"]),
         (_user with { NeedsNoLeader = true }, ["GET /v1/whoami", "GET /status"]),
+        (_user, ["POST /v1/login", "DELETE /v1/login"]),
+        (_seesHost, ["GET /v1/bindings"]),
 
         // They show a user without a role only its own virtual hosts.
         (_user with { NeedsNoLeader = true }, ["GET /v1/overview", "GET /v1/events"]),

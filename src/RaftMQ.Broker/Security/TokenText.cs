@@ -12,6 +12,7 @@ namespace RaftMQ.Broker.Security;
 public static class TokenText
 {
     private const string Prefix = "rmq_";
+    private const string LoginIdPrefix = "login";
     private const int IdLength = 16;
     private const int SecretLength = 64;
 
@@ -20,30 +21,46 @@ public static class TokenText
     /// <param name="expiresAt">When it ends.</param>
     /// <param name="description">What it is for.</param>
     /// <returns>What the cluster stores, and what the client gets.</returns>
-    public static (Token Stored, string Text) Create(string user, DateTimeOffset expiresAt, string description)
-    {
-        string id = RandomNumberGenerator.GetHexString(IdLength, lowercase: true);
-        string text = $"{Prefix}{id}_{RandomNumberGenerator.GetHexString(SecretLength, lowercase: true)}";
-        return (new Token(id, user, HashOf(text), expiresAt.ToUnixTimeMilliseconds(), description), text);
-    }
+    public static (Token Stored, string Text) Create(string user, DateTimeOffset expiresAt, string description) =>
+        Create("", user, expiresAt, description, passwordHash: null);
+
+    /// <summary>
+    /// Makes one of the <see cref="LoginTokens"/>. Its hash includes that of the password, so it
+    /// ends when the password changes.
+    /// </summary>
+    internal static (Token Stored, string Text) CreateForLogin(string user, DateTimeOffset expiresAt, string passwordHash) =>
+        Create(LoginIdPrefix, user, expiresAt, "login with a password", passwordHash);
+
+    /// <summary>Whether an id is that of one of the <see cref="LoginTokens"/>.</summary>
+    internal static bool IsOfLogin(string id) => id.StartsWith(LoginIdPrefix, StringComparison.Ordinal);
+
+    /// <summary>The hash of the password that a token depends on; null for none.</summary>
+    internal static string? PasswordHashOf(Token token, Accounts accounts) =>
+        IsOfLogin(token.Id) ? accounts.FindUser(token.User)?.PasswordHash : null;
 
     /// <summary>Whether a text has the form of a token.</summary>
     internal static bool IsToken(string text) =>
         text.Length == Prefix.Length + IdLength + 1 + SecretLength && text.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>The stored token of a text that has the right form, or null.</summary>
-    internal static Token? Find(string text, Accounts accounts)
-    {
-        string hash = HashOf(text);
-        return accounts.FindToken(text.Substring(Prefix.Length, IdLength)) is { } token
+    internal static Token? Find(string text, Accounts accounts) =>
+        accounts.FindToken(text.Substring(Prefix.Length, IdLength)) is { } token
             && CryptographicOperations.FixedTimeEquals(
-                MemoryMarshal.AsBytes(hash.AsSpan()), MemoryMarshal.AsBytes(token.Hash.AsSpan()))
-                ? token
-                : null;
-    }
+                MemoryMarshal.AsBytes(HashOf(text + PasswordHashOf(token, accounts)).AsSpan()),
+                MemoryMarshal.AsBytes(token.Hash.AsSpan()))
+            ? token
+            : null;
 
     /// <summary>Whether a text has the form of a JWT (RFC 7519, section 3).</summary>
     internal static bool IsJwt(string text) => text.StartsWith("eyJ", StringComparison.Ordinal) && text.AsSpan().Count('.') == 2;
+
+    private static (Token Stored, string Text) Create(
+        string idPrefix, string user, DateTimeOffset expiresAt, string description, string? passwordHash)
+    {
+        string id = idPrefix + RandomNumberGenerator.GetHexString(IdLength - idPrefix.Length, lowercase: true);
+        string text = $"{Prefix}{id}_{RandomNumberGenerator.GetHexString(SecretLength, lowercase: true)}";
+        return (new Token(id, user, HashOf(text + passwordHash), expiresAt.ToUnixTimeMilliseconds(), description), text);
+    }
 
     private static string HashOf(string text) => Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 }

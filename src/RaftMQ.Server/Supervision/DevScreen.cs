@@ -1,4 +1,5 @@
 using System.Text;
+using RaftMQ.Http.WebConsole;
 using RaftMQ.Server.Commands;
 using RaftMQ.Server.Hosting;
 
@@ -40,6 +41,7 @@ internal sealed class DevScreen
         text.AppendLine($"  curl -X PUT {url}/v1/queues/orders");
         text.AppendLine($"  curl --json '{{\"body\": \"hello\"}}' {url}/v1/queues/orders/messages");
         text.AppendLine($"  curl -X POST {url}/v1/queues/orders/receive").AppendLine();
+        text.AppendLine($"  Web console: {url}{ConsolePages.Path}");
         text.AppendLine($"  All requests: {url}{ReferencePage.Path}");
         text.Append(PlaygroundPage.IsIncluded ? $"  Raft, live in your browser: {url}{PlaygroundPage.Path}\n" : string.Empty);
         text.AppendLine($"  RabbitMQ's management API: http://{plan.Nodes[0].ManagementAddress}/api").AppendLine();

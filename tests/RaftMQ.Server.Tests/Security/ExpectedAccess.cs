@@ -29,6 +29,8 @@ internal static class ExpectedAccess
             GET /v1/overview
             GET /v1/events
             GET /v1/vhosts
+            POST /v1/login
+            DELETE /v1/login
             GET /v1/cluster/limits
             GET /api/whoami
             GET /api/overview
@@ -64,6 +66,7 @@ internal static class ExpectedAccess
             GET /v1/exchanges
             GET /v1/exchanges/{exchange}
             GET /v1/exchanges/{exchange}/bindings
+            GET /v1/bindings
             GET /v1/policies
             GET /v1/policies/{policy}
             GET /api/aliveness-test/{vhost}

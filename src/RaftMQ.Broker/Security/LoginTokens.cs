@@ -1,0 +1,68 @@
+using System.Threading.RateLimiting;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>
+/// Tokens that users get for their password, so that a browser need not keep it (decision 25).
+/// </summary>
+/// <param name="access">The access control of the node.</param>
+public sealed class LoginTokens(AccessControl access)
+{
+    /// <summary>Every user can create them, and must not fill the table of tokens.</summary>
+    private const int MostPerUser = 10;
+
+    private static readonly TimeSpan _lifetime = TimeSpan.FromHours(12);
+
+    private static readonly PartitionedRateLimiter<string> _turns = PartitionedRateLimiter.Create<string, string>(
+        user => RateLimitPartition.GetConcurrencyLimiter(user, _ => new() { PermitLimit = 1, QueueLimit = int.MaxValue }));
+
+    /// <summary>Creates a token, and revokes the oldest ones of the user beyond ten.</summary>
+    /// <returns>Null if the caller has not shown a password. So a token cannot renew
+    /// itself.</returns>
+    /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
+    public async Task<(Token Stored, string Text)?> CreateAsync(Caller caller, CancellationToken cancellation)
+    {
+        if (caller.Login is not { Method: LoginMethod.Password, PasswordHash: { } passwordHash, User: var user })
+        {
+            return null;
+        }
+
+        // One at a time, and the old ones go first. So many requests cannot exceed the limit.
+        using RateLimitLease turn = await _turns.AcquireAsync(user, 1, cancellation);
+        Accounts accounts = await access.ReadAccountsAsync(cancellation);
+        foreach (Token old in accounts.Tokens.Where(token => token.User == user && TokenText.IsOfLogin(token.Id))
+            .OrderByDescending(token => token.ExpiresMs).Skip(MostPerUser - 1))
+        {
+            await SubmitAsync(caller, new DeleteToken(old.Id), cancellation);
+        }
+
+        (Token stored, string text) = TokenText.CreateForLogin(user, access.Clock.GetUtcNow() + _lifetime, passwordHash);
+        return await SubmitAsync(caller, new AddToken(stored), CancellationToken.None) is { } refused
+            ? throw new ProblemException(refused)
+            : (stored, text);
+    }
+
+    /// <summary>Revokes the token of the caller, if it is one of these.</summary>
+    /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
+    public async Task RevokeAsync(Caller caller, CancellationToken cancellation)
+    {
+        if (caller.Login.TokenId is { } id && TokenText.IsOfLogin(id))
+        {
+            await SubmitAsync(caller, new DeleteToken(id), cancellation);
+        }
+    }
+
+    /// <returns>The refusal of the state machine, or null.</returns>
+    private async Task<Problem?> SubmitAsync<T>(Caller caller, T operation, CancellationToken cancellation)
+        where T : IOperation
+    {
+        OperationResult result = await access.Queues.SubmitAsync(QueueRequest.Of(operation), cancellation);
+        access.Audit.Record(caller, operation, result);
+        cancellation.ThrowIfCancellationRequested();
+        Problem? problem = Outcomes.ProblemOf(result, caller.Login.User, access.Queues.Status);
+        return problem is null || result.Outcome == RequestOutcome.Replied ? problem : throw new ProblemException(problem);
+    }
+}

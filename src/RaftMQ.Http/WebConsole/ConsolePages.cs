@@ -1,0 +1,50 @@
+namespace RaftMQ.Http.WebConsole;
+
+/// <summary>
+/// Serves the web console (decision 25). Its files are the same for everybody and have no data, so
+/// they need no login, and other sites may link to them.
+/// </summary>
+public static class ConsolePages
+{
+    /// <summary>The path of the console.</summary>
+    public const string Path = "/console";
+
+    private static readonly Lazy<ConsoleSite> _site = new();
+
+    /// <summary>Answers requests for the files of the console. All others go on.</summary>
+    internal static Task HandleAsync(HttpContext context, RequestDelegate next)
+    {
+        HttpRequest request = context.Request;
+        if (!request.Path.StartsWithSegments(Path) || !(HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method)))
+        {
+            return next(context);
+        }
+
+        // ExactPaths adds a space after a slash at the end.
+        string path = request.Path.Value!;
+        return path is Path or Path + "/ " ? SendAsync(context, _site.Value.Page, "no-cache")
+            : _site.Value.Find(path) is { } file ? SendAsync(context, file, "public, max-age=31536000, immutable")
+            : next(context);
+    }
+
+    private static async Task SendAsync(HttpContext context, SiteFile file, string caching)
+    {
+        bool isCompressed = context.Request.GetTypedHeaders().AcceptEncoding
+            .Any(encoding => encoding.Value == "gzip" && encoding.Quality is not 0);
+        byte[] content = isCompressed ? file.Compressed : file.Content;
+        IHeaderDictionary headers = context.Response.Headers;
+        headers.ContentType = file.MediaType;
+        headers.ContentLength = content.Length;
+        headers.ContentEncoding = isCompressed ? "gzip" : null;
+        headers.Vary = "Accept-Encoding";
+        headers.CacheControl = caching;
+        headers.ContentSecurityPolicy = _site.Value.Policy;
+        headers.XContentTypeOptions = "nosniff";
+        headers["Referrer-Policy"] = "same-origin";
+        headers["Cross-Origin-Opener-Policy"] = "same-origin";
+        if (HttpMethods.IsGet(context.Request.Method))
+        {
+            await context.Response.Body.WriteAsync(content, context.RequestAborted);
+        }
+    }
+}

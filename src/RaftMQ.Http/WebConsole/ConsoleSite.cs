@@ -1,0 +1,70 @@
+using System.Reflection;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace RaftMQ.Http.WebConsole;
+
+/// <summary>The files of the folder <c>Site</c>, which are embedded in the program.</summary>
+internal sealed class ConsoleSite
+{
+    private const string ResourcePrefix = "console/";
+    private const string PageName = "index.html";
+
+    private readonly Dictionary<string, SiteFile> _files = [];
+
+    /// <summary>Reads the files.</summary>
+    public ConsoleSite()
+    {
+        Assembly program = typeof(ConsoleSite).Assembly;
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        foreach (string resource in program.GetManifestResourceNames().Order(StringComparer.Ordinal)
+            .Where(resource => resource.StartsWith(ResourcePrefix, StringComparison.Ordinal)))
+        {
+            using Stream stream = program.GetManifestResourceStream(resource)!;
+            byte[] content = new byte[stream.Length];
+            stream.ReadExactly(content);
+            hash.AppendData(content);
+            string name = resource[ResourcePrefix.Length..].Replace('\\', '/');
+            _files[name] = new SiteFile(name, content);
+        }
+
+        Folder = $"{ConsolePages.Path}/{Convert.ToHexStringLower(hash.GetHashAndReset())[..12]}/";
+        _files.Remove(PageName, out SiteFile? template);
+        (Page, Policy) = Complete(Encoding.UTF8.GetString(template!.Content));
+    }
+
+    /// <summary>
+    /// Where the files are served. It has a hash of all of them, so browsers may keep them forever.
+    /// </summary>
+    public string Folder { get; }
+
+    /// <summary>The only HTML page.</summary>
+    public SiteFile Page { get; }
+
+    /// <summary>The content security policy.</summary>
+    public string Policy { get; }
+
+    /// <summary>The file at a path, or null.</summary>
+    public SiteFile? Find(string path) =>
+        path.StartsWith(Folder, StringComparison.Ordinal) ? _files.GetValueOrDefault(path[Folder.Length..]) : null;
+
+    private (SiteFile Page, string Policy) Complete(string template)
+    {
+        // The hooks of Preact import it by name. An import map must be inline.
+        string imports = $$$"""{"imports": {"preact": "{{{Folder}}}vendor/preact/preact.module.js"}}""";
+        string importsHash = Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(imports)));
+
+        // Otherwise the browser finds the modules one level of imports at a time.
+        IEnumerable<string> preloads = _files.Keys
+            .Where(name => name.EndsWith(".js", StringComparison.Ordinal) && !template.Contains(name, StringComparison.Ordinal))
+            .Select(name => $"\n<link rel=\"modulepreload\" href=\"{Folder}{name}\">");
+        string page = template.Replace("\"./", $"\"{Folder}", StringComparison.Ordinal).Replace(
+            "<!-- modules -->", $"<script type=\"importmap\">{imports}</script>{string.Concat(preloads)}",
+            StringComparison.Ordinal);
+        return (
+            new SiteFile(PageName, Encoding.UTF8.GetBytes(page)),
+            $"default-src 'none'; script-src 'self' 'sha256-{importsHash}'; style-src 'self'; img-src 'self'; "
+            + "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+            + "require-trusted-types-for 'script'; trusted-types 'none'");
+    }
+}

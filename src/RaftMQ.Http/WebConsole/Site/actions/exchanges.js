@@ -1,0 +1,79 @@
+import { inHost, path } from '../lib/api.js';
+import { hostOption, raftmq } from '../lib/command.js';
+import { count } from '../lib/format.js';
+import { headersField, readHeaders } from './messages.js';
+
+const TYPES = {
+    topic: 'topic: the routing key matches a pattern',
+    direct: 'direct: the routing key is equal',
+    fanout: 'fanout: every bound queue',
+    headers: 'headers: the headers match',
+};
+
+const settingsOf = ({ type, alternateExchange, autoDelete, internal }) =>
+    ({ type, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined });
+
+export const createExchange = () => ({
+    title: 'Create an exchange',
+    verb: 'Create',
+    fields: [
+        { id: 'name', label: 'Name', isRequired: true, isWide: true },
+        { id: 'type', label: 'Type', options: TYPES, isWide: true },
+        { id: 'alternateExchange', label: 'Alternate exchange', hint: 'If no binding matches.', isWide: true, isAdvanced: true },
+        { id: 'autoDelete', label: 'Delete with its last binding', kind: 'flag', isAdvanced: true },
+        { id: 'internal', label: 'Only for other exchanges', kind: 'flag', isAdvanced: true },
+    ],
+    takesKey: true,
+    request: ({ name = 'NAME', ...values }) =>
+        ({ method: 'PUT', path: inHost(path`/v1/exchanges/${name}`), body: settingsOf(values) }),
+    command: ({ name = 'NAME', ...values }) => raftmq('exchange create', [name], { ...settingsOf(values), ...hostOption() }),
+    done: ({ exchange, created }) => (created ? `Created ${exchange}.` : `${exchange} exists already, with these settings.`),
+});
+
+export const deleteExchange = exchange => ({
+    title: `Delete ${exchange}`,
+    verb: 'Delete',
+    loss: 'The exchange and its bindings will be lost, and publishes to it will be refused. Queues keep their messages.',
+    name: exchange,
+    takesKey: true,
+    request: () => ({ method: 'DELETE', path: inHost(path`/v1/exchanges/${exchange}`) }),
+    command: () => raftmq('exchange delete', [exchange], hostOption()),
+    done: ({ bindings }) => `Deleted ${exchange}, with ${count(bindings, 'binding')}.`,
+});
+
+/** `known` may have `exchange` or `queue`. */
+export const bind = known => ({
+    title: 'Add a binding',
+    verb: 'Bind',
+    fields: [
+        { id: 'exchange', label: 'Exchange', value: known.exchange, isRequired: true },
+        { id: 'target', label: 'Queue', value: known.queue, isRequired: true },
+        { id: 'routingKey', label: 'Routing key', hint: 'For a topic, * is one word and # is any number.', isWide: true },
+        { id: 'toExchange', label: 'The target is an exchange', kind: 'flag', isAdvanced: true },
+        { id: 'match', label: 'Headers that must match', options: { all: 'All', any: 'Any' }, isAdvanced: true },
+        { ...headersField, isAdvanced: true },
+    ],
+    takesKey: true,
+    request({ exchange = 'EXCHANGE', target = 'QUEUE', routingKey, toExchange, match, headers: lines }) {
+        const { headers } = readHeaders(lines);
+        const body = { [toExchange ? 'toExchange' : 'queue']: target, routingKey, headers, match: headers && match };
+        return { method: 'POST', path: inHost(path`/v1/exchanges/${exchange}/bindings`), body };
+    },
+    command({ exchange = 'EXCHANGE', target = 'QUEUE', routingKey: key, toExchange, match, headers: lines }) {
+        const { headers, header } = readHeaders(lines);
+        const options = { key, toExchange: toExchange || undefined, header, match: headers && match };
+        return raftmq('bind', [exchange, target], { ...options, ...hostOption() });
+    },
+    done: ({ created }) => (created ? 'Bound.' : 'This binding exists already.'),
+});
+
+export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers }) => ({
+    title: 'Remove a binding',
+    verb: 'Unbind',
+    loss: `${queue ?? toExchange} will no longer get these messages from ${exchange}.`,
+    takesKey: true,
+    request: () => ({ method: 'DELETE', path: inHost(path`/v1/bindings/${id}`) }),
+    command: () => !headers && raftmq('bind', [exchange, queue ?? toExchange],
+        { key: routingKey || undefined, toExchange: toExchange && true, remove: true, ...hostOption() }),
+    done: () => 'Unbound.',
+});

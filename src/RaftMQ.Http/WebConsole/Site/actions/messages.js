@@ -1,0 +1,83 @@
+import { Message } from '../components/message.js';
+import { inHost, path, send } from '../lib/api.js';
+import { hostOption, raftmq } from '../lib/command.js';
+import { count } from '../lib/format.js';
+import { html } from '../lib/preact.js';
+import { refresh } from '../lib/resource.js';
+
+const OUTCOMES = {
+    release: ['Put it back', 'The message is ready again.'],
+    accept: ['Accept it: it is removed for good', 'The message is removed.'],
+    fail: ['Fail it: count a failure, and retry later', 'The message has failed.'],
+    reject: ['Reject it: it is parked, or becomes a dead letter', 'The message is rejected.'],
+};
+
+export const headersField = { id: 'headers', label: 'Headers', kind: 'lines', hint: 'One name=value on each line.' };
+
+/** The lines of `headersField` as an object, and as values of `--header`. All are texts. */
+export function readHeaders(lines) {
+    const pairs = (lines ?? '').split('\n').filter(line => line.trim()).map(line => /^([^=]*)=?(.*)$/s.exec(line).slice(1));
+    return {
+        headers: pairs.length > 0 ? Object.fromEntries(pairs) : undefined,
+        header: pairs.map(([name, value]) => `${name}=${JSON.stringify(value)}`),
+    };
+}
+
+const MESSAGE_FIELDS = [
+    { id: 'body', label: 'Body', kind: 'lines' },
+    { ...headersField, isAdvanced: true },
+    { id: 'contentType', label: 'Content type', isAdvanced: true },
+    { id: 'priority', label: 'Priority', kind: 'number', isAdvanced: true },
+    { id: 'delayMs', label: 'Delay (ms)', kind: 'number', isAdvanced: true },
+    { id: 'timeToLiveMs', label: 'Time to live (ms)', kind: 'number', isAdvanced: true },
+];
+
+const bodyOf = ({ body = '', headers, ...others }) => ({ body, headers: readHeaders(headers).headers, ...others });
+const optionsOf = ({ body, headers, routingKey, ...others }) =>
+    ({ key: routingKey, header: readHeaders(headers).header, ...others, ...hostOption() });
+
+export const publishToQueue = queue => ({
+    title: `Publish to ${queue}`,
+    verb: 'Publish',
+    text: 'This is a real message. Consumers of the queue will get it.',
+    fields: MESSAGE_FIELDS,
+    takesKey: true,
+    request: values => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/messages`), body: bodyOf(values) }),
+    command: values => raftmq('publish', [queue, values.body ?? ''], optionsOf(values)),
+    done: ({ messages }) => `Published ${messages[0].id}.`,
+});
+
+export const publishToExchange = exchange => ({
+    ...publishToQueue(exchange),
+    text: 'This is a real message. Each queue with a matching binding will get it.',
+    fields: [{ id: 'routingKey', label: 'Routing key', isWide: true }, ...MESSAGE_FIELDS],
+    request: values => ({ method: 'POST', path: inHost(path`/v1/exchanges/${exchange}/messages`), body: bodyOf(values) }),
+    command: values => raftmq('publish', [values.body ?? ''], { exchange, ...optionsOf(values) }),
+    done: ({ messages }) => `Published to ${count(messages[0].queues, 'queue')}.`,
+});
+
+export const receiveOne = queue => ({
+    title: `Receive from ${queue}`,
+    verb: 'Receive',
+    text: 'You hold the next ready message for a minute, and no consumer gets it. Then you decide what becomes of it.',
+    takesKey: true,
+    request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/receive`), body: { visibilityTimeoutMs: 60_000 } }),
+    done: ({ messages: [message] }) => (message ? settle(queue, message) : 'No message is ready.'),
+});
+
+function settle(queue, message) {
+    const target = inHost(path`/v1/queues/${queue}/settle`);
+    const request = ({ outcome }) => ({ method: 'POST', path: target, body: { outcome, receipts: [message.receipt] } });
+    const options = Object.fromEntries(Object.entries(OUTCOMES).map(([outcome, [title]]) => [outcome, title]));
+    return {
+        title: 'You hold this message',
+        verb: 'Settle',
+        text: html`<${Message} message=${message} />`,
+        fields: [{ id: 'outcome', label: 'What becomes of it', options, isWide: true, hint: 'Cancel puts it back, too.' }],
+        request,
+        done: (_, { outcome }) => OUTCOMES[outcome][1],
+
+        // If this fails, the message returns when its minute is over.
+        cancel: () => send(request({ outcome: 'release' })).then(refresh, refresh),
+    };
+}

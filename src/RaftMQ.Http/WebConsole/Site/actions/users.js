@@ -1,0 +1,88 @@
+import { path } from '../lib/api.js';
+import { raftmq } from '../lib/command.js';
+import { login } from '../lib/login.js';
+import { route } from '../lib/route.js';
+
+const ROLES = {
+    none: 'none: only what its permissions allow',
+    monitor: 'monitor: also sees the cluster and the connections',
+    operator: 'operator: also changes leader, limits and policies',
+    admin: 'admin: everything',
+};
+
+const roleField = value => ({ id: 'role', label: 'Role', options: ROLES, value, isWide: true });
+const passwordField = (label, hint) => ({ id: 'password', label, kind: 'password', hint, isWide: true });
+
+export const addUser = () => ({
+    title: 'Add a user',
+    verb: 'Add',
+    fields: [
+        { id: 'name', label: 'Name', isRequired: true, isWide: true },
+        passwordField('Password', 'At least 8 characters. Without one, the user needs a token or a certificate.'),
+        roleField(),
+    ],
+    request: ({ name = 'NAME', ...body }) => ({ method: 'PUT', path: path`/v1/users/${name}`, body }),
+    command: ({ name = 'NAME', role, password }) =>
+        raftmq('user add', [name], { role, [password ? 'passwordStdin' : 'noPassword']: true }),
+    done: ({ name, role }) => `Added ${name}.${role === 'admin' ? '' : ' It needs a permission to use queues.'}`,
+});
+
+export const changeUser = ({ name, role: current }) => ({
+    title: `Change ${name}`,
+    verb: 'Save',
+    fields: [roleField(current), passwordField('New password', 'Empty keeps the password. A new one ends its logins.')],
+    request: body => ({ method: 'PATCH', path: path`/v1/users/${name}`, body }),
+    command: ({ role, password }) => raftmq('user set', [name], { role, passwordStdin: password && true }),
+    done: () => `Changed ${name}.`,
+});
+
+export const removeUser = name => ({
+    title: `Remove ${name}`,
+    verb: 'Remove',
+    loss: 'The user, its permissions and its tokens will be lost, and its connections will be closed.'
+        + (name === login.value.user.name ? ' You are this user.' : ''),
+    name,
+    request: () => ({ method: 'DELETE', path: path`/v1/users/${name}` }),
+    command: () => raftmq('user remove', [name]),
+    done: () => `Removed ${name}.`,
+});
+
+/** Without `current`, it adds a permission. */
+export function setPermission(name, current) {
+    const pattern = (id, label, hint) => ({ id, label, hint, value: current?.[id], placeholder: 'nothing', isWide: true });
+    const hostField = { id: 'vhost', label: 'Virtual host', value: route.value.vhost, isRequired: true, isWide: true };
+    const usual = current?.vhost ?? '/';
+    return {
+        title: `Permissions of ${name}${current ? ` in ${current.vhost}` : ''}`,
+        verb: 'Save',
+        text: 'Regular expressions for the names of queues and exchanges. .* fits all names, ^mail those that begin with mail.',
+        fields: [
+            ...(current ? [] : [hostField]),
+            pattern('configure', 'Configure', 'Create, change and delete.'),
+            pattern('write', 'Write', 'Publish.'),
+            pattern('read', 'Read', 'Receive, look at messages, purge and redrive.'),
+        ],
+        request: ({ vhost = usual, ...body }) => ({ method: 'PUT', path: path`/v1/users/${name}/permissions/${vhost}`, body }),
+        command: ({ vhost = usual, configure = null, write = null, read = null }) =>
+            raftmq('user set', [name], { vhost, configure, write, read }),
+        done: () => `Changed the permissions of ${name}.`,
+    };
+}
+
+export const revokePermission = (name, vhost) => ({
+    title: `Revoke the permissions of ${name}`,
+    verb: 'Revoke',
+    loss: `${name} will lose the virtual host ${vhost}, and its connections there will be closed.`,
+    request: () => ({ method: 'DELETE', path: path`/v1/users/${name}/permissions/${vhost}` }),
+    command: () => raftmq('user set', [name], { vhost, revoke: true }),
+    done: () => `Revoked the permissions of ${name}.`,
+});
+
+export const revokeToken = ({ id, user }) => ({
+    title: `Revoke the token ${id}`,
+    verb: 'Revoke',
+    loss: `Clients that log in as ${user} with this token will be refused. It cannot be restored.`,
+    request: () => ({ method: 'DELETE', path: path`/v1/tokens/${id}` }),
+    command: () => raftmq('token revoke', [id]),
+    done: () => 'Revoked the token.',
+});

@@ -1,0 +1,24 @@
+import { unbind } from '../actions/exchanges.js';
+import { html } from '../lib/preact.js';
+import { ActionButton } from './action.js';
+import { Badge, ExchangeLink, QueueLink } from './parts.js';
+import { conditionOf } from './routing-picture.js';
+import { Table } from './table.js';
+
+const exchange = { title: 'Exchange', cell: binding => html`<${ExchangeLink} name=${binding.exchange} />` };
+const key = {
+    title: 'Routing key',
+    cell: binding => (conditionOf(binding) ? html`<code>${conditionOf(binding)}</code>` : html`<span class="faint">none</span>`),
+};
+const target = {
+    title: 'Target',
+    cell: ({ queue, toExchange }) => (queue != null
+        ? html`<${QueueLink} name=${queue} />`
+        : html`<${ExchangeLink} name=${toExchange} /> <${Badge}>exchange<//>`),
+};
+
+export const Bindings = ({ bindings, hasTargets, empty }) => html`
+    <${Table} rows=${bindings} rowKey=${binding => binding.id} columns=${hasTargets ? [exchange, key, target] : [exchange, key]}
+        empty=${empty} buttons=${binding => html`
+            <${ActionButton} kind="quiet" action=${() => unbind(binding)}
+                of=${`${binding.queue ?? binding.toExchange} from ${binding.exchange}`}>Unbind<//>`} />`;

@@ -1,0 +1,80 @@
+// Lines over time, drawn by uPlot. The legend has the current values as text.
+import { clock, short } from '../lib/format.js';
+import { html, useEffect, useRef, useState } from '../lib/preact.js';
+
+const HEIGHT = 150;
+const SHORTEST_SECONDS = 30;
+
+// Rates are often equal. Dashes keep all lines visible, and do not depend on seeing colours.
+const DASHES = [[], [6, 4], [2, 3], [10, 3, 2, 3]];
+
+/** A series is `{id, title, hint}`. `valuesOf` returns the values of a point, by their ids. */
+export function Chart({ label, points, series, valuesOf, format, isWhole }) {
+    const element = useRef();
+    const plot = useRef();
+    const [pointed, setPointed] = useState(null);
+    useEffect(() => {
+        plot.current = new uPlot(optionsOf(element.current, series, isWhole, setPointed), null, element.current);
+        const observer = new ResizeObserver(([{ contentRect }]) =>
+            plot.current.setSize({ width: contentRect.width, height: HEIGHT }));
+        observer.observe(element.current);
+
+        // The style sheet gives the colour a transition, so that a new theme causes this event.
+        element.current.ontransitionend = () => plot.current.redraw();
+        return () => {
+            observer.disconnect();
+            plot.current.destroy();
+        };
+    }, []);
+    useEffect(() => plot.current.setData([
+        points.map(point => point.timeMs / 1000),
+        ...series.map(({ id }) => points.map(point => valuesOf(point)?.[id] ?? null)),
+    ]), [points]);
+
+    const shown = points[pointed] ?? points.at(-1) ?? {};
+    return html`
+        <dl class="legend">
+            ${series.map(({ id, title, hint }, index) => html`
+                <div title=${hint}>
+                    <dt><span class="swatch" data-series=${index}></span>${title}</dt>
+                    <dd>${format(valuesOf(shown)?.[id])}</dd>
+                </div>`)}
+        </dl>
+        <div class="chart" ref=${element} role="img" aria-label=${label}></div>`;
+}
+
+function optionsOf(element, series, isWhole, onPoint) {
+    // The colours come from the style sheet, so they follow the theme.
+    const text = () => getComputedStyle(element).color;
+    const grid = () => getComputedStyle(element).borderTopColor;
+    const swatch = index => () => getComputedStyle(element.parentElement.querySelector(`[data-series="${index}"]`)).color;
+    const axis = { stroke: text, font: '11px system-ui, sans-serif', ticks: { show: false } };
+    const wholeSteps = Array.from({ length: 48 }, (_, step) => [1, 2, 5][step % 3] * 10 ** Math.floor(step / 3));
+    return {
+        width: element.clientWidth,
+        height: HEIGHT,
+        padding: [8, 22, 0, 0],
+        legend: { show: false },
+        cursor: { y: false, drag: { x: false }, points: { show: false } },
+        hooks: { setCursor: [plot => onPoint(plot.cursor.idx)] },
+        scales: {
+            x: { range: plot => rangeOf(plot.data[0]) },
+            y: { range: (_, least, most) => [0, Math.max(4, 1.15 * most)] },
+        },
+        axes: [
+            { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, times) => times.map(time => clock(1000 * time)) },
+            {
+                ...axis, size: 46, grid: { stroke: grid, width: 1 }, values: (_, values) => values.map(short),
+                ...(isWhole && { incrs: wholeSteps }),
+            },
+        ],
+        series: [{}, ...series.map((_, index) => ({
+            stroke: swatch(index),
+            width: 2,
+            dash: DASHES[index].map(length => length * devicePixelRatio),
+            points: { show: false },
+        }))],
+    };
+}
+
+const rangeOf = times => (times?.length ? [Math.min(times[0], times.at(-1) - SHORTEST_SECONDS), times.at(-1)] : [null, null]);

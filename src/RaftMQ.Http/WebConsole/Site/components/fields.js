@@ -1,0 +1,45 @@
+// Inputs of a form. A field is `{id, label, kind, hint, value, options, isRequired, isAdvanced}`.
+// `kind` is text (the default), number, password, lines or flag. `options` makes it a choice.
+import { html, useId } from '../lib/preact.js';
+
+/** The texts that the inputs have at first. */
+export const initialInputs = fields => Object.fromEntries(fields.map(({ id, kind, value, options }) =>
+    [id, kind === 'flag' ? Boolean(value) : String(value ?? (options ? Object.keys(options)[0] : ''))]));
+
+/** The values for a request. An empty input is undefined, so that JSON leaves it out. */
+export const valuesOf = (fields, inputs) => Object.fromEntries(fields.map(({ id, kind }) =>
+    [id, inputs[id] === '' ? undefined : kind === 'number' ? Number(inputs[id]) : inputs[id]]));
+
+export function Fields({ fields, inputs, onChange }) {
+    const show = some => html`
+        <div class="fields">
+            ${some.map(field => html`
+                <${Field} key=${field.id} ...${field} value=${inputs[field.id]}
+                    onChange=${value => onChange({ ...inputs, [field.id]: value })} />`)}
+        </div>`;
+    const [usual, advanced] = [false, true].map(wanted => fields.filter(field => Boolean(field.isAdvanced) === wanted));
+    return html`
+        ${usual.length > 0 && show(usual)}
+        ${advanced.length > 0 && html`<details><summary>More settings</summary>${show(advanced)}</details>`}`;
+}
+
+function Field({ label, kind = 'text', hint, value, options, placeholder, isRequired, isWide, onChange }) {
+    const id = useId();
+    const common = { id, required: isRequired, 'aria-describedby': hint && `${id}-hint` };
+    const text = { ...common, value, placeholder, autocapitalize: 'off', spellcheck: false };
+    const onInput = event => onChange(kind === 'flag' ? event.target.checked : event.target.value);
+    const input = options ? html`
+        <select ...${common} value=${value} onChange=${onInput}>
+            ${Object.entries(options).map(([option, title]) => html`<option value=${option}>${title}</option>`)}
+        </select>`
+        : kind === 'flag' ? html`<input ...${common} type="checkbox" checked=${value} onChange=${onInput} />`
+        : kind === 'lines' ? html`<textarea ...${text} rows="3" onInput=${onInput}></textarea>`
+        : html`<input ...${text} type=${kind} min=${kind === 'number' ? 0 : null} onInput=${onInput}
+            autocomplete=${kind === 'password' ? 'new-password' : 'off'} />`;
+    return html`
+        <div class="field ${kind === 'flag' ? 'flag' : ''} ${isWide || kind === 'lines' ? 'wide' : ''}">
+            <label for=${id}>${label}</label>
+            ${input}
+            ${hint && html`<p class="hint" id="${id}-hint">${hint}</p>`}
+        </div>`;
+}

@@ -1,0 +1,42 @@
+import { bytes, count, number } from '../lib/format.js';
+import { html } from '../lib/preact.js';
+import { Badge, Meter } from './parts.js';
+
+const TONES = { leader: 'accent', candidate: 'warning', unreachable: 'critical' };
+
+const ofLimit = (used, limit, rest) =>
+    html`${bytes(used)}${limit != null && html` <span class="faint">${rest}</span><${Meter} used=${used} limit=${limit} />`}`;
+
+/** Columns for the nodes of `GET /v1/overview`. */
+export const nodeColumns = {
+    name: {
+        title: 'Node',
+        cell: ({ node, client, remark }) =>
+            html`Node ${node} <span class="faint">${client}</span>${remark && html`<p class="remark">${remark}</p>`}`,
+    },
+    role: {
+        title: 'Role',
+        cell: ({ role, suffrage }) =>
+            html`<${Badge} tone=${TONES[role]}>${role}<//> ${suffrage !== 'voter' && html`<${Badge}>${suffrage}<//>`}`,
+    },
+    term: { title: 'Term', isNumber: true, cell: ({ term }) => number(term) },
+    lag: {
+        title: 'Lag',
+        isNumber: true,
+        cell: ({ lagEntries: lag }) => (lag > 1 ? `${number(lag)} entries` : lag === 1 ? '1 entry' : number(lag)),
+    },
+    disk: {
+        title: 'Disk',
+        cell: ({ diskBytes: used, diskFreeBytes: free }) =>
+            ofLimit(used, free == null ? null : used + free, `· ${bytes(free)} free`),
+    },
+    memory: {
+        title: 'Memory',
+        cell: ({ memoryBytes: used, memoryBudgetBytes: budget }) => ofLimit(used, budget, `of ${bytes(budget)}`),
+    },
+};
+
+/** For example `3 nodes, node 2 leads`. */
+export const summaryOf = ({ nodes, leader }) =>
+    [nodes.length > 0 && count(nodes.length, 'node'), leader == null ? 'no leader' : `node ${leader} leads`]
+        .filter(Boolean).join(', ');

@@ -1,0 +1,65 @@
+// Small components that most pages use.
+import { clock, number } from '../lib/format.js';
+import { html, useId } from '../lib/preact.js';
+import { link } from '../lib/route.js';
+
+const ICON = new URL('../icon.svg', import.meta.url);
+
+export const Brand = () => html`<div class="brand"><img src=${ICON} alt="" width="26" height="26" />RaftMQ</div>`;
+
+export const Heading = ({ title, children }) =>
+    html`<div class="heading"><h1>${title}</h1><div class="buttons">${children}</div></div>`;
+
+export function Card({ title, hint, buttons, children }) {
+    const id = useId();
+    return html`
+        <section class="card" aria-labelledby=${id}>
+            <div class="card-head">
+                <div><h2 id=${id}>${title}</h2>${hint && html`<p class="hint">${hint}</p>`}</div>
+                ${buttons && html`<div class="buttons">${buttons}</div>`}
+            </div>
+            ${children}
+        </section>`;
+}
+
+export const Badge = ({ tone = '', children }) => html`<span class="badge ${tone}">${children}</span>`;
+
+export const Empty = ({ children }) => html`<p class="empty">${children}</p>`;
+
+export const QueueLink = ({ name }) => html`<a href=${link('queues', name)}>${name}</a>`;
+
+export const ExchangeLink = ({ name }) => html`<a href=${link('exchanges', '', { search: name })}>${name}</a>`;
+
+/** A number. Zero is faint, so that the others stand out. */
+export const Count = ({ value, tone = '' }) => html`<span class=${value ? tone : 'faint'}>${number(value)}</span>`;
+
+/** A bar for how much of a limit is used. The text beside it has the same values. */
+export function Meter({ used, limit }) {
+    const share = Math.min(1, used / limit);
+    const tone = share >= 0.95 ? 'critical' : share >= 0.8 ? 'warning' : '';
+    return used != null && limit > 0 && html`
+        <span class="meter ${tone}"><span style=${{ width: `${100 * share}%` }}></span></span>`;
+}
+
+/** A list of names and values. Those without a value are left out. */
+export const Facts = ({ facts }) => html`
+    <dl class="facts">
+        ${facts.filter(([, value]) => value != null).map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}
+    </dl>`;
+
+export const Failure = ({ error, children }) =>
+    html`<p class="note critical"><strong>${error.message}.</strong> ${error.detail} ${children}</p>`;
+
+/** Shows a resource with the function that is its child. Says if it is missing or old. */
+export function Loaded({ resource: { data, error, readAt }, children }) {
+    // The node's advice for an outage is meant for changes: "nothing was done. Send it again".
+    const cause = error?.message.split(';')[0];
+    if (!data) {
+        const shown = error?.isOutage ? { message: cause, detail: 'The page keeps trying.' } : error;
+        return error ? html`<${Failure} error=${shown} />` : html`<p class="empty loading">Loading…</p>`;
+    }
+
+    return html`
+        ${error && html`<p class="note warning">As of ${clock(readAt)}. ${cause}.</p>`}
+        ${children(data)}`;
+}

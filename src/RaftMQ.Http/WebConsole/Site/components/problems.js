@@ -1,0 +1,19 @@
+import { html } from '../lib/preact.js';
+import { link } from '../lib/route.js';
+import { Badge } from './parts.js';
+
+/** What is wrong and what to do, in the words of the node. */
+export const Problems = ({ problems, hasLinks }) => html`
+    <ul class="problems">
+        ${problems.map(({ severity, text, advice, vhost, queue, node }) => html`
+            <li class=${severity}>
+                <${Badge} tone=${severity}>${severity}<//>
+                <div><strong>${text}</strong>${advice && html`<p>${withCommands(advice)}</p>`}</div>
+                ${hasLinks && queue != null && html`<a href=${link('queues', queue, { vhost })}>Open the queue</a>`}
+                ${hasLinks && queue == null && node != null && html`<a href=${link('cluster')}>Open the cluster</a>`}
+            </li>`)}
+    </ul>`;
+
+// A command in an advice ends at a semicolon, a comma or a bracket, unless that is quoted.
+const COMMAND = /(raftmq(?: (?:'[^']*'|\\'|[^\s;,(])+)+)/;
+const withCommands = advice => advice.split(COMMAND).map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));

@@ -1,0 +1,111 @@
+// What every page has around it: navigation, the state of the connection, the user.
+import { live, updates, useEvents } from '../lib/live.js';
+import { hasRole, login, logOut } from '../lib/login.js';
+import { html, useEffect, useRef, useState } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { link, route } from '../lib/route.js';
+import { useStore } from '../lib/store.js';
+import { Actions } from './action.js';
+import { Banner } from './banner.js';
+import { Brand } from './parts.js';
+
+const THEME_KEY = 'raftmq.theme';
+document.documentElement.dataset.theme = localStorage.getItem(THEME_KEY) ?? '';
+
+export function Shell({ pages, current, children }) {
+    const { name } = useStore(route);
+    const main = useRef();
+    const isFirstPage = useRef(true);
+    useEvents(current.id === 'queues' ? name : '');
+    useEffect(() => {
+        document.title = `${name || current.title} · RaftMQ`;
+
+        // A screen reader then starts at the new page, as after a real navigation.
+        if (!isFirstPage.current) {
+            main.current.focus({ preventScroll: true });
+            scrollTo(0, 0);
+        }
+
+        isFirstPage.current = false;
+    }, [current, name]);
+    return html`
+        <div class="shell">
+            <header>
+                <button class="skip" onClick=${() => main.current.focus()}>Skip to the content</button>
+                <${Brand} />
+                <${Connection} />
+                <${Navigation} pages=${pages} current=${current} />
+                <${VirtualHosts} page=${current.id} />
+            </header>
+            <main ref=${main} tabindex="-1"><${Banner} />${children}<${Actions} /></main>
+            <${Account} />
+        </div>`;
+}
+
+function Navigation({ pages, current }) {
+    const problems = useStore(live).overview?.problems ?? [];
+    const badge = problems.length > 0 && html`
+        <span class="badge ${problems[0].severity}">${problems.length}<span class="unseen"> problems</span></span>`;
+    return html`
+        <nav aria-label="Pages">
+            ${pages.filter(page => hasRole(page.role)).map(page => html`
+                <a href=${link(page.id)} aria-current=${page === current ? 'page' : null}>
+                    ${page.title}${page.id === 'overview' && badge}
+                </a>`)}
+        </nav>`;
+}
+
+function Connection() {
+    const { overview, error } = useStore(live);
+    const { isPaused } = useStore(updates);
+    const [tone, text] = isPaused ? ['', 'Paused'] : error ? ['critical', 'Offline'] : !overview ? ['', 'Connecting']
+        : overview.stale ? ['warning', 'Stale'] : ['good', 'Live'];
+    return html`
+        <div class="connection">
+            <span><span class="dot ${tone}"></span>${text}${overview && ` · node ${overview.node}`}</span>
+            <button class="quiet" onClick=${() => updates.update({ isPaused: !isPaused })}>
+                ${isPaused ? 'Resume' : 'Pause'}<span class="unseen"> updates</span>
+            </button>
+        </div>`;
+}
+
+function VirtualHosts({ page }) {
+    const { vhost } = useStore(route);
+    const permitted = useResource('/v1/vhosts', 10_000).data?.vhosts.map(host => host.vhost) ?? [];
+    const names = [...new Set([vhost, ...permitted])].sort();
+    const choose = name => location.assign(link(page, '', { vhost: name }));
+    useEffect(() => {
+        if (vhost === '/' && permitted.length > 0 && !permitted.includes('/')) {
+            location.replace(link(page, '', { vhost: permitted[0] }));
+        }
+    });
+    return names.length > 1 && html`
+        <label class="vhosts">
+            Virtual host
+            <select value=${vhost} onChange=${event => choose(event.target.value)}>
+                ${names.map(name => html`<option value=${name}>${name}</option>`)}
+            </select>
+        </label>`;
+}
+
+function Account() {
+    const { user } = useStore(login);
+    const [theme, setTheme] = useState(document.documentElement.dataset.theme);
+    function choose({ target: { value } }) {
+        localStorage.setItem(THEME_KEY, value);
+        document.documentElement.dataset.theme = value;
+        setTheme(value);
+    }
+
+    return html`
+        <footer>
+            <div><strong>${user?.name}</strong><p class="hint">role: ${user?.role}</p></div>
+            <button class="quiet" onClick=${logOut}>Log out</button>
+            <label>
+                Theme
+                <select value=${theme} onChange=${choose}>
+                    <option value="">System</option><option value="light">Light</option><option value="dark">Dark</option>
+                </select>
+            </label>
+        </footer>`;
+}

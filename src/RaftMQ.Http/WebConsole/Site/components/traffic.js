@@ -1,0 +1,30 @@
+import { number, rate } from '../lib/format.js';
+import { html } from '../lib/preact.js';
+import { Chart } from './chart.js';
+import { Card } from './parts.js';
+
+export const STATES = [
+    { id: 'ready', title: 'Ready', hint: 'A consumer can receive them now.' },
+    { id: 'held', title: 'Held', hint: 'A consumer has received them, and has not settled them yet.' },
+    { id: 'delayed', title: 'Delayed', hint: 'They wait for a delay to end, also after a failure.' },
+    { id: 'parked', title: 'Parked', hint: 'They have failed too often or were rejected. They wait for a redrive.' },
+];
+
+const RATES = [
+    { id: 'published', title: 'Published' },
+    { id: 'delivered', title: 'Delivered' },
+    { id: 'accepted', title: 'Acknowledged' },
+];
+
+/** The charts of messages and rates, of the cluster or of one queue. */
+export const Traffic = ({ points }) => html`
+    <div class="pair">
+        <${Card} title="Messages">
+            <${Chart} label="Messages since this page was opened" points=${points} series=${STATES}
+                valuesOf=${point => point.totals} format=${number} isWhole />
+        <//>
+        <${Card} title="Messages per second">
+            <${Chart} label="Rates since this page was opened" points=${points} series=${RATES}
+                valuesOf=${point => point.rates} format=${rate} />
+        <//>
+    </div>`;

@@ -1,0 +1,72 @@
+// Requests to the public HTTP API of this node. A request is `{method, path, body, key}`.
+import { queryOf, route } from './route.js';
+import { Store } from './store.js';
+
+/** The header Authorization, or null for the guest. `wasRefused`: the node no longer accepts it. */
+export const credentials = new Store({ header: null, wasRefused: false });
+
+/** A refusal, or a request without an answer. The latter has the status 0. */
+export class ApiError extends Error {
+    constructor(status, title, detail = '') {
+        super(title);
+        Object.assign(this, { status, detail });
+    }
+
+    /** Whether the node or the cluster has failed, and not the request. */
+    get isOutage() {
+        return this.status === 0 || this.status >= 500;
+    }
+
+    /** Whether the request may have been carried out. */
+    get isOutcomeUnknown() {
+        return this.status === 0 || this.status === 502 || this.status === 504;
+    }
+}
+
+/** A template tag for paths. It encodes the names in them. */
+export function path(parts, ...names) {
+    // The browser would resolve these, and send the request to another route.
+    const encode = name => (name === '.' || name === '..' ? `${name}%2F` : encodeURIComponent(String(name).toWellFormed()));
+    return String.raw(parts, ...names.map(encode));
+}
+
+/** A path in the virtual host that is shown. */
+export function inHost(target, parameters = {}) {
+    const { vhost } = route.value;
+    return target + queryOf({ ...parameters, vhost: vhost === '/' ? '' : vhost });
+}
+
+/** Sends a request, and returns the response if it has succeeded. */
+export async function open({ method = 'GET', path: target, body, key }, signal) {
+    const { header } = credentials.value;
+    const headers = {
+        ...(header && { Authorization: header }),
+        ...(body && { 'Content-Type': 'application/json' }),
+        ...(key && { 'Idempotency-Key': key }),
+    };
+
+    // With 'omit', the browser does not show its own dialog for a password.
+    const options = { method, headers, body: body && JSON.stringify(body), signal, credentials: 'omit', cache: 'no-store' };
+    const response = await fetch(target, options).catch(noAnswer);
+    if (response.ok) {
+        return response;
+    }
+
+    if (response.status === 401 && header === credentials.value.header) {
+        credentials.update({ wasRefused: true });
+    }
+
+    const problem = await response.json().catch(() => ({}));
+    throw new ApiError(response.status, problem.title ?? `The answer was ${response.status}`, problem.detail);
+}
+
+/** Sends a request, and returns its JSON. A node answers within 15 s, also without a leader. */
+export async function send(request, signal) {
+    const deadline = AbortSignal.timeout(30_000);
+    const response = await open(request, signal ? AbortSignal.any([signal, deadline]) : deadline);
+    return response.json().catch(noAnswer);
+}
+
+function noAnswer() {
+    throw new ApiError(0, 'The node does not answer', `Check that it runs, and that you can reach ${location.host}.`);
+}

@@ -1,0 +1,91 @@
+// Follows `GET /v1/events`, and collects the points of the charts. EventSource is not used,
+// because it cannot send the header Authorization.
+import { inHost, open } from './api.js';
+import { useEffect } from './preact.js';
+import { Store, useStore } from './store.js';
+
+const SILENCE_MS = 5_000;
+const RETRY_MS = 1_000;
+const HISTORY_MS = 600_000;
+
+const nothing = { overview: null, history: [], queueHistory: [], heardAt: null, error: null };
+
+/** `heardAt` is the time of the last event. `error` says why none comes now. */
+export const live = new Store(nothing);
+
+/** Nothing is requested while the user has paused the updates or the tab is hidden. */
+export const updates = new Store({ isPaused: false, isHidden: document.hidden });
+document.addEventListener('visibilitychange', () => updates.update({ isHidden: document.hidden }));
+
+/** Keeps `live` current while the component is shown. `queue` is a name, or empty. */
+export function useEvents(queue) {
+    const { isPaused, isHidden } = useStore(updates);
+    const path = queue ? inHost('/v1/events', { queue }) : '/v1/events';
+    useEffect(() => () => live.update(nothing), []);
+    useEffect(() => live.update({ queueHistory: [] }), [path]);
+    useEffect(() => {
+        const stop = new AbortController();
+        if (!isPaused && !isHidden) {
+            follow(path, stop.signal);
+        }
+
+        return () => stop.abort();
+    }, [path, isPaused, isHidden]);
+}
+
+async function follow(path, stopped) {
+    while (!stopped.aborted) {
+        const error = await read(path, stopped).catch(failure => failure);
+        if (stopped.aborted) {
+            return;
+        }
+
+        // The page of the queue explains why it is refused. The overview must go on.
+        if (path.includes('?') && [400, 403, 404].includes(error?.status)) {
+            path = '/v1/events';
+            continue;
+        }
+
+        live.update({ error: error?.status ? error : { status: 0 } });
+        await new Promise(resolve => setTimeout(resolve, RETRY_MS));
+    }
+}
+
+// A node that hangs or is cut off does not close the connection. So silence ends it.
+async function read(path, stopped) {
+    const silence = new AbortController();
+    let timer = setTimeout(() => silence.abort(), SILENCE_MS);
+    try {
+        const response = await open({ path }, AbortSignal.any([stopped, silence.signal]));
+        const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+        let rest = '';
+        for (let chunk = await reader.read(); !chunk.done && !stopped.aborted; chunk = await reader.read()) {
+            clearTimeout(timer);
+            timer = setTimeout(() => silence.abort(), SILENCE_MS);
+            const events = (rest + chunk.value).split('\n\n');
+            rest = events.pop();
+            events.forEach(record);
+        }
+    } finally {
+        clearTimeout(timer);
+        silence.abort();
+    }
+}
+
+function record(event) {
+    const [, kind, json] = /(?:^|\n)event: (\w+)\ndata: (.*)/s.exec(event) ?? [];
+    if (kind === 'overview') {
+        const overview = JSON.parse(json);
+        live.update({ overview, history: added(live.value.history, overview), heardAt: Date.now(), error: null });
+    } else if (kind === 'queue') {
+        live.update({ queueHistory: added(live.value.queueHistory, JSON.parse(json)) });
+    }
+}
+
+function added(history, { timeMs, totals, rates }) {
+    const kept = history.filter(point => point.timeMs < timeMs && point.timeMs > timeMs - HISTORY_MS);
+
+    // A point without values interrupts the lines where events are missing.
+    const gap = timeMs - kept.at(-1)?.timeMs > SILENCE_MS ? [{ timeMs: timeMs - 1 }] : [];
+    return [...kept, ...gap, { timeMs, totals, rates }];
+}

@@ -1,0 +1,82 @@
+// The page exchanges the password for a token, and keeps only the token (decision 25).
+import { credentials, send } from './api.js';
+import { Store } from './store.js';
+
+const TOKEN_KEY = 'raftmq.token';
+const ROLES = ['none', 'monitor', 'operator', 'admin'];
+
+/** `user` is `{name, role}` or null. `isKnown` is false until the node has first been asked. */
+export const login = new Store({ user: null, isKnown: false, notice: null });
+
+credentials.subscribe(({ wasRefused }) => {
+    if (wasRefused && login.value.user) {
+        forget('Your login has ended. Log in again.');
+    }
+});
+
+/** Whether the user has at least this role. */
+export const hasRole = (role = 'none') => ROLES.indexOf(login.value.user?.role) >= ROLES.indexOf(role);
+
+/** Continues with the token of this tab. Without one, it continues as the guest if it may. */
+export async function resumeLogin() {
+    const token = sessionStorage.getItem(TOKEN_KEY);
+    use(token && `Bearer ${token}`);
+    try {
+        await identify();
+    } catch (error) {
+        if (error.status === 401) {
+            forget(token && 'Your login has ended. Log in again.');
+        } else {
+            login.update({ isKnown: true, notice: `${error.message}. ${error.detail}` });
+        }
+    }
+}
+
+/** `secret` is a password or a token. */
+export async function logIn(name, secret) {
+    use(`Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${name}:${secret}`)))}`);
+    sessionStorage.removeItem(TOKEN_KEY);
+    try {
+        await exchangeForToken();
+        await identify();
+    } catch (error) {
+        use(null);
+        throw error;
+    }
+}
+
+export async function logOut() {
+    const revoked = send({ method: 'DELETE', path: '/v1/login' });
+    forget(null);
+    await revoked.catch(() => login.update({ notice: 'The token could not be revoked. It ends within 12 hours.' }));
+}
+
+// A cluster without a leader cannot store a token, and that is when people need the console. Then
+// the secret stays in the memory of the page, and a reload asks for it again.
+async function exchangeForToken() {
+    try {
+        const { token } = await send({ method: 'POST', path: '/v1/login' });
+        if (token) {
+            sessionStorage.setItem(TOKEN_KEY, token);
+            use(`Bearer ${token}`);
+        }
+    } catch (error) {
+        if (error.status === 401) {
+            throw error;
+        }
+    }
+}
+
+async function identify() {
+    login.update({ user: await send({ path: '/v1/whoami' }), isKnown: true, notice: null });
+}
+
+function forget(notice) {
+    sessionStorage.removeItem(TOKEN_KEY);
+    login.update({ user: null, isKnown: true, notice });
+    use(null);
+}
+
+function use(header) {
+    credentials.update({ header, wasRefused: false });
+}

@@ -1,0 +1,42 @@
+import { send } from './api.js';
+import { updates } from './live.js';
+import { useEffect, useState } from './preact.js';
+import { Store, useStore } from './store.js';
+
+const REFRESH_MS = 2_000;
+
+const actions = new Store({ count: 0 });
+
+/** Reads all resources of the page again at once. */
+export const refresh = () => actions.update({ count: actions.value.count + 1 });
+
+/**
+ * The answer of a GET, read again every two seconds: `{data, error, readAt}`. While the node or the
+ * cluster fails, the last data stays beside the error. Without a path nothing is read.
+ */
+export function useResource(path, refreshMs = REFRESH_MS) {
+    const [resource, setResource] = useState({});
+    const { count } = useStore(actions);
+    const { isPaused, isHidden } = useStore(updates);
+    useEffect(() => {
+        const stop = new AbortController();
+        let timer;
+        async function read() {
+            const result = await send({ path }, stop.signal).then(data => ({ data, readAt: Date.now() }), error => ({ error }));
+            if (!stop.signal.aborted) {
+                setResource(old => ({ ...(result.error?.isOutage && old.path === path && old), ...result, path }));
+                timer = isPaused ? null : setTimeout(read, refreshMs);
+            }
+        }
+
+        if (path && !isHidden) {
+            read();
+        }
+
+        return () => {
+            stop.abort();
+            clearTimeout(timer);
+        };
+    }, [path, count, isPaused, isHidden]);
+    return resource;
+}

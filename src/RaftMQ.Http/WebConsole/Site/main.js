@@ -1,0 +1,41 @@
+// The entry point: chooses between the login and the page that the address names.
+import { html, render, useEffect } from './lib/preact.js';
+import { login, resumeLogin } from './lib/login.js';
+import { route } from './lib/route.js';
+import { useStore } from './lib/store.js';
+import { Shell } from './components/shell.js';
+import { ClusterPage } from './pages/cluster.js';
+import { ConnectionsPage } from './pages/connections.js';
+import { ExchangesPage } from './pages/exchanges.js';
+import { LimitsPage } from './pages/limits.js';
+import { LoginPage } from './pages/login.js';
+import { OverviewPage } from './pages/overview.js';
+import { QueuePage } from './pages/queue.js';
+import { QueuesPage } from './pages/queues.js';
+import { UsersPage } from './pages/users.js';
+
+// `role` only hides a page. The node checks each request.
+const pages = [
+    { id: 'overview', title: 'Overview', view: OverviewPage },
+    { id: 'queues', title: 'Queues', view: QueuesPage, detail: QueuePage },
+    { id: 'exchanges', title: 'Exchanges', view: ExchangesPage },
+    { id: 'connections', title: 'Connections', view: ConnectionsPage, role: 'monitor' },
+    { id: 'cluster', title: 'Cluster', view: ClusterPage, role: 'monitor' },
+    { id: 'limits', title: 'Limits', view: LimitsPage },
+    { id: 'users', title: 'Users', view: UsersPage, role: 'admin' },
+];
+
+function Console() {
+    const { user, isKnown } = useStore(login);
+    const { page, name, vhost } = useStore(route);
+    useEffect(() => void resumeLogin(), []);
+    if (!user) {
+        return isKnown && html`<${LoginPage} />`;
+    }
+
+    const current = pages.find(({ id }) => id === page) ?? pages[0];
+    const View = (name && current.detail) || current.view;
+    return html`<${Shell} pages=${pages} current=${current}><${View} key=${`${vhost} ${name}`} /><//>`;
+}
+
+render(html`<${Console} />`, document.getElementById('console'));

@@ -1,0 +1,68 @@
+import { addMember, downloadBackup, makeLeader, removeMember, replaceMember } from '../actions/cluster.js';
+import { ActionButton } from '../components/action.js';
+import { nodeColumns, summaryOf } from '../components/nodes.js';
+import { Card, Facts, Heading, Loaded } from '../components/parts.js';
+import { Problems } from '../components/problems.js';
+import { Table } from '../components/table.js';
+import { duration, number } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { hasRole } from '../lib/login.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { useStore } from '../lib/store.js';
+
+const COLUMNS = [
+    nodeColumns.name,
+    nodeColumns.role,
+    nodeColumns.lag,
+    { title: 'Peer address', cell: ({ peer }) => peer },
+    {
+        title: 'Version',
+        cell: ({ version, certificateDaysLeft: days }) =>
+            html`${version ?? '–'}${days != null && html`<p class="hint">certificate: ${Math.floor(days)} days left</p>`}`,
+    },
+];
+
+function buttonsOf(member, nodes) {
+    const { node, role, suffrage } = member;
+    return html`
+        ${role === 'follower' && suffrage === 'voter' && html`
+            <${ActionButton} kind="quiet" of="node ${node}" action=${() => makeLeader(node)}>Make leader<//>`}
+        ${hasRole('admin') && suffrage === 'voter' && html`
+            <${ActionButton} kind="quiet" of="node ${node}" action=${() => replaceMember(node)}>Replace<//>`}
+        ${hasRole('admin') && html`
+            <${ActionButton} kind="quiet risky" of="node ${node}" action=${() => removeMember(member, nodes)}>Remove<//>`}`;
+}
+
+export function ClusterPage() {
+    const { overview } = useStore(live);
+    const cluster = useResource('/v1/cluster');
+    const problems = overview?.problems.filter(problem => problem.queue == null) ?? [];
+    return html`
+        <${Heading} title="Cluster">
+            ${hasRole('admin') && html`
+                <${ActionButton} action=${downloadBackup}>Download backup<//>
+                <${ActionButton} kind="primary" action=${addMember}>Add node<//>`}
+        <//>
+        ${problems.length > 0 && html`<div class="card"><${Problems} problems=${problems} /></div>`}
+        <${Card} title="Members" hint=${overview && summaryOf(overview)}>
+            <${Loaded} resource=${{ data: overview }}>
+                ${({ nodes }) => html`
+                    <${Table} rows=${nodes} rowKey=${node => `${node.node} ${node.suffrage}`} columns=${COLUMNS}
+                        buttons=${hasRole('operator') && (node => buttonsOf(node, nodes))} empty="No members are known." />`}
+            <//>
+        <//>
+        <${Card} title="Raft" hint="As this node knows it.">
+            <${Loaded} resource=${cluster}>
+                ${data => html`
+                    <${Facts} facts=${[
+                        ['Term', number(data.term)],
+                        ['Commit index', number(data.commitIndex)],
+                        ['Election timeout', duration(data.electionTimeoutMs)],
+                        ['Members', data.joint || data.committed === false ? 'being changed' : 'settled'],
+                        ['Cluster version', data.version],
+                        ['Cluster id', data.cluster],
+                    ]} />`}
+            <//>
+        <//>`;
+}

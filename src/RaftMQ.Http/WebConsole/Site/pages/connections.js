@@ -1,0 +1,69 @@
+import { ActionButton } from '../components/action.js';
+import { Badge, Card, Count, Heading, Loaded } from '../components/parts.js';
+import { Pager, Search, Table, useListParameters } from '../components/table.js';
+import { path } from '../lib/api.js';
+import { raftmq } from '../lib/command.js';
+import { count, number, time } from '../lib/format.js';
+import { hasRole } from '../lib/login.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { queryOf } from '../lib/route.js';
+
+// The route does not page further.
+const MOST_LISTED = 1_000;
+const MOST_CHANNELS = 4;
+
+const nameOf = ({ clientName, product, id }) => clientName || product || id;
+const listOf = channels => channels.slice(0, MOST_CHANNELS).join(', ') + (channels.length > MOST_CHANNELS ? ', …' : '');
+
+const COLUMNS = [
+    {
+        title: 'Client',
+        cell: each => html`
+            ${nameOf(each)} ${each.tls && html`<${Badge} tone="good">TLS<//>`}
+            <p class="hint">${each.name.split(' -> ')[0]}, since ${time(each.connectedMs)}</p>`,
+    },
+    { title: 'User', cell: ({ user, vhost }) => html`${user}<p class="hint">in ${vhost}</p>` },
+    { title: 'Session', cell: ({ session, node }) => html`${session ?? 'none'}<p class="hint">node ${node}</p>` },
+    {
+        title: 'Channels',
+        cell: ({ channels, channelCount }) =>
+            html`${number(channelCount)}${channels.length > 0 && html`<p class="hint">no. ${listOf(channels)}</p>`}`,
+    },
+    { title: 'Consumers', isNumber: true, cell: ({ consumers }) => html`<${Count} value=${consumers} />` },
+    { title: 'Held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+];
+
+const close = connection => ({
+    title: `Close the connection of ${nameOf(connection)}`,
+    verb: 'Close connection',
+    loss: `Its session ends, with ${count(connection.channelCount, 'channel')} and `
+        + `${count(connection.consumers, 'consumer')}. Its exclusive queues will be lost. `
+        + 'Messages that it holds return to their queues. Most clients connect again.',
+    request: () => ({ method: 'DELETE', path: path`/v1/connections/${connection.id}` }),
+    command: () => raftmq('connection close', [connection.id]),
+    done: () => 'Closed the connection.',
+});
+
+const buttonsOf = each => html`<${ActionButton} kind="quiet risky" of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
+
+export function ConnectionsPage() {
+    const { search, offset, limit } = useListParameters();
+    const resource = useResource(`/v1/connections${queryOf({ search, offset, limit })}`);
+    const total = resource.data?.total;
+    const hint = total > MOST_LISTED ? `The first ${number(MOST_LISTED)} of ${number(total)}. Search to find the others.`
+        : 'Of all nodes. A connection has one session, in which the cluster keeps its consumers.';
+    return html`
+        <${Heading} title="Connections"><${Search} label="Search clients and users" /><//>
+        <${Card} title="AMQP clients" hint=${hint}>
+            <${Loaded} resource=${resource}>
+                ${({ connections, unreachable }) => html`
+                    ${unreachable.map(node => html`
+                        <p class="note warning">Node ${node} does not answer. Its clients are missing.</p>`)}
+                    <${Table} rows=${connections} rowKey=${each => each.id} columns=${COLUMNS}
+                        buttons=${hasRole('operator') && buttonsOf}
+                        empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />
+                    <${Pager} total=${Math.min(total, MOST_LISTED)} />`}
+            <//>
+        <//>`;
+}

@@ -1,0 +1,69 @@
+import { bind, createExchange, deleteExchange } from '../actions/exchanges.js';
+import { publishToExchange } from '../actions/messages.js';
+import { ActionButton } from '../components/action.js';
+import { Bindings } from '../components/bindings.js';
+import { Badge, Card, Empty, ExchangeLink, Heading, Loaded } from '../components/parts.js';
+import { RoutingPicture } from '../components/routing-picture.js';
+import { PAGE_SIZE, Pager, Search, Table, useListParameters } from '../components/table.js';
+import { inHost } from '../lib/api.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+
+// For the types in the picture, also of exchanges whose names do not match the search.
+const MOST_KNOWN = 1_000;
+
+const COLUMNS = [
+    { title: 'Name', cell: ({ exchange }) => html`<${ExchangeLink} name=${exchange} />` },
+    {
+        title: 'Type',
+        cell: ({ type, internal, autoDelete }) =>
+            html`${type} ${internal && html`<${Badge}>internal<//>`} ${autoDelete && html`<${Badge}>auto-delete<//>`}`,
+    },
+    {
+        title: 'Alternate',
+        cell: ({ alternateExchange: name }) =>
+            (name ? html`<${ExchangeLink} name=${name} />` : html`<span class="faint">none</span>`),
+    },
+];
+
+const buttonsOf = ({ exchange, internal }) => html`
+    ${!internal && html`
+        <${ActionButton} kind="quiet" of="to ${exchange}" action=${() => publishToExchange(exchange)}>Publish<//>`}
+    <${ActionButton} kind="quiet" of=${exchange} action=${() => bind({ exchange })}>Bind<//>
+    ${!exchange.startsWith('amq.') && html`
+        <${ActionButton} kind="quiet risky" of=${exchange} action=${() => deleteExchange(exchange)}>Delete<//>`}`;
+
+export function ExchangesPage() {
+    const { search, offset, limit } = useListParameters();
+    const bindings = useResource(inHost('/v1/bindings', { search, offset, limit }));
+    const exchanges = useResource(inHost('/v1/exchanges', { search, limit }));
+    const known = useResource(inHost('/v1/exchanges', { limit: MOST_KNOWN }), 10_000);
+    const settings = new Map([known, exchanges].flatMap(({ data }) => data?.exchanges ?? []).map(each => [each.exchange, each]));
+    const noBindings = search ? `No binding has "${search}" in a name or in its key.`
+        : 'There are no bindings yet. A binding leads messages from an exchange to a queue.';
+    return html`
+        <${Heading} title="Exchanges">
+            <${Search} label="Search names and keys" />
+            <${ActionButton} action=${() => bind({})}>Add binding<//>
+            <${ActionButton} kind="primary" action=${createExchange}>Create exchange<//>
+        <//>
+        <${Card} title="Bindings" hint="Messages go from an exchange to each target whose routing key matches.">
+            <${Loaded} resource=${bindings}>
+                ${data => html`
+                    ${data.bindings.length === 0 ? html`<${Empty}>${noBindings}<//>` : html`
+                        <${RoutingPicture} bindings=${data.bindings} exchanges=${settings} />
+                        <details>
+                            <summary>As a table, to remove bindings</summary>
+                            <${Bindings} bindings=${data.bindings} hasTargets />
+                        </details>`}
+                    <${Pager} total=${data.total} />`}
+            <//>
+        <//>
+        <${Card} title="Exchanges" hint=${exchanges.data?.next && `The first ${PAGE_SIZE}. Search to find the others.`}>
+            <${Loaded} resource=${exchanges}>
+                ${data => html`
+                    <${Table} rows=${data.exchanges} rowKey=${each => each.exchange} columns=${COLUMNS} buttons=${buttonsOf}
+                        empty=${search ? `No exchange has "${search}" in its name.` : 'There are no exchanges yet.'} />`}
+            <//>
+        <//>`;
+}

@@ -1,0 +1,42 @@
+import { Brand, Failure } from '../components/parts.js';
+import { logIn, login } from '../lib/login.js';
+import { html, useEffect, useRef, useState } from '../lib/preact.js';
+import { useStore } from '../lib/store.js';
+
+export function LoginPage() {
+    const { notice } = useStore(login);
+    const [{ isBusy, error }, setState] = useState({});
+    const [name, secret] = [useRef(), useRef()];
+    useEffect(() => {
+        document.title = 'Log in · RaftMQ';
+        name.current.focus();
+    }, []);
+    function submit(event) {
+        event.preventDefault();
+        if (!isBusy) {
+            setState({ isBusy: true });
+            logIn(name.current.value, secret.current.value).catch(failure => setState({ error: failure }));
+        }
+    }
+
+    return html`
+        <main class="login">
+            <${Brand} />
+            <form class="card" onSubmit=${submit}>
+                <h1>Log in</h1>
+                <div class="field">
+                    <label for="name">User</label>
+                    <input id="name" ref=${name} autocomplete="username" autocapitalize="off" spellcheck=${false} />
+                </div>
+                <div class="field">
+                    <label for="secret">Password or token</label>
+                    <input id="secret" ref=${secret} type="password" autocomplete="current-password" required />
+                </div>
+                <div role="alert">
+                    ${error ? html`<${Failure} error=${error} />` : notice && html`<p class="note warning">${notice}</p>`}
+                </div>
+                <button class="primary" aria-disabled=${Boolean(isBusy)}>${isBusy ? 'Logging in…' : 'Log in'}</button>
+            </form>
+            <p class="hint">${location.host} · use a user of the cluster</p>
+        </main>`;
+}

@@ -1,0 +1,105 @@
+import { bind } from '../actions/exchanges.js';
+import { publishToQueue, receiveOne } from '../actions/messages.js';
+import { SETTINGS } from '../actions/queue-settings.js';
+import { changeQueue, deleteQueue, purgeQueue } from '../actions/queues.js';
+import { ActionButton } from '../components/action.js';
+import { Bindings } from '../components/bindings.js';
+import { Badge, Card, Count, Facts, Heading, Loaded, QueueLink } from '../components/parts.js';
+import { Problems } from '../components/problems.js';
+import { Table } from '../components/table.js';
+import { Traffic } from '../components/traffic.js';
+import { inHost, path } from '../lib/api.js';
+import { bytes, number } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { hasRole } from '../lib/login.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { link, route } from '../lib/route.js';
+import { useStore } from '../lib/store.js';
+import { QueueMessages } from './queue-messages.js';
+
+export function QueuePage() {
+    const { name, vhost } = useStore(route);
+    const { overview, queueHistory } = useStore(live);
+    const resource = useResource(inHost(path`/v1/queues/${name}`));
+    const problems = overview?.problems.filter(problem => problem.queue === name && problem.vhost === vhost) ?? [];
+    return html`
+        <a class="back" href=${link('queues')}>All queues</a>
+        <${Heading} title=${name}>
+            ${resource.data && html`
+                <${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>
+                <${ActionButton} action=${() => receiveOne(name)}>Receive one<//>
+                <${ActionButton} kind="risky" action=${() => purgeQueue(resource.data)}>Purge<//>
+                <${ActionButton} kind="risky" action=${() => deleteQueue(resource.data)}>Delete<//>`}
+        <//>
+        ${problems.length > 0 && html`<div class="card"><${Problems} problems=${problems} /></div>`}
+        <${Loaded} resource=${resource}>
+            ${queue => html`
+                <${Traffic} points=${queueHistory} />
+                <${QueueMessages} queue=${queue} />
+                <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
+                <div class="pair"><${Settings} queue=${queue} /><${Totals} queue=${queue} /></div>`}
+        <//>`;
+}
+
+const CONSUMER_COLUMNS = [
+    {
+        title: 'Session',
+        cell: ({ session, state, exclusive }) => html`
+            ${hasRole('monitor') ? html`<a href=${link('connections', '', { search: `${session}-` })}>${session}</a>` : session}
+            ${state !== 'subscribed' && html` <${Badge}>not subscribed<//>`}
+            ${exclusive && html` <${Badge}>exclusive<//>`}`,
+    },
+    { title: 'Node', isNumber: true, cell: ({ node }) => node },
+    { title: 'Held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
+    { title: 'Prefetch', isNumber: true, cell: ({ prefetch }) => (prefetch ? number(prefetch) : 'no limit') },
+];
+
+function Consumers({ name }) {
+    const resource = useResource(inHost(path`/v1/queues/${name}/consumers`, { limit: 20 }));
+    const { consumers = [], total } = resource.data ?? {};
+    return html`
+        <${Card} title="Consumers" hint=${total > consumers.length && `The first ${consumers.length} of ${number(total)}.`}>
+            <${Loaded} resource=${resource}>
+                ${() => html`
+                    <${Table} rows=${consumers} rowKey=${consumer => consumer.id} columns=${CONSUMER_COLUMNS}
+                        empty="No AMQP client is subscribed. Clients that receive over HTTP are not listed." />`}
+            <//>
+        <//>`;
+}
+
+function QueueBindings({ name }) {
+    const resource = useResource(inHost(path`/v1/queues/${name}/bindings`));
+    const total = resource.data?.bindings.length;
+    return html`
+        <${Card} title="Bindings" hint=${total > 20 && `The first 20 of ${number(total)}. The page Exchanges has all.`}
+            buttons=${html`<${ActionButton} action=${() => bind({ queue: name })}>Add binding<//>`}>
+            <${Loaded} resource=${resource}>
+                ${({ bindings }) => html`
+                    <${Bindings} bindings=${bindings.slice(0, 20)} empty="No exchange leads here. Publishers name the queue." />`}
+            <//>
+        <//>`;
+}
+
+function Settings({ queue }) {
+    const shown = SETTINGS.filter(({ id, usual }, index) => index < 4 || queue.settings[id] !== usual);
+    const valueOf = ({ id, format = String }, value = queue.settings[id]) =>
+        (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${value} />` : format(value));
+    return html`
+        <${Card} title="Settings" hint="The others have their defaults."
+            buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
+            <${Facts} facts=${[...shown.map(setting => [setting.label, valueOf(setting)]), ['Policy', queue.policy]]} />
+        <//>`;
+}
+
+const Totals = ({ queue }) => html`
+    <${Card} title="Totals" hint="Since the queue was created.">
+        <${Facts} facts=${[
+            ['Published', number(queue.published)],
+            ['Acknowledged', number(queue.accepted)],
+            ['Expired', number(queue.expired)],
+            ['Dropped', number(queue.dropped)],
+            ['Dead-lettered', number(queue.deadLettered)],
+            ['Size now', bytes(queue.bytes)],
+        ]} />
+    <//>`;

@@ -1,0 +1,45 @@
+import { createQueue } from '../actions/queues.js';
+import { ActionButton } from '../components/action.js';
+import { Count, Heading, Loaded, QueueLink } from '../components/parts.js';
+import { Pager, Search, Table, useListParameters } from '../components/table.js';
+import { inHost } from '../lib/api.js';
+import { bytes } from '../lib/format.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+
+const counted = (title, sort, tone) =>
+    ({ title, sort, isNumber: true, cell: queue => html`<${Count} value=${queue[sort]} tone=${tone} />` });
+
+const COLUMNS = [
+    { title: 'Name', sort: 'name', cell: ({ queue }) => html`<${QueueLink} name=${queue} />` },
+    counted('Ready', 'ready'),
+    counted('Held', 'held'),
+    counted('Delayed', 'delayed'),
+    counted('Parked', 'parked', 'badge warning'),
+    counted('Consumers', 'consumers'),
+    {
+        title: 'Size',
+        sort: 'bytes',
+        isNumber: true,
+        cell: queue => html`<span class=${queue.bytes ? '' : 'faint'}>${bytes(queue.bytes)}</span>`,
+    },
+];
+
+export function QueuesPage() {
+    const list = useListParameters();
+    const queues = useResource(inHost('/v1/queues', list));
+    const empty = list.search ? `No queue has "${list.search}" in its name.`
+        : 'There are no queues here. Create one, or let a client declare it.';
+    return html`
+        <${Heading} title="Queues">
+            <${Search} label="Search queues" />
+            <${ActionButton} kind="primary" action=${createQueue}>Create queue<//>
+        <//>
+        <div class="card">
+            <${Loaded} resource=${queues}>
+                ${data => html`
+                    <${Table} rows=${data.queues} rowKey=${queue => queue.queue} columns=${COLUMNS} empty=${empty} />
+                    <${Pager} total=${data.total} />`}
+            <//>
+        </div>`;
+}

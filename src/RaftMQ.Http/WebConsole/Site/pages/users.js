@@ -1,0 +1,77 @@
+import { addUser, changeUser, removeUser, revokePermission, revokeToken, setPermission } from '../actions/users.js';
+import { ActionButton } from '../components/action.js';
+import { Badge, Card, Heading, Loaded } from '../components/parts.js';
+import { Pager, Search, Table, useListParameters } from '../components/table.js';
+import { time } from '../lib/format.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+
+// The routes send all users and tokens at once, so they are read less often.
+const REFRESH_MS = 5_000;
+
+const pattern = (title, id) =>
+    ({ title, cell: each => (each[id] ? html`<code>${each[id]}</code>` : html`<span class="faint">nothing</span>`) });
+
+const USERS = [
+    { title: 'Name', cell: ({ name }) => name },
+    { title: 'Role', cell: ({ role }) => html`<${Badge} tone=${role === 'admin' ? 'accent' : ''}>${role}<//>` },
+    { title: 'Password', cell: ({ hasPassword }) => (hasPassword ? 'yes' : 'no') },
+];
+const PERMISSIONS = [
+    { title: 'User', cell: ({ name }) => name },
+    { title: 'Virtual host', cell: ({ vhost }) => vhost },
+    pattern('Configure', 'configure'),
+    pattern('Write', 'write'),
+    pattern('Read', 'read'),
+];
+const TOKENS = [
+    { title: 'User', cell: ({ user }) => user },
+    { title: 'Id', cell: ({ id }) => html`<code>${id}</code>` },
+    { title: 'Description', cell: ({ description }) => description },
+    { title: 'Expires', cell: ({ expiresAt }) => time(Date.parse(expiresAt)) },
+];
+
+const userButtons = user => html`
+    <${ActionButton} kind="quiet" of=${user.name} action=${() => changeUser(user)}>Change<//>
+    <${ActionButton} kind="quiet" of=${user.name} action=${() => setPermission(user.name)}>Permit<//>
+    <${ActionButton} kind="quiet risky" of=${user.name} action=${() => removeUser(user.name)}>Remove<//>`;
+const permissionButtons = each => html`
+    <${ActionButton} kind="quiet" of="${each.name} in ${each.vhost}" action=${() => setPermission(each.name, each)}>Change<//>
+    <${ActionButton} kind="quiet risky" of="${each.name} in ${each.vhost}"
+        action=${() => revokePermission(each.name, each.vhost)}>Revoke<//>`;
+const tokenButtons = token =>
+    html`<${ActionButton} kind="quiet risky" of="token ${token.id}" action=${() => revokeToken(token)}>Revoke<//>`;
+
+export function UsersPage() {
+    const { search, offset, limit } = useListParameters();
+    const users = useResource('/v1/users', REFRESH_MS);
+    const tokens = useResource('/v1/tokens', REFRESH_MS);
+    const found = users.data?.users.filter(({ name }) => name.includes(search)) ?? [];
+    const shown = found.slice(offset, offset + limit);
+    const permissions = shown.flatMap(({ name, permissions: own }) => own.map(permission => ({ ...permission, name })));
+    return html`
+        <${Heading} title="Users">
+            <${Search} label="Search users" />
+            <${ActionButton} kind="primary" action=${addUser}>Add user<//>
+        <//>
+        <${Loaded} resource=${users}>
+            ${() => html`
+                <div class="card">
+                    <${Table} rows=${shown} rowKey=${user => user.name} columns=${USERS} buttons=${userButtons}
+                        empty=${search ? `No user has "${search}" in its name.` : 'No users are stored. The guest needs none.'} />
+                    <${Pager} total=${found.length} />
+                </div>
+                <${Card} title="Permissions" hint="An administrator needs none.">
+                    <${Table} rows=${permissions} rowKey=${each => `${each.name}:${each.vhost}`} columns=${PERMISSIONS}
+                        buttons=${permissionButtons} empty="These users have no permissions." />
+                <//>
+                <${Card} title="Tokens" hint=${html`To create one for a program: <code>raftmq token create USER</code>`}>
+                    <${Loaded} resource=${tokens}>
+                        ${data => html`
+                            <${Table} rows=${data.tokens.filter(token => shown.some(user => user.name === token.user))}
+                                rowKey=${token => token.id} columns=${TOKENS} buttons=${tokenButtons}
+                                empty="These users have no tokens." />`}
+                    <//>
+                <//>`}
+        <//>`;
+}
