@@ -40,7 +40,7 @@ public sealed class BrowserLogins
         await using SecuredService node = await StartAsync();
         string token = await LogInAsync(node, "anna");
 
-        await node.As("admin").Send(HttpMethod.Patch, "/v1/users/anna", """{"password": "another one"}""");
+        await node.As("admin").Patch("/v1/users/anna", """{"password": "another one"}""");
 
         (await StatusAsync(node, token)).ShouldBe(401);
     }
