@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Reflection;
 
 namespace RaftMQ.Server.Supervision;
 
@@ -50,7 +49,7 @@ internal static class ThisProgram
     private static string[] CommandOf(string process)
     {
         bool isHost = string.Equals(Path.GetFileNameWithoutExtension(process), "dotnet", StringComparison.OrdinalIgnoreCase);
-        return isHost ? [process, Assembly.GetExecutingAssembly().Location] : [process];
+        return isHost ? [process, Path.Combine(AppContext.BaseDirectory, Name + ".dll")] : [process];
     }
 
     private static bool IsOnPath()
