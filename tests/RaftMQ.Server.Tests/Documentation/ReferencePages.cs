@@ -52,7 +52,7 @@ public sealed partial class ReferencePages
         IEnumerable<int> forPeople = ExitCode.All.Where(code => code.NeedsPerson).Select(code => code.Value);
         string setting = "RestartPreventExitStatus=" + string.Join(' ', forPeople);
         Page("exit-codes.md").ShouldContain(setting);
-        Page("../guides/deploy-three-nodes.md").ShouldContain(setting);
+        Page("../../deploy/systemd/raftmq.service").ShouldContain(setting);
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed partial class ReferencePages
 
     private static string[] Page(string name) => File.ReadAllLines(Path.Combine(Root(), "docs", "reference", name));
 
-    private static string Root()
+    internal static string Root()
     {
         DirectoryInfo folder = new(AppContext.BaseDirectory);
         while (!File.Exists(Path.Combine(folder.FullName, "RaftMQ.slnx")))
