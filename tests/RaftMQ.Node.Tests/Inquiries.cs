@@ -24,15 +24,18 @@ public sealed class Inquiries
     {
         await using var cluster = new TestCluster(3);
         await cluster.StartAllAsync();
-        int answered = 0;
-        cluster[2].Inquiries.Answer = _ => Task.FromResult<byte[]>([(byte)Interlocked.Increment(ref answered)]);
-        var question = new Inquiry(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsAnswer: false, default);
+        Task<byte[]> never = new TaskCompletionSource<byte[]>().Task;
+        cluster[2].Inquiries.Answer = question => question.IsEmpty ? never : Task.FromResult(question.ToArray());
+        var foreign = new Inquiry(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsAnswer: false, default);
 
-        ((IPeerEvents)cluster[2]).OnMessage(ClusterId.None, question);
-        ((IPeerEvents)cluster[2]).OnMessage(new ClusterId(UInt128.One), question);
+        // If the node began to answer these, it would have no room for the last question.
+        for (int i = 0; i < 1_000; i++)
+        {
+            ((IPeerEvents)cluster[2]).OnMessage(ClusterId.None, foreign);
+            ((IPeerEvents)cluster[2]).OnMessage(new ClusterId(UInt128.One), foreign);
+        }
 
-        (await AskAsync(cluster[1], 2, TestCluster.Patience)).ShouldBe([1]);
-        answered.ShouldBe(1);
+        (await AskAsync(cluster[1], 2, TimeSpan.FromSeconds(10))).ShouldBe([7]);
     }
 
     [Fact]
