@@ -7,6 +7,7 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -62,6 +63,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
 
         void UseApi(IApplicationBuilder app)
         {
+            app.Use(LeaveEventStream);
             HttpApi.Use(app, api, port);
             port.Routes =
             [
@@ -141,6 +143,21 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
             _kestrelFeatures.TrySetResult([.. real.Features.Where(feature => IsOfKestrel(feature.Key))]);
             return Task.CompletedTask;
         };
+    }
+
+    /// <summary>An event stream ends only when its client goes. Here it goes at once.</summary>
+    private static Task LeaveEventStream(HttpContext context, RequestDelegate next)
+    {
+        context.Response.OnStarting(() =>
+        {
+            if (context.Response.ContentType == "text/event-stream")
+            {
+                context.Abort();
+            }
+
+            return Task.CompletedTask;
+        });
+        return next(context);
     }
 
     private static bool IsOfKestrel(Type feature) => !feature.IsPublic || feature == typeof(IMemoryPoolFeature);
