@@ -34,29 +34,50 @@ public sealed class PeerInquiries
     /// <param name="node">Another node.</param>
     /// <param name="question">The question.</param>
     /// <param name="timeout">How long to wait.</param>
-    /// <returns>The answer; empty if there is no link, or no answer in time.</returns>
-    public async Task<ReadOnlyMemory<byte>> AskAsync(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout)
+    /// <returns>The answer. Null if the question was not sent. Empty if no answer came in time, or
+    /// before the link broke.</returns>
+    public async Task<ReadOnlyMemory<byte>?> AskAsync(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout)
     {
         if (!_linked.TryGetValue(node, out ServerId server))
         {
-            return default;
+            return null;
         }
 
         ulong number = Interlocked.Increment(ref _lastNumber);
         var answer = new TaskCompletionSource<ReadOnlyMemory<byte>>(TaskCreationOptions.RunContinuationsAsynchronously);
         _waiting[(server, number)] = answer;
-        if (_network.TrySend(new Inquiry(_self().Server, server, number, IsAnswer: false, question)))
+        try
         {
-            await ((Task)answer.Task).WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+            if (!_network.TrySend(new Inquiry(_self().Server, server, number, IsAnswer: false, question)))
+            {
+                return null;
+            }
 
-        _waiting.TryRemove((server, number), out _);
-        return answer.Task.IsCompleted ? answer.Task.Result : default;
+            return await answer.Task.WaitAsync(timeout).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return ReadOnlyMemory<byte>.Empty;
+        }
+        finally
+        {
+            _waiting.TryRemove((server, number), out _);
+        }
     }
 
     internal void OnLinkUp(ServerId server) => _linked[server.Node] = server;
 
-    internal void OnLinkDown(ServerId server) => _linked.TryRemove(KeyValuePair.Create(server.Node, server));
+    internal void OnLinkDown(ServerId server)
+    {
+        _linked.TryRemove(KeyValuePair.Create(server.Node, server));
+        foreach (((ServerId asked, _), TaskCompletionSource<ReadOnlyMemory<byte>> answer) in _waiting)
+        {
+            if (asked == server)
+            {
+                answer.TrySetResult(ReadOnlyMemory<byte>.Empty);
+            }
+        }
+    }
 
     internal void OnMessage(ClusterId cluster, Inquiry inquiry)
     {

@@ -6,7 +6,7 @@ public readonly record struct MessageCounts
     /// <summary>How many queues are counted.</summary>
     public int Queues { get; init; }
 
-    /// <summary>How many of them have reached a limit, and refuse messages.</summary>
+    /// <summary>How many of them refuse a further message of their mean size.</summary>
     public int FullQueues { get; init; }
 
     /// <summary>Consumers that wait for messages.</summary>

@@ -218,7 +218,7 @@ public sealed class QueueEngine
 
     /// <summary>The consumers of a queue by priority and age. Apply nothing meanwhile.</summary>
     public IEnumerable<ConsumerInfo> ConsumersOf(QueueName name) =>
-        (_state.Queues.Find(name)?.Consumers.All() ?? []).Select(id => _state.Consumers.Find(id)!.ToInfo());
+        (_state.Queues.Find(name)?.Consumers.Ids() ?? []).Select(id => _state.Consumers.Find(id)!.ToInfo());
 
     /// <summary>The consumers of a session. Apply nothing while you read them.</summary>
     public IEnumerable<ConsumerInfo> ConsumersOfSession(ulong session) =>

@@ -16,7 +16,19 @@ public sealed class Inquiries
         (await AskAsync(cluster[1], 2, TestCluster.Patience)).ShouldBe([7, 2]);
         (await AskAsync(cluster[1], 3, TimeSpan.FromMilliseconds(10))).ShouldBeEmpty();
         await cluster.StopAsync(2, handOver: false);
-        (await AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan)).ShouldBeEmpty();
+        (await AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan)).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_question_ends_when_its_link_breaks()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        Task<byte[]?> unanswered = AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan);
+
+        await cluster.StopAsync(2, handOver: false);
+
+        (await unanswered.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken)).ShouldBeEmpty();
     }
 
     [Fact]
@@ -52,6 +64,6 @@ public sealed class Inquiries
         (read.Outcome, read.Value).ShouldBe((RequestOutcome.Replied, 1));
     }
 
-    private static async Task<byte[]> AskAsync(RaftNode from, uint node, TimeSpan timeout) =>
-        (await from.Inquiries.AskAsync(new NodeId(node), new byte[] { 7 }, timeout)).ToArray();
+    private static async Task<byte[]?> AskAsync(RaftNode from, uint node, TimeSpan timeout) =>
+        (await from.Inquiries.AskAsync(new NodeId(node), new byte[] { 7 }, timeout))?.ToArray();
 }

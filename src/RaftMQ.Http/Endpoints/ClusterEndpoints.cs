@@ -154,8 +154,9 @@ internal sealed class ClusterEndpoints(HttpService service)
         // The leader answers within its own request timeout.
         var timeout = TimeSpan.FromMilliseconds(service.Options.RequestTimeoutMilliseconds + 1_000);
         var question = new PeerQuestion { Change = ForwardedChange.Of(change) };
-        return (await service.Peers.AskAsync(leader, question, timeout)).Change
-            ?? new ChangeVerdict(ChangeOutcome.OutcomeUnknown, null);
+        PeerAnswer answer = await service.Peers.AskAsync(leader, question, timeout);
+        return answer.Change
+            ?? new ChangeVerdict(answer.IsUnasked ? ChangeOutcome.NotLeader : ChangeOutcome.OutcomeUnknown, null);
     }
 
     private async ValueTask<T> ReadAsync<T>(HttpContext context, Func<ReadOnlySpan<byte>, T> read)

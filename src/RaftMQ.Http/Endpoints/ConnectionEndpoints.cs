@@ -19,6 +19,9 @@ internal sealed class ConnectionEndpoints(HttpService service)
 
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>The answers are large, and share the links between the nodes with Raft.</summary>
+    private readonly SemaphoreSlim _listings = new(2);
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/v1/connections", ListAsync);
@@ -31,8 +34,7 @@ internal sealed class ConnectionEndpoints(HttpService service)
         int limit = (int)(query.Number("limit", 1, NodeConnections.MostListed) ?? UsualLimit);
         int offset = (int)(query.Number("offset", 0, NodeConnections.MostListed - limit) ?? 0);
         var search = new ConnectionSearch(Encoding.UTF8.GetString(query.Text("search") ?? []), offset + limit);
-        (uint Node, PeerAnswer Answer)[] answers =
-            await service.Peers.AskAllAsync(new PeerQuestion { Connections = search }, _timeout);
+        (uint Node, PeerAnswer Answer)[] answers = await FindAsync(search, context.RequestAborted);
         ConnectionPage[] pages = [.. answers.Select(each => each.Answer.Connections).OfType<ConnectionPage>()];
         await JsonAnswer.SendAsync(context, 0, writer =>
         {
@@ -48,6 +50,23 @@ internal sealed class ConnectionEndpoints(HttpService service)
 
             writer.WriteEndArray();
         });
+    }
+
+    private async Task<(uint Node, PeerAnswer Answer)[]> FindAsync(ConnectionSearch search, CancellationToken clientGone)
+    {
+        if (!await _listings.WaitAsync(_timeout, clientGone))
+        {
+            throw new ProblemException(new Problem(Reason.Overloaded, "this node lists connections for other clients"));
+        }
+
+        try
+        {
+            return await service.Peers.AskAllAsync(new PeerQuestion { Connections = search }, _timeout);
+        }
+        finally
+        {
+            _listings.Release();
+        }
     }
 
     private async Task CloseAsync(HttpContext context)

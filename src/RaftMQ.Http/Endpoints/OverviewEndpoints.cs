@@ -7,6 +7,7 @@ using RaftMQ.Http.Fields;
 using RaftMQ.Http.Overviews;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Endpoints;
 
@@ -18,6 +19,9 @@ internal sealed class OverviewEndpoints(HttpService service)
 {
     private const int MostStreams = 64;
     private const int MostStreamsOfUser = 16;
+
+    /// <summary>Users without a role cannot take the last streams from the operators.</summary>
+    private const int ReservedStreams = 16;
 
     private readonly OverviewSampler _sampler = new(service);
     private readonly Lock _gate = new();
@@ -41,7 +45,7 @@ internal sealed class OverviewEndpoints(HttpService service)
         string host = query.Text(VirtualHost.Parameter) is { } named ? Encoding.UTF8.GetString(named) : "/";
         QueueName? queue = query.Text("queue") is { } name ? await FindAsync(context, Encoding.UTF8.GetString(name), host) : null;
         string user = context.Caller().Login.User;
-        Open(user);
+        Open(user, context.Caller().Role >= UserRole.Monitor ? MostStreams : MostStreams - ReservedStreams);
         try
         {
             await new EventStream(service, context, queue, host).RunAsync(_sampler);
@@ -71,11 +75,11 @@ internal sealed class OverviewEndpoints(HttpService service)
         return QueueNames.Check(queue) is { } problem ? throw new ProblemException(problem) : QueueName.Of(queue, host);
     }
 
-    private void Open(string user)
+    private void Open(string user, int mostStreams)
     {
         lock (_gate)
         {
-            string? full = _streams.Count >= MostStreams ? $"{MostStreams} event streams are open on this node"
+            string? full = _streams.Count >= mostStreams ? $"{_streams.Count} event streams are open on this node"
                 : _streams.Count(each => each == user) >= MostStreamsOfUser ? $"{user} has {MostStreamsOfUser} event streams"
                 : null;
             if (full is not null)

@@ -49,9 +49,9 @@ internal sealed record QueuePage(NamePage Names, Func<MessageCounts, long>? Sort
     {
         List<(QueueName Name, long Key)> found =
         [
-            .. queues.Counts()
-                .Where(queue => queue.Name.VirtualHost == host && queue.Name.Utf8.Span.IndexOf(Names.Search) >= 0)
-                .Select(queue => (queue.Name, Sort?.Invoke(queue.Counts) ?? 0)),
+            .. queues.QueueNames()
+                .Where(name => name.VirtualHost == host && name.Utf8.Span.IndexOf(Names.Search) >= 0)
+                .Select(name => (name, Sort?.Invoke(queues.CountsOf(name)!.Value) ?? 0)),
         ];
 
         // Sorts only as much as the page needs.

@@ -1,8 +1,7 @@
 using System.Diagnostics.Metrics;
 using RaftMQ.Broker;
-using RaftMQ.Node;
+using RaftMQ.Http.Requests;
 using RaftMQ.Queues;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Metrics;
 
@@ -13,27 +12,16 @@ internal sealed class MessageTotals(IQueueService queues)
     /// <summary>The instruments of one collection share one read.</summary>
     private const int FreshMs = 1_000;
 
-    private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(1);
-
+    private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));
     private volatile Reading? _last;
 
     /// <summary>
     /// Reads the state of this node; null if it cannot answer soon. Also null until it has caught
     /// up once: while it replays its log, old messages would look like new traffic.
     /// </summary>
-    public static async Task<TValue?> ReadAsync<TValue>(IQueueService queues, Func<QueueEngine, TValue> read)
-        where TValue : class
-    {
-        NodeStatus status = queues.Status;
-        if (status is { IsCaughtUp: false, CaughtUpAtMs: null })
-        {
-            return null;
-        }
-
-        Task<ReadResult<TValue>> reading = queues.ReadLocalAsync(read, CancellationToken.None).AsTask();
-        await ((Task)reading).WaitAsync(_readTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return reading.IsCompletedSuccessfully ? (await reading).Value : null;
-    }
+    public async Task<TValue?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
+        where TValue : class =>
+        queues.Status is { IsCaughtUp: false, CaughtUpAtMs: null } ? null : (await _reads.ReadAsync(read))?.Value;
 
     public void AddTo(Meter meter)
     {
@@ -55,7 +43,7 @@ internal sealed class MessageTotals(IQueueService queues)
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
     public async Task RefreshAsync() =>
-        _last = await ReadAsync(queues, state => new Reading(state.Totals())) ?? new Reading(null);
+        _last = await ReadAsync(state => new Reading(state.Totals())) ?? new Reading(null);
 
     /// <summary>An exporter cannot await. It collects on a thread of its own.</summary>
     private MessageCounts? Current()

@@ -19,7 +19,7 @@ internal sealed class MetricsEndpoint(HttpService service)
         context.Response.ContentType = PrometheusText.MediaType;
         context.Response.Headers.CacheControl = "no-store";
         return selection is null ? SendTotalsAsync(context, metrics)
-            : QueueMetrics.WriteAsync(service.Queues, selection, context.Response.BodyWriter, context.RequestAborted);
+            : metrics.WriteAsync(selection, context.Response.BodyWriter, context.RequestAborted);
     }
 
     private static async Task SendTotalsAsync(HttpContext context, NodeMetrics metrics)

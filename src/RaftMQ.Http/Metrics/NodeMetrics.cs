@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.Metrics;
+using System.IO.Pipelines;
 using RaftMQ.Broker;
 using RaftMQ.Node.Telemetry;
 
@@ -32,6 +33,11 @@ internal sealed class NodeMetrics : IDisposable
         await _totals.RefreshAsync();
         _store.Write(output);
     }
+
+    /// <summary>Writes the metrics of single queues.</summary>
+    /// <exception cref="ProblemException">The queues cannot be read now.</exception>
+    public Task WriteAsync(QueueSelection selection, PipeWriter output, CancellationToken clientGone) =>
+        QueueMetrics.WriteAsync(_totals, selection, output, clientGone);
 
     public void Dispose()
     {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
 using RaftMQ.Broker;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Metrics;
@@ -16,9 +17,9 @@ internal static class QueueMetrics
     private const int PieceBytes = 64 * 1024;
 
     public static async Task WriteAsync(
-        IQueueService queues, QueueSelection selection, PipeWriter output, CancellationToken clientGone)
+        MessageTotals source, QueueSelection selection, PipeWriter output, CancellationToken clientGone)
     {
-        (byte[] Labels, MessageCounts Counts)[] selected = await ReadAsync(queues, selection);
+        (byte[] Labels, MessageCounts Counts)[] selected = await ReadAsync(source, selection);
         var piece = new ArrayBufferWriter<byte>();
         foreach (MessageMetric metric in MessageMetric.All)
         {
@@ -57,20 +58,20 @@ internal static class QueueMetrics
         return next;
     }
 
-    private static async Task<(byte[] Labels, MessageCounts Counts)[]> ReadAsync(IQueueService queues, QueueSelection selection)
+    private static async Task<(byte[] Labels, MessageCounts Counts)[]> ReadAsync(MessageTotals source, QueueSelection selection)
     {
         // The replica's thread only copies. Filtering and text would delay commits.
-        State? state = await MessageTotals.ReadAsync(queues, engine =>
+        State state = await source.ReadAsync(engine =>
         {
             var all = new List<(QueueName Name, MessageCounts Counts)>(engine.QueueCount);
             all.AddRange(engine.Counts());
             return new State(all, [.. engine.VirtualHosts()]);
-        });
-        Dictionary<uint, string> hosts = (state?.Hosts ?? []).Where(host => selection.HasHost(host.Name.ToString()))
+        }) ?? throw new ProblemException(new Problem(Reason.NotReady));
+        Dictionary<uint, string> hosts = state.Hosts.Where(host => selection.HasHost(host.Name.ToString()))
             .ToDictionary(host => host.Number, host => PrometheusText.Escaped(host.Name.ToString()));
         return
         [
-            .. (state?.Queues ?? []).Where(queue => hosts.ContainsKey(queue.Name.VirtualHost) && selection.HasQueue(queue.Name))
+            .. state.Queues.Where(queue => hosts.ContainsKey(queue.Name.VirtualHost) && selection.HasQueue(queue.Name))
                 .Select(queue => (LabelsOf(queue.Name, hosts[queue.Name.VirtualHost]), queue.Counts)),
         ];
     }

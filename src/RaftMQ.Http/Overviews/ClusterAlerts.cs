@@ -19,7 +19,7 @@ internal static class ClusterAlerts
     private const string FreeSpace = "consume or purge messages, or give the node more disk or memory (docs/reference/limits.md)";
 
     /// <summary>Why this node refuses requests. Every user may know that.</summary>
-    public static IEnumerable<Alert> OfService(ClusterReport own, NodeStatus status)
+    public static IEnumerable<Alert> OfService(ClusterReport own, NodeStatus status, bool isHanging)
     {
         if (status.Phase == NodePhase.Recovering)
         {
@@ -28,6 +28,12 @@ internal static class ClusterAlerts
         else if (status.Phase == NodePhase.Removed)
         {
             yield return new(Alert.Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and ask another node");
+        }
+        else if (isHanging)
+        {
+            yield return new(
+                Alert.Critical, "not-responding", $"node {own.Node} is overloaded or hangs: it cannot read its queues in time",
+                "ask another node; if it lasts, check the CPU and the log of this node, and restart it");
         }
         else if (own.Leader is null)
         {

@@ -9,10 +9,13 @@ namespace RaftMQ.Http.Overviews;
 /// <param name="Answers">The facts of all nodes that have answered.</param>
 internal sealed record ClusterSurvey(NodeFacts Own, IReadOnlyDictionary<uint, NodeFacts> Answers)
 {
-    /// <summary>The report of the leader, which knows most. Otherwise that of this node.</summary>
-    public ClusterReport Report =>
-        Own.Cluster.Leader is { } leader && Answers.GetValueOrDefault(leader)?.Cluster is { } report && report.Leader == leader
-            ? report : Own.Cluster;
+    /// <summary>
+    /// The report of the leader, which knows most. Otherwise that of this node. A node that hangs
+    /// still reports that it leads, so the highest term decides.
+    /// </summary>
+    public ClusterReport Report { get; } = Answers.Values.Select(facts => facts.Cluster)
+        .Where(report => report.Leader == report.Node && (report.Node == Own.Cluster.Leader || report.Term > Own.Cluster.Term))
+        .MaxBy(report => report.Term) ?? Own.Cluster;
 
     /// <summary>Each member once, also while it replaces its previous incarnation.</summary>
     public IEnumerable<ClusterMember> Members => Report.Members.DistinctBy(member => member.Node);

@@ -5,6 +5,7 @@ using System.Text.Json;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
+using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
@@ -20,6 +21,7 @@ internal sealed class EventStream(HttpService service, HttpContext context, Queu
 {
     private readonly Caller _caller = context.Caller();
     private readonly PipeWriter _body = context.Response.BodyWriter;
+    private readonly LocalReads _reads = new(service.Queues, TimeSpan.FromSeconds(0.8));
     private Reading? _earlier;
 
     /// <summary>Why the stream ends; null if it goes on.</summary>
@@ -58,12 +60,11 @@ internal sealed class EventStream(HttpService service, HttpContext context, Queu
                 }
 
                 Write("overview"u8, JsonSerializer.SerializeToUtf8Bytes(sample.For(_caller), OverviewJson.Default.Overview));
+                await _body.FlushAsync(context.RequestAborted);
                 if (queue is { } name)
                 {
-                    await WriteQueueAsync(name, sample.IsStale);
+                    await SendQueueAsync(name, sample.IsStale);
                 }
-
-                await _body.FlushAsync(context.RequestAborted);
             }
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
@@ -72,11 +73,17 @@ internal sealed class EventStream(HttpService service, HttpContext context, Queu
         }
     }
 
-    private async Task WriteQueueAsync(QueueName name, bool isStale)
+    private async Task SendQueueAsync(QueueName name, bool isStale)
     {
-        ReadResult<Reading?> read = await service.Queues.ReadLocalAsync(
-            queues => queues.CountsOf(name) is { } counts ? new Reading(counts, Stopwatch.GetTimestamp()) : null,
-            context.RequestAborted);
+        ReadResult<Reading?>? result = await _reads.ReadAsync(
+            queues => queues.CountsOf(name) is { } counts ? new Reading(counts, Stopwatch.GetTimestamp()) : null);
+        if (result is not { Outcome: RequestOutcome.Replied } read)
+        {
+            // An event without totals would say that the queue does not exist.
+            _earlier = null;
+            return;
+        }
+
         OverviewRates? rates = isStale ? null : read.Value?.RatesSince(_earlier);
         _earlier = isStale ? null : read.Value;
         Write("queue"u8, JsonAnswer.Encode(writer =>
@@ -89,6 +96,7 @@ internal sealed class EventStream(HttpService service, HttpContext context, Queu
             writer.WritePropertyName("rates");
             JsonSerializer.Serialize(writer, rates!, OverviewJson.Default.OverviewRates);
         }).Span);
+        await _body.FlushAsync(context.RequestAborted);
     }
 
     private void Write(ReadOnlySpan<byte> name, ReadOnlySpan<byte> json)

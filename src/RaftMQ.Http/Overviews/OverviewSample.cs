@@ -10,16 +10,18 @@ namespace RaftMQ.Http.Overviews;
 /// <param name="status">The status of this node.</param>
 /// <param name="queues">The queues; null if they could not be read.</param>
 /// <param name="earlier">The queues of the previous sample, for rates.</param>
-internal sealed class OverviewSample(ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? earlier)
+/// <param name="isHanging">Whether the replica has not answered. Then the status is old.</param>
+internal sealed class OverviewSample(
+    ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? earlier, bool isHanging)
 {
-    private readonly Alert[] _ofService = [.. ClusterAlerts.OfService(cluster.Own.Cluster, status)];
+    private readonly Alert[] _ofService = [.. ClusterAlerts.OfService(cluster.Own.Cluster, status, isHanging)];
     private readonly Alert[] _ofMembers = [.. ClusterAlerts.OfMembers(cluster, status)];
     private readonly OverviewNode[] _nodes = [.. cluster.Members.Select(cluster.Describe)];
 
     /// <summary>When it began, in milliseconds since 1970.</summary>
     public required long TimeMs { get; init; }
 
-    public bool IsStale => !cluster.Own.IsCurrent;
+    public bool IsStale => isHanging || !cluster.Own.IsCurrent;
 
     /// <summary>The part that a client may see.</summary>
     public Overview For(Caller caller)
@@ -29,13 +31,14 @@ internal sealed class OverviewSample(ClusterSurvey cluster, NodeStatus status, Q
         HostSurvey[] hosts = queues?.Visible(maySee).ToArray() ?? [];
         IEnumerable<Alert> problems = _ofService.Concat(maySee is null ? _ofMembers : []).Concat(QueueAlerts.Of(hosts));
         ClusterReport own = cluster.Own.Cluster;
+        ClusterReport newest = own.Leader is null ? own : cluster.Report;
         return new Overview
         {
             Node = own.Node,
             Cluster = own.Cluster,
             TimeMs = TimeMs,
-            Term = own.Term,
-            Leader = own.Leader,
+            Term = newest.Term,
+            Leader = newest.Leader,
             Stale = IsStale,
             Problems = [.. problems.OrderBy(alert => alert.Severity != Alert.Critical)],
             Nodes = maySee is null ? _nodes : [],

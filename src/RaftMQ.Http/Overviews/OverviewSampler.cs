@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Http.Peers;
+using RaftMQ.Http.Requests;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Overviews;
@@ -15,12 +16,12 @@ internal sealed class OverviewSampler(HttpService service)
     /// <summary>A node that hangs must not stop the overview, not even this one.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
 
+    private readonly LocalReads _reads = new(service.Queues, _timeout);
     private readonly Lock _gate = new();
     private Task<OverviewSample>? _latest;
 
     /// <summary>When the latest sample read the queues. Until then, when it began.</summary>
     private long _latestTimestamp;
-    private Task<ReadResult<QueueSurvey>>? _reading;
 
     /// <summary>Null after a stale sample, because catching up is no rate of messages.</summary>
     private QueueSurvey? _earlier;
@@ -56,19 +57,15 @@ internal sealed class OverviewSampler(HttpService service)
     private async Task<OverviewSample> SampleAsync()
     {
         long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        if (_reading is not { IsCompleted: false })
-        {
-            _reading = service.Queues.ReadLocalAsync(QueueSurvey.Of, CancellationToken.None).AsTask();
-        }
-
-        Task read = ((Task)_reading).WaitAsync(_timeout);
+        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(QueueSurvey.Of);
         (uint Node, PeerAnswer Answer)[] answers = await service.Peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
-        await read.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        QueueSurvey? queues = _reading.IsCompleted ? (await _reading).Value : null;
+        ReadResult<QueueSurvey>? read = await reading;
+        QueueSurvey? queues = read?.Value;
         Dictionary<uint, NodeFacts> facts =
             answers.Where(each => each.Answer.Facts is not null).ToDictionary(each => each.Node, each => each.Answer.Facts!);
         var cluster = new ClusterSurvey(facts[service.Options.Node.Value], facts);
-        var sample = new OverviewSample(cluster, service.Queues.Status, queues, _earlier) { TimeMs = timeMs };
+        bool isHanging = read is null;
+        var sample = new OverviewSample(cluster, service.Queues.Status, queues, _earlier, isHanging) { TimeMs = timeMs };
         Volatile.Write(ref _latestTimestamp, queues?.Timestamp ?? _latestTimestamp);
         _earlier = sample.IsStale ? null : queues;
         return sample;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
+using RaftMQ.Http.Requests;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
 
@@ -17,15 +18,18 @@ internal sealed class NodeConnections(HttpService service)
     private const int MostChannels = 100;
     private const int MostCharacters = 200;
 
+    private readonly LocalReads _reads = new(service.Queues, TimeSpan.FromSeconds(1.5));
+
     private uint Node => service.Options.Node.Value;
 
-    public async Task<ConnectionPage> FindAsync(ConnectionSearch search)
+    /// <returns>Null if the node cannot read its consumers now.</returns>
+    public async Task<ConnectionPage?> FindAsync(ConnectionSearch search)
     {
         IListedClient[] found = [.. service.Clients.All.Where(client => search.Text.Length == 0 || Matches(client, search.Text))];
         IListedClient[] page = [.. found.Take(Math.Min(search.Limit, MostListed))];
-        ReadResult<(int, int)[]> use = await service.Queues.ReadLocalAsync<(int, int)[]>(
-            queues => [.. page.Select(client => UseOf(client, queues))], CancellationToken.None);
-        return new ConnectionPage([.. page.Select((client, i) => Describe(client, use.Value?[i] ?? default))], found.Length);
+        ReadResult<(int, int)[]>? read =
+            await _reads.ReadAsync<(int, int)[]>(queues => [.. page.Select(client => UseOf(client, queues))]);
+        return read?.Value is { } uses ? new ConnectionPage([.. page.Zip(uses, Describe)], found.Length) : null;
     }
 
     /// <returns>False if there is no such connection.</returns>

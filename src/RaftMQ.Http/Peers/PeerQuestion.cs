@@ -31,9 +31,16 @@ internal sealed record PeerAnswer
     public bool? Closed { get; init; }
 
     public ChangeVerdict? Change { get; init; }
+
+    /// <summary>Whether the question was not sent, so that it certainly had no effect.</summary>
+    [JsonIgnore]
+    public bool IsUnasked { get; init; }
 }
 
-/// <summary>Generated at build time: no reflection while answering.</summary>
+/// <summary>
+/// Generated at build time: no reflection while answering. A field that is added to any of these
+/// types needs a default value, because older nodes do not send it.
+/// </summary>
 [JsonSerializable(typeof(PeerQuestion))]
 [JsonSerializable(typeof(PeerAnswer))]
 [JsonSourceGenerationOptions(

@@ -12,10 +12,10 @@ namespace RaftMQ.Http.Peers;
 public sealed class PeerQuestions(HttpService service)
 {
     private readonly NodeConnections _connections = new(service);
-    private Ask _ask = (_, _, _) => Task.FromResult(ReadOnlyMemory<byte>.Empty);
+    private Ask _ask = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null);
 
     /// <inheritdoc cref="Node.PeerInquiries.AskAsync"/>
-    public delegate Task<ReadOnlyMemory<byte>> Ask(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout);
+    public delegate Task<ReadOnlyMemory<byte>?> Ask(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout);
 
     /// <summary>The node has started, and can ask others.</summary>
     public void Connect(Ask ask) => _ask = ask;
@@ -36,7 +36,9 @@ public sealed class PeerQuestions(HttpService service)
         }
 
         byte[] text = JsonSerializer.SerializeToUtf8Bytes(question, PeerJson.Default.PeerQuestion);
-        return Read(await _ask(node, text, timeout), PeerJson.Default.PeerAnswer) ?? PeerAnswer.None;
+        return await _ask(node, text, timeout) is { } answer
+            ? Read(answer, PeerJson.Default.PeerAnswer) ?? PeerAnswer.None
+            : new PeerAnswer { IsUnasked = true };
     }
 
     /// <summary>Asks this node and all members at once. The answers are ordered by node.</summary>

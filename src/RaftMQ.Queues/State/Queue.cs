@@ -81,6 +81,12 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
         && Messages.Ready > 0
         && (Messages.Waiting > Settings.MaxMessages || Messages.WaitingBytes > Settings.MaxBytes);
 
+    /// <summary>Whether it refuses a further message of the mean size of those that wait.</summary>
+    public bool IsFull => Settings.Overflow == QueueOverflow.Reject
+        && (Messages.Waiting >= Settings.MaxMessages
+            || (Settings.MaxBytes is { } most
+                && Messages.WaitingBytes + Math.Max(1, Messages.WaitingBytes / Math.Max(1, Messages.Waiting)) > most));
+
     /// <summary>Whether serving it would change something.</summary>
     public bool HasWork => Consumers.FirstEnded != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
@@ -120,8 +126,7 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
     public MessageCounts Counts => new()
     {
         Queues = 1,
-        FullQueues = Settings.Overflow == QueueOverflow.Reject
-            && (Messages.Waiting >= Settings.MaxMessages || Messages.WaitingBytes >= Settings.MaxBytes) ? 1 : 0,
+        FullQueues = IsFull ? 1 : 0,
         Consumers = Consumers.Subscribed,
         Ready = Messages.Ready + Messages.Isolated,
         Held = Messages.Held,

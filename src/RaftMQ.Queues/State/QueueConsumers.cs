@@ -22,8 +22,11 @@ internal sealed class QueueConsumers(EngineMemory memory)
 
     public int Subscribed => (int)_subscribed.Count;
 
-    /// <summary>The ids of all consumers.</summary>
-    public ulong[] All() => [.. _all.Pairs().Select(pair => pair.Second)];
+    /// <summary>The ids of all consumers. Change nothing while you read them.</summary>
+    public IEnumerable<ulong> Ids() => _all.Pairs().Select(pair => pair.Second);
+
+    /// <summary>A copy of the ids of all consumers.</summary>
+    public ulong[] All() => [.. Ids()];
 
     public void Add(Consumer consumer)
     {

@@ -39,6 +39,19 @@ public sealed class TopCommands
     }
 
     [Fact]
+    public async Task A_user_without_a_role_is_told_that_problems_of_nodes_are_hidden()
+    {
+        using FakeApi api = new FakeApi().On("GET /v1/overview", """
+            {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,"problems":[],"nodes":[],"totals":{},"rates":{}}
+            """);
+
+        (_, string output, _) = await api.RunAsync("top");
+
+        output.ShouldContain("no problems in your virtual hosts");
+        output.ShouldContain("you need the role monitor");
+    }
+
+    [Fact]
     public async Task A_refused_login_is_not_tried_on_the_next_node()
     {
         using FakeApi api = new FakeApi().On("GET /v1/overview", "{}", 401);

@@ -14,6 +14,18 @@ internal sealed class EventReader(Stream stream) : IDisposable
     public Task<JsonElement> NextAsync(string name, Func<JsonElement, bool>? fits = null) =>
         FindAsync(name, fits).WaitAsync(_patience);
 
+    /// <summary>The names of the next events.</summary>
+    public async Task<List<string>> NamesAsync(int count)
+    {
+        var names = new List<string>();
+        while (names.Count < count && await _events.MoveNextAsync().AsTask().WaitAsync(_patience))
+        {
+            names.Add(_events.Current.EventType);
+        }
+
+        return names;
+    }
+
     public async Task ShouldEndAsync(string reason)
     {
         (await NextAsync("end")).GetProperty("reason").GetString().ShouldBe(reason);

@@ -51,6 +51,28 @@ public sealed class EventStreams
     }
 
     [Fact]
+    public async Task The_last_streams_are_only_for_users_with_a_role()
+    {
+        await using SecuredService node = await SecuredService.StartAsync();
+        var streams = new List<EventReader>();
+        foreach (string user in (string[])["a", "b", "c"])
+        {
+            await node.AddUserAsync(user);
+            for (int i = 0; i < 16; i++)
+            {
+                streams.Add(await node.As(user).Listen());
+            }
+        }
+
+        await node.AddUserAsync("d");
+        await node.AddUserAsync("watcher", "monitor");
+
+        (await node.As("d").Get("/v1/events")).ShouldBeProblem(Reason.Overloaded, "48 event streams");
+        (await node.As("watcher").Get("/v1/events")).Status.ShouldBe(200);
+        streams.ForEach(stream => stream.Dispose());
+    }
+
+    [Fact]
     public async Task A_stream_ends_with_the_rights_of_its_user()
     {
         await using SecuredService node = await SecuredService.StartAsync();

@@ -158,12 +158,23 @@ internal sealed class FakeNode : IQueueService
     /// <summary>How many local reads there were.</summary>
     public int LocalReads { get; private set; }
 
-    public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation)
+    /// <summary>Local reads wait for this task. If it gives false, they are refused.</summary>
+    public Task<bool> ServesLocalReads { get; set; } = Task.FromResult(true);
+
+    public async ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(
+        Func<QueueEngine, TValue> read, CancellationToken cancellation)
     {
         lock (_gate)
         {
             LocalReads++;
-            return new(new ReadResult<TValue>(RequestOutcome.Replied, Queues.LastIndex, Status.Leader, Queues.Read(read)));
+        }
+
+        bool isServed = await ServesLocalReads;
+        lock (_gate)
+        {
+            return isServed
+                ? new ReadResult<TValue>(RequestOutcome.Replied, Queues.LastIndex, Status.Leader, Queues.Read(read))
+                : new ReadResult<TValue>(RequestOutcome.NoLeader, 0, null);
         }
     }
 

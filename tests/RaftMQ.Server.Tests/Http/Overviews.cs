@@ -55,7 +55,7 @@ public sealed class Overviews
     public async Task A_late_answer_is_no_problem_while_the_leader_hears_from_the_node()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
-        nodes.Leader.Api.Peers.Connect((_, _, _) => Task.FromResult(ReadOnlyMemory<byte>.Empty));
+        nodes.Leader.Api.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));
 
         Overview overview = await GetAsync(nodes.Leader);
 
@@ -111,6 +111,43 @@ public sealed class Overviews
         ]);
         problems[0].Advice.ShouldEndWith(@"raftmq queue set 'it'\''s full'");
         problems[6].Text.ShouldBe("in all, 7 queues have parked messages");
+    }
+
+    [Fact]
+    public async Task A_queue_is_full_when_a_message_of_its_mean_size_does_not_fit()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        string message = $$"""{"body":"{{new string('m', 1_000)}}"}""";
+        foreach ((string queue, int maxBytes, int third) in new[] { ("full", 2_500, 429), ("free", 4_500, 200) })
+        {
+            await service.Put($"/v1/queues/{queue}", $$"""{"maxBytes":{{maxBytes}}}""");
+            await service.Post($"/v1/queues/{queue}/messages", message);
+            await service.Post($"/v1/queues/{queue}/messages", message);
+            (await service.Post($"/v1/queues/{queue}/messages", message)).Status.ShouldBe(third);
+        }
+
+        (await GetAsync(service)).Problems.Where(problem => problem.Code == "queue-full").Select(problem => problem.Queue)
+            .ShouldBe(["full"]);
+    }
+
+    [Fact]
+    public async Task A_leader_that_hangs_says_so_and_shows_its_successor()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        nodes.Leader.Node.ServesLocalReads = new TaskCompletionSource<bool>().Task;
+        nodes.Follower.Node.Status = nodes.Follower.Node.Status with
+        {
+            Role = Role.Leader,
+            Leader = new NodeId(2),
+            Term = new Term(4),
+            Followers = [new FollowerProgress(new NodeId(1), new LogIndex(1), null, 5_000, AcceptsPublishes: true)],
+        };
+
+        Overview overview = await GetAsync(nodes.Leader);
+
+        (overview.Stale, overview.Leader, overview.Term).ShouldBe((true, 2u, 4ul));
+        overview.Problems.Select(problem => $"{problem.Severity} {problem.Code} {problem.Node}")
+            .ShouldBe(["critical not-responding ", "warning member-down 1"]);
     }
 
     [Fact]

@@ -38,11 +38,35 @@ public sealed class PeerRequests
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).Reason.ShouldBe(Reason.NoSuchConnection.Token);
 
-        nodes.Follower.Api.Peers.Connect((_, _, _) => Task.FromResult(ReadOnlyMemory<byte>.Empty));
+        nodes.Follower.Api.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));
 
         (await nodes.Follower.Get("/v1/connections")).ShouldAnswer(200, """{"connections":[],"total":0,"unreachable":[1]}""");
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).ShouldBeProblem(Reason.OutcomeUnknown, "node 1");
         (await nodes.Follower.Delete("/v1/cluster/members/3?forward=true")).Reason.ShouldBe(Reason.OutcomeUnknown.Token);
+    }
+
+    [Fact]
+    public async Task A_change_that_was_not_sent_is_refused()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        nodes.Follower.Api.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null));
+
+        (await nodes.Follower.Delete("/v1/cluster/members/3?forward=true")).Reason.ShouldBe(Reason.NoLeader.Token);
+    }
+
+    [Fact]
+    public async Task A_node_makes_two_lists_of_connections_at_a_time()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        var answer = new TaskCompletionSource<ReadOnlyMemory<byte>?>();
+        nodes.Follower.Api.Peers.Connect((_, _, _) => answer.Task);
+        Task<Reply>[] lists = [.. Enumerable.Range(0, 3).Select(_ => nodes.Follower.Get("/v1/connections"))];
+
+        await Task.WhenAny(lists).WaitAsync(TimeSpan.FromSeconds(15), TestContext.Current.CancellationToken);
+        answer.SetResult(null);
+
+        (await Task.WhenAll(lists)).Select(reply => reply.Status).Order().ShouldBe([200, 200, 429]);
+        (await nodes.Follower.Get("/v1/connections")).Status.ShouldBe(200);
     }
 
     [Theory]

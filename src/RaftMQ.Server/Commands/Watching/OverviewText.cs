@@ -15,18 +15,26 @@ internal static class OverviewText
     {
         string head = $"{(overview.Leader is { } leader ? $"node {leader} leads" : "no leader")}, term {overview.Term}; "
             + $"as node {overview.Node} reports it at {TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(overview.TimeMs))}";
-        string[] parts = [head, Problems(overview.Problems), Nodes(overview.Nodes), Messages(overview)];
+
+        // A stale node may know no members. Otherwise only the rights of the user hide them.
+        bool isLimited = overview.Nodes.Count == 0 && !overview.Stale;
+        string[] parts =
+        [
+            head, Problems(overview.Problems, isLimited ? "no problems in your virtual hosts" : "no problems"),
+            isLimited ? "to see the nodes and their problems, you need the role monitor" : Nodes(overview.Nodes),
+            Messages(overview),
+        ];
         return string.Join("\n\n", parts.Where(part => part.Length > 0));
     }
 
-    private static string Problems(IReadOnlyList<Alert> problems)
+    private static string Problems(IReadOnlyList<Alert> problems, string ifNone)
     {
         IEnumerable<string> lines = problems.Take(MostProblems).SelectMany(problem =>
             new[] { $"{problem.Severity.ToUpperInvariant()}: {problem.Text}", $"  {problem.Advice}" });
         string more = problems.Count > MostProblems ? $"\nand {problems.Count - MostProblems} more; --json shows all" : "";
 
         // Clients choose the names of queues and virtual hosts.
-        return problems.Count == 0 ? "no problems" : string.Join('\n', lines.Select(Table.Printable)) + more;
+        return problems.Count == 0 ? ifNone : string.Join('\n', lines.Select(Table.Printable)) + more;
     }
 
     private static string Nodes(IReadOnlyList<OverviewNode> nodes)

@@ -1,0 +1,44 @@
+using RaftMQ.Broker;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Http.Requests;
+
+/// <summary>
+/// Reads the state of this node, one read at a time and within a time limit. The limit of requests
+/// does not count local reads, and many at once would delay the heartbeats of the replica.
+/// </summary>
+/// <param name="queues">The node.</param>
+/// <param name="timeout">How long a read may take, with the wait for its turn.</param>
+internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
+{
+    private readonly SemaphoreSlim _turn = new(1);
+
+    /// <returns>Null if the time is over. The result has no value while the node starts.</returns>
+    public async Task<ReadResult<TValue>?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
+    {
+        using var deadline = new CancellationTokenSource(timeout);
+        try
+        {
+            await _turn.WaitAsync(deadline.Token);
+            return await ReadInTurnAsync(read).WaitAsync(deadline.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>A late read keeps its turn, so a replica that hangs collects no reads.</summary>
+    private async Task<ReadResult<TValue>> ReadInTurnAsync<TValue>(Func<QueueEngine, TValue> read)
+    {
+        try
+        {
+            return await queues.ReadLocalAsync(read, CancellationToken.None);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+}
