@@ -73,4 +73,10 @@ public interface IListedClient
     /// <summary>Closes the connection.</summary>
     /// <param name="reason">What the client is told.</param>
     void Close(string reason);
+
+    /// <summary>Closes one of its channels.</summary>
+    /// <param name="number">The number of the channel.</param>
+    /// <param name="reason">What the client is told.</param>
+    /// <returns>False if it has no such channel.</returns>
+    bool CloseChannel(int number, string reason);
 }

@@ -152,6 +152,28 @@ public sealed class Features
     }
 
     [Fact]
+    public async Task An_operator_closes_one_channel_and_its_messages_return()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using IConnection connection = await cluster.ConnectAsync();
+        await using IChannel stuck = await connection.CreateChannelAsync();
+        await using IChannel other = await connection.CreateChannelAsync();
+        await stuck.QueueDeclareAsync("jobs", durable: true, exclusive: false, autoDelete: false);
+        await stuck.BasicPublishAsync("", "jobs", "m"u8.ToArray());
+        await stuck.BasicConsumeAsync("jobs", autoAck: false, new AsyncEventingBasicConsumer(stuck));
+        (await other.MessageCountAsync("jobs")).ShouldBe(0u);
+        IListedClient client = cluster.Clients.All.ShouldHaveSingleItem();
+
+        client.CloseChannel(3, "none").ShouldBeFalse();
+        client.CloseChannel(1, "stuck").ShouldBeTrue();
+
+        await TestCluster.EventuallyAsync(() => stuck.CloseReason is not null && client.Channels is [2]);
+        stuck.CloseReason!.ReplyText.ShouldBe("PRECONDITION_FAILED - stuck");
+        QueueDeclareOk queue = await other.QueueDeclarePassiveAsync("jobs");
+        (queue.MessageCount, queue.ConsumerCount).ShouldBe((1u, 0u));
+    }
+
+    [Fact]
     public async Task A_connection_works_in_its_virtual_host_which_must_exist()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();

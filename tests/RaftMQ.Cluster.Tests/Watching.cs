@@ -61,6 +61,9 @@ public sealed class Watching
         listed[0].ShouldStartWith($"{node}-");
         (await ListAsync("nobody")).ShouldBeEmpty();
 
+        await CloseChannelAsync(asked, connection, listed[0]);
+        channel.IsOpen.ShouldBeTrue();
+
         (await RunAsync("connection", "close", listed[0], "--reason", "enough", "--url", $"{asked.Url}")).ShouldBe("closed\n");
 
         await Eventually.TrueAsync(() => connection.CloseReason is not null, () => "the connection is open");
@@ -68,6 +71,19 @@ public sealed class Watching
         await UntilAsync([asked], overview => overview.Totals is { Ready: 1, Consumers: 0 });
 
         Task<string> ListAsync(string text) => RunAsync("connection", "list", "--search", text, "--url", $"{asked.Url}");
+    }
+
+    private static async Task CloseChannelAsync(Node asked, IConnection connection, string id)
+    {
+        IChannel second = await connection.CreateChannelAsync(cancellationToken: Cancellation);
+
+        (await RunAsync("connection", "close", id, "--channel", "2", "--reason", "stuck", "--url", $"{asked.Url}"))
+            .ShouldBe("closed\n");
+
+        await Eventually.TrueAsync(() => second.CloseReason is not null, () => "the channel is open");
+        second.CloseReason!.ReplyText.ShouldEndWith("stuck");
+        (await asked.SendAsync(HttpMethod.Delete, $"/v1/connections/{id}/channels/9", null, null)).Body
+            .ShouldContain("no channel 9");
     }
 
     private static async Task<Overview> UntilAsync(Node[] nodes, Func<Overview, bool> fits)

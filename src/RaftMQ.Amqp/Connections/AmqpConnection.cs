@@ -267,7 +267,25 @@ internal sealed class AmqpConnection : IDisposable
     private async Task OnReadAsync()
     {
         await SendCollectedAsync();
+        if (_listed?.TakeChannelsToClose() is { } reasons)
+        {
+            await CloseChannelsAsync(reasons);
+        }
+
         await _outbox.WhenSpaceAsync();
+    }
+
+    private async Task CloseChannelsAsync(IReadOnlyDictionary<ushort, string> reasons)
+    {
+        foreach ((ushort number, string reason) in reasons)
+        {
+            if (!_session.HasEnded && _channels.TryGetValue(number, out AmqpChannel? channel))
+            {
+                // Clients would take connection-forced (320) as the end of the whole connection.
+                await channel.EndAsync();
+                channel.Close(new AmqpException(ReplyCode.PreconditionFailed, reason), AmqpMethod.None);
+            }
+        }
     }
 
     private async ValueTask SendCollectedAsync()

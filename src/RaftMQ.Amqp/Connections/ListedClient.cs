@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -16,11 +18,13 @@ internal sealed class ListedClient : IListedClient
 
     private readonly ClientSession _session;
     private readonly Handshake _handshake;
+    private readonly PipeReader _input;
     private volatile int[] _channels = [];
+    private ImmutableDictionary<ushort, string>? _toClose;
 
     public ListedClient(ClientSession session, Handshake handshake, ConnectionContext client)
     {
-        (_session, _handshake) = (session, handshake);
+        (_session, _handshake, _input) = (session, handshake, client.Transport.Input);
         Remote = client.RemoteEndPoint as IPEndPoint ?? _unknown;
         Local = client.LocalEndPoint as IPEndPoint ?? _unknown;
         Name = $"{Remote} -> {Local}";
@@ -57,4 +61,21 @@ internal sealed class ListedClient : IListedClient
     public void SetChannels(IEnumerable<ushort> numbers) => _channels = [.. numbers.Select(number => (int)number).Order()];
 
     public void Close(string reason) => _session.Close(new AmqpException(ReplyCode.ConnectionForced, reason));
+
+    /// <summary>Only the reader of the frames may end a channel, so this wakes it.</summary>
+    public bool CloseChannel(int number, string reason)
+    {
+        if (!Channels.Contains(number))
+        {
+            return false;
+        }
+
+        ImmutableInterlocked.Update(
+            ref _toClose, asked => (asked ?? ImmutableDictionary<ushort, string>.Empty).SetItem((ushort)number, reason));
+        _input.CancelPendingRead();
+        return true;
+    }
+
+    /// <summary>The channels that an operator wants closed, and why; null for none.</summary>
+    public ImmutableDictionary<ushort, string>? TakeChannelsToClose() => Interlocked.Exchange(ref _toClose, null);
 }

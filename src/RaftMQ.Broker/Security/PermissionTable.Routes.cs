@@ -73,7 +73,8 @@ public static partial class PermissionTable
             "PUT /v1/cluster/limits", "PUT /v1/policies/{policy}", "DELETE /v1/policies/{policy}",
             "PUT /api/policies/{vhost}/{policy}", "DELETE /api/policies/{vhost}/{policy}"]),
         (_operator with { IsAudited = true }, [
-            "PUT /v1/cluster/leader", "DELETE /v1/connections/{connection}", "DELETE /api/connections/{connection}"]),
+            "PUT /v1/cluster/leader", "DELETE /v1/connections/{connection}", "DELETE /api/connections/{connection}",
+            "DELETE /v1/connections/{connection}/channels/{channel}"]),
 
         // Commands send their credentials to the addresses of members.
         (_admin with { IsAudited = true }, [

@@ -25,7 +25,8 @@ internal sealed class ConnectionEndpoints(HttpService service)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/v1/connections", ListAsync);
-        routes.MapDelete("/v1/connections/{connection}", CloseAsync);
+        routes.MapDelete("/v1/connections/{connection}", context => CloseAsync(context, channel: null));
+        routes.MapDelete("/v1/connections/{connection}/channels/{channel}", context => CloseAsync(context, ChannelOf(context)));
     }
 
     private async Task ListAsync(HttpContext context)
@@ -69,22 +70,31 @@ internal sealed class ConnectionEndpoints(HttpService service)
         }
     }
 
-    private async Task CloseAsync(HttpContext context)
+    private async Task CloseAsync(HttpContext context, int? channel)
     {
         string id = ExactPaths.TextOf(context, "connection");
         byte[]? reason = QueryFields.Read(context.Request, "reason").Text("reason");
-        var close = new ConnectionClose(id, reason is null ? "closed by an operator" : Encoding.UTF8.GetString(reason));
+        var close = new ConnectionClose(id, reason is null ? "closed by an operator" : Encoding.UTF8.GetString(reason), channel);
         bool? isClosed = NodeOf(id) is { } node
             ? (await service.Peers.AskAsync(node, new PeerQuestion { Close = close }, _timeout)).Closed : false;
         if (isClosed != true)
         {
             throw new ProblemException(isClosed is null
                 ? Problem.Of(Reason.OutcomeUnknown, $"node {NodeOf(id)} does not answer", "see that it runs, and send it again")
-                : new Problem(Reason.NoSuchConnection));
+                : channel is null ? new Problem(Reason.NoSuchConnection)
+                : Problem.Of(
+                    Reason.NoSuchConnection, $"the connection does not exist, or has no channel {channel}",
+                    "GET /v1/connections lists the channels"));
         }
 
         JsonAnswer.Write(context.Response, StatusCodes.Status200OK, "{}"u8);
     }
+
+    private static int ChannelOf(HttpContext context) =>
+        ushort.TryParse(ExactPaths.TextOf(context, "channel"), NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
+            ? number
+            : throw new ProblemException(
+                Problem.Of(Reason.BadValue, "the channel is not a number up to 65535", "GET /v1/connections lists the channels"));
 
     /// <summary>The member that an id begins with; null if there is none.</summary>
     private NodeId? NodeOf(string id) =>

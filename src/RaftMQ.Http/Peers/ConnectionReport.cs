@@ -11,5 +11,5 @@ internal sealed record ConnectionSearch(string Text, int Limit);
 /// <summary>Some connections, and how many were found.</summary>
 internal sealed record ConnectionPage(ConnectionReport[] Connections, int Total);
 
-/// <summary>Asks a node to close a connection, and to tell the client this reason.</summary>
-internal sealed record ConnectionClose(string Id, string Reason);
+/// <summary>Asks a node to close a connection or one of its channels, with this reason.</summary>
+internal sealed record ConnectionClose(string Id, string Reason, int? Channel = null);

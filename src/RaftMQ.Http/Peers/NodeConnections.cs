@@ -32,10 +32,15 @@ internal sealed class NodeConnections(HttpService service)
         return read?.Value is { } uses ? new ConnectionPage([.. page.Zip(uses, Describe)], found.Length) : null;
     }
 
-    /// <returns>False if there is no such connection.</returns>
+    /// <returns>False if there is no such connection or channel.</returns>
     public bool Close(ConnectionClose close)
     {
         IListedClient? client = service.Clients.All.FirstOrDefault(each => IdOf(each) == close.Id);
+        if (close.Channel is { } channel)
+        {
+            return client?.CloseChannel(channel, close.Reason) ?? false;
+        }
+
         client?.Close(close.Reason);
         return client is not null;
     }

@@ -27,7 +27,7 @@ internal sealed record PeerAnswer
 
     public ConnectionPage? Connections { get; init; }
 
-    /// <summary>Whether the connection existed.</summary>
+    /// <summary>Whether the connection or the channel existed.</summary>
     public bool? Closed { get; init; }
 
     public ChangeVerdict? Change { get; init; }

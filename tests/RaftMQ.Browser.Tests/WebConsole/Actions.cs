@@ -113,15 +113,19 @@ public sealed class Actions(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
-    public async Task A_connection_of_another_node_is_closed()
+    public async Task A_channel_and_a_connection_of_another_node_are_closed()
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await using IConnection client = await cluster.ConnectAsync("noisy", node: 3, user: "shop");
         await client.CreateChannelAsync();
+        IChannel second = await client.CreateChannelAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "connections");
 
         await Expect(tab.Row("noisy")).ToContainTextAsync("node 3");
-        await tab.ActAsync("Close noisy", "Closed");
+        await tab.ActAsync("Close channel of noisy", "Closed the channel", ("Channel", "2"));
+        await Eventually.TrueAsync(() => !second.IsOpen, () => "the channel is still open");
+        client.IsOpen.ShouldBeTrue();
+        await tab.ActAsync("Close noisy", "Closed the connection");
 
         await Eventually.TrueAsync(() => !client.IsOpen, () => "the connection is still open");
         await Expect(tab.Row("noisy")).ToHaveCountAsync(0);

@@ -11,7 +11,7 @@ namespace RaftMQ.Server.Tests.Http;
 public sealed class PeerFormat
 {
     private const string Question = """
-        {"facts":true,"connections":{"text":"bill","limit":100},"close":{"id":"1-5-0","reason":"enough"},
+        {"facts":true,"connections":{"text":"bill","limit":100},"close":{"id":"1-5-0","reason":"enough","channel":2},
          "change":{"kind":"replace","node":4,"client":"d:1","peer":"d:2","replaces":3}}
         """;
 
@@ -40,7 +40,7 @@ public sealed class PeerFormat
         {
             Facts = true,
             Connections = new ConnectionSearch("bill", 100),
-            Close = new ConnectionClose("1-5-0", "enough"),
+            Close = new ConnectionClose("1-5-0", "enough", 2),
             Change = new ForwardedChange("replace", 4, "d:1", "d:2", 3),
         });
     }

@@ -142,6 +142,7 @@ internal static class ExpectedAccess
             PUT /api/policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
             DELETE /api/policies/{vhost}/{policy}
             DELETE /v1/connections/{connection}
+            DELETE /v1/connections/{connection}/channels/{channel}
             DELETE /api/connections/{connection}
             """),
         (Admins, """

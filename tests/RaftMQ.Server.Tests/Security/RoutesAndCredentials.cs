@@ -21,7 +21,7 @@ public sealed partial class RoutesAndCredentials
     [
         "GET /api/nodes/{node}", "GET /api/connections/{connection}", "GET /api/connections/{connection}/channels",
         "DELETE /api/connections/{connection}", "DELETE /v1/vhosts/{vhost}", "DELETE /api/vhosts/{vhost}", "PUT /v1/users/{user}",
-        "DELETE /v1/connections/{connection}",
+        "DELETE /v1/connections/{connection}", "DELETE /v1/connections/{connection}/channels/{channel}",
     ];
 
     private readonly Dictionary<string, string> _tokens = [];
@@ -40,6 +40,7 @@ public sealed partial class RoutesAndCredentials
         ["user"] = "somebody",
         ["node"] = "2",
         ["connection"] = "none",
+        ["channel"] = "1",
         ["count"] = "1",
         ["unit"] = "days",
     };

@@ -49,14 +49,20 @@ internal static class ConnectionCommand
     {
         var id = new Argument<string>("ID") { Description = "Id of the connection, from raftmq connection list." };
         var reason = new Option<string>("--reason") { Description = "What the client is told.", HelpName = "TEXT" };
+        var channel = new Option<ushort?>("--channel")
+        {
+            Description = "Close only this channel. The connection and its exclusive queues stay.",
+            HelpName = "NUMBER",
+        };
         var command = new CommandWithExample(
             "close", "Close a connection. The messages that it holds return, and its exclusive queues are deleted.",
-            "raftmq connection close 2-17-1798001703800") { id, reason };
+            "raftmq connection close 2-17-1798001703800") { id, channel, reason };
         return command.Runs(
             async call =>
             {
                 string query = call.Get(reason) is { } text ? $"?reason={Uri.EscapeDataString(text)}" : "";
-                string path = $"connections/{ApiCommand.SegmentOf(call.Get(id))}{query}";
+                string part = call.Get(channel) is { } number ? $"/channels/{number}" : "";
+                string path = $"connections/{ApiCommand.SegmentOf(call.Get(id))}{part}{query}";
                 call.Print(await call.SendAsync(HttpMethod.Delete, path), "closed");
             },
             inVirtualHost: false);

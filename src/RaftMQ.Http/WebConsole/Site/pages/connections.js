@@ -45,7 +45,24 @@ const close = connection => ({
     done: () => 'Closed the connection.',
 });
 
-const buttonsOf = each => html`<${ActionButton} kind="quiet risky" of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
+const closeChannel = connection => ({
+    title: `Close a channel of ${nameOf(connection)}`,
+    verb: 'Close channel',
+    loss: 'The consumers of the channel end, and messages that it holds return to their queues. The connection stays. '
+        + 'Most clients do not open the channel again.',
+    fields: [{
+        id: 'channel', label: 'Channel', kind: 'number', value: connection.channels[0], isRequired: true,
+        hint: `Open: ${listOf(connection.channels)}`,
+    }],
+    request: ({ channel = 0 }) => ({ method: 'DELETE', path: path`/v1/connections/${connection.id}/channels/${channel}` }),
+    command: ({ channel = 0 }) => raftmq('connection close', [connection.id], { channel }),
+    done: () => 'Closed the channel.',
+});
+
+const buttonsOf = each => html`
+    ${each.channelCount > 0 && html`
+        <${ActionButton} kind="quiet risky" of="of ${nameOf(each)}" action=${() => closeChannel(each)}>Close channel<//>`}
+    <${ActionButton} kind="quiet risky" of=${nameOf(each)} action=${() => close(each)}>Close<//>`;
 
 export function ConnectionsPage() {
     const { search, offset, limit } = useListParameters();
