@@ -47,6 +47,7 @@ internal sealed class CourseEndpoints(HttpService service)
     /// </summary>
     private async Task PopMessageAsync(HttpContext context)
     {
+        OtherSites.RequireKnownSender(context.Request.Headers);
         string topic = ExactPaths.NameOf(context, "topic");
         byte[] key = RequestKey.Read(context.Request);
         bool hasKey = key.Length > 0;

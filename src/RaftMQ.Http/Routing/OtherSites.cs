@@ -15,6 +15,24 @@ internal static class OtherSites
         IsForeign(context.Request.Headers) ? throw new ProblemException(new Problem(Reason.CrossSite)) : next(context);
 
     /// <summary>
+    /// Protects a GET that changes something. Without TLS, a browser does not say which site has
+    /// sent a GET. It may also add a password that it remembers, so a login proves nothing.
+    /// </summary>
+    /// <exception cref="ProblemException">Another site may have sent the request.</exception>
+    public static void RequireKnownSender(IHeaderDictionary headers)
+    {
+        // A page can hide Referer and change Accept, but not the user agent. Every browser has
+        // "Gecko" in it. PowerShell and other programs have only "Mozilla".
+        if (headers.UserAgent.ToString().Contains("Gecko", StringComparison.Ordinal) && !headers.ContainsKey("Sec-Fetch-Site"))
+        {
+            throw new ProblemException(new Problem(Reason.CrossSite, "without TLS, a browser does not name the site")
+            {
+                Advice = "send the request from a program, or use TLS or localhost",
+            });
+        }
+    }
+
+    /// <summary>
     /// Browsers send <c>Sec-Fetch-Site</c> only over TLS and to localhost. Elsewhere they send
     /// <c>Origin</c>, with every method but GET and HEAD.
     /// </summary>

@@ -6,6 +6,9 @@ namespace RaftMQ.Server.Tests.Http;
 /// <summary>How a node serves the web console. RaftMQ.Browser.Tests uses it.</summary>
 public sealed partial class ConsoleFiles
 {
+    private const string Chrome =
+        "User-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36";
+
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Theory]
@@ -68,6 +71,31 @@ public sealed partial class ConsoleFiles
         using HttpResponseMessage answer = await browser.PutAsync("/v1/queues/jobs", null, Cancelled);
 
         ((int)answer.StatusCode).ShouldBe(status);
+    }
+
+    [Theory]
+    [InlineData(403, Chrome)]
+    [InlineData(403, Chrome, "Authorization: Basic Z3Vlc3Q6Z3Vlc3Q=")]
+    [InlineData(403, "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0")]
+    [InlineData(200, Chrome, "Sec-Fetch-Site: none")]
+    [InlineData(200, "User-Agent: Mozilla/5.0 (Windows NT 10.0; Microsoft Windows 10.0.22631; en-US) PowerShell/7.4.1")]
+    [InlineData(200, "User-Agent: curl/8.14.1")]
+    public async Task A_browser_that_does_not_name_the_site_cannot_remove_a_message(int status, params string[] headers)
+    {
+        await using Service service = await Service.StartAsync();
+        await service.PutTopic("""{"topic":"jobs"}""");
+        await service.PutMessage("""{"topic":"jobs","message":"one"}""");
+        using var browser = new HttpClient { BaseAddress = new Uri($"http://{service.Address}") };
+        foreach (string[] header in headers.Select(line => line.Split(": ")))
+        {
+            browser.DefaultRequestHeaders.Add(header[0], header[1]);
+        }
+
+        using HttpResponseMessage answer = await browser.GetAsync("/message/jobs", Cancelled);
+        using HttpResponseMessage list = await browser.GetAsync("/topic", Cancelled);
+
+        ((int)answer.StatusCode, (int)list.StatusCode).ShouldBe((status, 200));
+        (await service.Get("/v1/queues/jobs")).Json.GetProperty("ready").GetInt32().ShouldBe(status == 200 ? 0 : 1);
     }
 
     [GeneratedRegex("(?:href|src)=\"([^\"]+)\"")]
