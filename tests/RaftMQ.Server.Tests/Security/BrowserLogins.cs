@@ -72,6 +72,26 @@ public sealed class BrowserLogins
         }
     }
 
+    [Fact]
+    public async Task A_user_gets_twenty_tokens_in_a_minute_and_further_requests_write_nothing()
+    {
+        await using SecuredService node = await StartAsync();
+        for (int i = 0; i < 20; i++)
+        {
+            await LogInAsync(node, "anna");
+        }
+
+        node.Clock.Passed = TimeSpan.FromSeconds(45);
+        (string tokens, int lines) = ((await node.As("admin").Get("/v1/tokens")).Body, node.Audit.Count);
+        Reply refused = await node.As("anna").Post("/v1/login");
+
+        (refused.Status, refused.Reason, refused.Header("Retry-After")).ShouldBe((429, "overloaded", "15"));
+        ((await node.As("admin").Get("/v1/tokens")).Body, node.Audit.Count).ShouldBe((tokens, lines));
+        (await node.As("admin").Post("/v1/login")).Status.ShouldBe(200);
+        node.Clock.Passed = TimeSpan.FromSeconds(60);
+        (await node.As("anna").Post("/v1/login")).Status.ShouldBe(200);
+    }
+
     private static async Task<SecuredService> StartAsync()
     {
         SecuredService node = await SecuredService.StartAsync();
