@@ -8,7 +8,23 @@ namespace RaftMQ.Broker;
 public static class QueueNames
 {
     /// <summary>Why a name is not allowed, or null.</summary>
-    public static Problem? Check(string name)
+    public static Problem? Check(string name) => Check(name, allowsSlashes: false);
+
+    /// <summary>
+    /// As <see cref="Check(string)"/>, for a request that does not create the queue or exchange.
+    /// AMQP can create names with slashes.
+    /// </summary>
+    public static Problem? CheckExisting(string name) => Check(name, allowsSlashes: true);
+
+    /// <summary>The problem of a name that is not allowed.</summary>
+    /// <param name="what">What is wrong with it.</param>
+    public static Problem Refused(string what) => new(Reason.BadQueueName, what)
+    {
+        Advice = $"a name has 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters and slashes, "
+            + "and is not . or ..",
+    };
+
+    private static Problem? Check(string name, bool allowsSlashes)
     {
         if (name.Length == 0)
         {
@@ -24,7 +40,7 @@ public static class QueueNames
 
         foreach (char character in name)
         {
-            if (character is '/' or '\\')
+            if (!allowsSlashes && character is '/' or '\\')
             {
                 return Refused($"it holds a slash, {character}");
             }
@@ -38,12 +54,4 @@ public static class QueueNames
         int bytes = Encoding.UTF8.GetByteCount(name);
         return bytes <= QueueName.MaxBytes ? null : Refused($"it has {bytes} bytes");
     }
-
-    /// <summary>The problem of a name that is not allowed.</summary>
-    /// <param name="what">What is wrong with it.</param>
-    public static Problem Refused(string what) => new(Reason.BadQueueName, what)
-    {
-        Advice = $"a name has 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters and slashes, "
-            + "and is not . or ..",
-    };
 }

@@ -24,7 +24,7 @@ internal sealed class BindingEndpoints(HttpService service)
     {
         routes.MapRead("/v1/exchanges/{exchange}/bindings", context =>
         {
-            string exchange = ExactPaths.NameOf(context, "exchange");
+            string exchange = ExactPaths.ExistingNameOf(context, "exchange");
             var name = Utf8Text.Of(exchange);
             uint host = VirtualHost.NumberOf(context);
             return ListAsync(
@@ -35,7 +35,7 @@ internal sealed class BindingEndpoints(HttpService service)
         });
         routes.MapRead("/v1/queues/{queue}/bindings", context =>
         {
-            string queue = ExactPaths.NameOf(context, "queue");
+            string queue = ExactPaths.ExistingNameOf(context, "queue");
             var name = VirtualHost.QueueOf(context, queue);
             return ListAsync(
                 context,
@@ -83,7 +83,7 @@ internal sealed class BindingEndpoints(HttpService service)
 
     private async Task AddAsync(HttpContext context)
     {
-        string exchange = ExactPaths.NameOf(context, "exchange");
+        string exchange = ExactPaths.ExistingNameOf(context, "exchange");
         QueryFields.Read(context.Request);
         JsonFields fields = await service.ReadJsonAsync(context.Request, BindingFields.Example, BindingFields.Names);
         Bind bind = BindingFields.Read(fields, VirtualHost.NumberOf(context), exchange);

@@ -21,7 +21,7 @@ internal sealed class ConsumerListEndpoint(HttpService service)
 
     private async Task GetAsync(HttpContext context)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         int limit = (int)(QueryFields.Read(context.Request, "limit").Number("limit", 1, MostLimit) ?? UsualLimit);
         QueueName name = VirtualHost.QueueOf(context, queue);
         ReadResult<Found?> result = await service.Queues.ReadAsync(queues => Find(queues, name, limit), context.RequestAborted);

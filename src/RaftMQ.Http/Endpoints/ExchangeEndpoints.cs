@@ -78,7 +78,7 @@ internal sealed class ExchangeEndpoints(HttpService service)
 
     private async Task GetAsync(HttpContext context)
     {
-        string exchange = ExactPaths.NameOf(context, "exchange");
+        string exchange = ExactPaths.ExistingNameOf(context, "exchange");
         QueryFields.Read(context.Request);
         var name = Utf8Text.Of(exchange);
         uint host = VirtualHost.NumberOf(context);
@@ -103,7 +103,7 @@ internal sealed class ExchangeEndpoints(HttpService service)
     /// <summary>Deletes the exchange with its bindings.</summary>
     private async Task DeleteAsync(HttpContext context)
     {
-        string exchange = ExactPaths.NameOf(context, "exchange");
+        string exchange = ExactPaths.ExistingNameOf(context, "exchange");
         var delete = new DeleteExchange(VirtualHost.NumberOf(context), Utf8Text.Of(exchange))
         {
             IfUnused = QueryFields.Read(context.Request, "ifUnused").Flag("ifUnused"),

@@ -72,7 +72,7 @@ internal sealed class OverviewEndpoints(HttpService service)
             await caller.RequireVirtualHostAsync(host, context.RequestAborted);
         }
 
-        return QueueNames.Check(queue) is { } problem ? throw new ProblemException(problem) : QueueName.Of(queue, host);
+        return QueueNames.CheckExisting(queue) is { } problem ? throw new ProblemException(problem) : QueueName.Of(queue, host);
     }
 
     private void Open(string user, int mostStreams)

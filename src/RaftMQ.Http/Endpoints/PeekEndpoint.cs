@@ -36,7 +36,7 @@ internal sealed class PeekEndpoint(HttpService service)
 
     private async Task GetAsync(HttpContext context)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         var query = QueryFields.Read(context.Request, "state", "limit", "maxBodyBytes");
         MessageState state = Enum.Parse<MessageState>(query.Word("state", _states) ?? _states[0], ignoreCase: true);
         int limit = (int)(query.Number("limit", 1, MostMessages) ?? DefaultMessages);

@@ -29,9 +29,11 @@ internal sealed class PublishEndpoint(HttpService service)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost("/v1/queues/{queue}/messages", context =>
-            PublishAsync(context, new(VirtualHost.NumberOf(context), ExactPaths.NameOf(context, "queue"), isExchange: false)));
+            PublishAsync(context, new(
+                VirtualHost.NumberOf(context), ExactPaths.ExistingNameOf(context, "queue"), isExchange: false)));
         routes.MapPost("/v1/exchanges/{exchange}/messages", context =>
-            PublishAsync(context, new(VirtualHost.NumberOf(context), ExactPaths.NameOf(context, "exchange"), isExchange: true)));
+            PublishAsync(context, new(
+                VirtualHost.NumberOf(context), ExactPaths.ExistingNameOf(context, "exchange"), isExchange: true)));
     }
 
     private async Task PublishAsync(HttpContext context, PublishTarget target)

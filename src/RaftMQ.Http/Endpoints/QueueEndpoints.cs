@@ -53,7 +53,7 @@ internal sealed class QueueEndpoints(HttpService service)
     /// <summary>Changes the settings that the body has.</summary>
     private async Task PatchAsync(HttpContext context)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         QueryFields.Read(context.Request);
         JsonFields fields = await service.ReadJsonAsync(context.Request, QueueFields.Example, QueueFields.Names);
         if (!QueueFields.Names.Any(fields.Has))
@@ -75,7 +75,7 @@ internal sealed class QueueEndpoints(HttpService service)
     /// <summary>Shows settings and counts.</summary>
     private async Task GetAsync(HttpContext context)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         QueryFields.Read(context.Request);
         var name = VirtualHost.QueueOf(context, queue);
         ReadResult<QueueInfo?> result = await service.Queues.ReadAsync(queues => queues.FindQueue(name), context.RequestAborted);
@@ -98,7 +98,7 @@ internal sealed class QueueEndpoints(HttpService service)
     /// <summary>Deletes the queue with its messages.</summary>
     private async Task DeleteAsync(HttpContext context)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         var query = QueryFields.Read(context.Request, "ifEmpty", "ifUnused");
         var delete = new DeleteQueue(VirtualHost.QueueOf(context, queue))
         {
@@ -139,7 +139,7 @@ internal sealed class QueueEndpoints(HttpService service)
     /// <param name="next">Makes the next request from the last result.</param>
     private async Task TreatAllAsync(HttpContext context, Func<QueueName, RequestResult, IOperation> next)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         byte[] key = RequestKey.Read(context.Request);
         var name = VirtualHost.QueueOf(context, queue);
         OperationResult result = default;

@@ -37,7 +37,7 @@ internal sealed class ReceiveEndpoint(HttpService service)
 
     private async Task ReceiveAsync(HttpContext context)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         bool isRaw = QueryFields.Read(context.Request, "raw").Flag("raw");
         JsonFields fields = await service.ReadJsonAsync(context.Request, Example, _fields);
         bool accepts = fields.Flag("autoAccept");

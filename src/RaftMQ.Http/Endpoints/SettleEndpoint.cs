@@ -22,7 +22,7 @@ internal sealed class SettleEndpoint(HttpService service)
 
     private async Task SettleAsync(HttpContext context)
     {
-        string queue = ExactPaths.NameOf(context, "queue");
+        string queue = ExactPaths.ExistingNameOf(context, "queue");
         QueryFields.Read(context.Request);
         JsonFields fields = await service.ReadJsonAsync(context.Request, Example, SettleFields.Names);
         SettleOutcome outcome = SettleFields.ReadOutcome(fields);

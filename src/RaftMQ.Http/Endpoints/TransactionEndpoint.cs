@@ -116,7 +116,7 @@ internal sealed class TransactionEndpoint(HttpService service)
             });
         }
 
-        if (QueueNames.Check(name) is { } problem)
+        if (QueueNames.CheckExisting(name) is { } problem)
         {
             throw new ProblemException(problem with { Field = field });
         }

@@ -96,7 +96,7 @@ internal sealed class AccessCheck(HttpService service)
 
         if (requirement.ReadsQueue)
         {
-            string queue = ExactPaths.NameOf(context, "queue");
+            string queue = ExactPaths.ExistingNameOf(context, "queue");
             await caller.RequireReadAsync(VirtualHost.QueueOf(context, queue), context.RequestAborted);
         }
 

@@ -46,6 +46,17 @@ internal static partial class ExactPaths
         return QueueNames.Check(name) is { } problem ? throw new ProblemException(problem) : name;
     }
 
+    /// <summary>
+    /// As <see cref="NameOf"/>, for a queue or exchange that the request does not create. The route
+    /// is chosen before the name is decoded, so a slash in it cannot lead to another route.
+    /// </summary>
+    /// <exception cref="ProblemException">The name is not allowed.</exception>
+    public static string ExistingNameOf(HttpContext context, string parameter)
+    {
+        string name = TextOf(context, parameter);
+        return QueueNames.CheckExisting(name) is { } problem ? throw new ProblemException(problem) : name;
+    }
+
     /// <summary>As <see cref="NameOf"/>, for a text that may also have slashes.</summary>
     /// <exception cref="ProblemException">It is not percent-encoded UTF-8.</exception>
     public static string TextOf(HttpContext context, string parameter)

@@ -148,8 +148,8 @@ internal static class BadRequestTable
             Pop("256 letters in the path", new string('a', 256), "256 bytes"),
             Pop("two encoded dots", "%2E%2E", ".."),
             new(
-                "an encoded slash in the path of a queue",
-                RawRequest.Bytes("GET /v1/queues/a%2Fb", []),
+                "an encoded slash in the path of a new queue",
+                RawRequest.Bytes("PUT /v1/queues/a%2Fb", []),
                 Reason.BadQueueName,
                 "slash"),
             new("no queue in the path", RawRequest.Bytes("GET /v1/queues/", []), Reason.BadQueueName, "empty"),

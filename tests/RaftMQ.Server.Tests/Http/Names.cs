@@ -50,6 +50,37 @@ public sealed class Names
         popped.RootElement.GetProperty("message").GetString().ShouldBe(name);
     }
 
+    [Theory]
+    [InlineData("a/b")]
+    [InlineData("a\\b")]
+    [InlineData("a/purge")]
+    [InlineData("b/../a")]
+    public async Task A_name_with_a_slash_cannot_be_created_but_can_be_used_if_it_exists(string name)
+    {
+        await using Service service = await Service.StartAsync();
+        string encoded = Uri.EscapeDataString(name);
+        (string queue, string exchange) = ($"/v1/queues/{encoded}", $"/v1/exchanges/{encoded}");
+        await service.Put("/v1/queues/a");
+        (await service.Put(queue)).Reason.ShouldBe("bad-queue-name");
+        (await service.Put(exchange, """{"type":"fanout"}""")).Reason.ShouldBe("bad-queue-name");
+        (await service.Get(queue)).Reason.ShouldBe("no-such-queue");
+        service.Login = "guest:guest";
+        (await service.Put($"/api/queues/%2F/{encoded}", """{"durable":true}""")).Status.ShouldBe(201);
+        (await service.Put($"/api/exchanges/%2F/{encoded}", """{"type":"fanout"}""")).Status.ShouldBe(201);
+
+        (await service.Post($"{exchange}/bindings", JsonSerializer.Serialize(new { queue = name }))).Status.ShouldBe(201);
+        await service.Post($"{exchange}/messages", """{"body":"one"}""");
+        await service.Post($"{queue}/messages", """{"body":"two"}""");
+        foreach (string part in (string[])["", "/messages", "/consumers", "/bindings"])
+        {
+            (await service.Get(queue + part)).Status.ShouldBe(200, part);
+        }
+
+        (await service.Delete(queue)).Body.ShouldBe("""{"messages":2}""");
+        (await service.Delete(exchange)).Status.ShouldBe(200);
+        (await service.Get("/v1/queues/a")).Status.ShouldBe(200);
+    }
+
     [Fact]
     public async Task A_plus_sign_in_a_path_is_a_plus_sign()
     {

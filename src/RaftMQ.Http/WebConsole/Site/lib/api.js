@@ -1,4 +1,5 @@
 // Requests to the public HTTP API of this node. A request is `{method, path, body, key}`.
+// With `keepalive` it is still sent when the tab closes.
 import { queryOf, route } from './route.js';
 import { Store } from './store.js';
 
@@ -25,8 +26,9 @@ export class ApiError extends Error {
 
 /** A template tag for paths. It encodes the names in them. */
 export function path(parts, ...names) {
-    // The browser would resolve these, and send the request to another route.
-    const encode = name => (name === '.' || name === '..' ? `${name}%2F` : encodeURIComponent(String(name).toWellFormed()));
+    // The browser would resolve these, and send the request to another route. With a line feed
+    // the node refuses the name.
+    const encode = name => (name === '.' || name === '..' ? `${name}%0A` : encodeURIComponent(String(name).toWellFormed()));
     return String.raw(parts, ...names.map(encode));
 }
 
@@ -37,7 +39,7 @@ export function inHost(target, parameters = {}) {
 }
 
 /** Sends a request, and returns the response if it has succeeded. */
-export async function open({ method = 'GET', path: target, body, key }, signal) {
+export async function open({ method = 'GET', path: target, body, key, keepalive }, signal) {
     const { header } = credentials.value;
     const headers = {
         ...(header && { Authorization: header }),
@@ -46,8 +48,8 @@ export async function open({ method = 'GET', path: target, body, key }, signal) 
     };
 
     // With 'omit', the browser does not show its own dialog for a password.
-    const options = { method, headers, body: body && JSON.stringify(body), signal, credentials: 'omit', cache: 'no-store' };
-    const response = await fetch(target, options).catch(noAnswer);
+    const options = { method, headers, signal, keepalive, credentials: 'omit', cache: 'no-store' };
+    const response = await fetch(target, { ...options, body: body && JSON.stringify(body) }).catch(noAnswer);
     if (response.ok) {
         return response;
     }
