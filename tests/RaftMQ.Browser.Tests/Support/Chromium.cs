@@ -50,7 +50,9 @@ public sealed class Chromium : IAsyncDisposable
         return await _playwright.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
         {
             ExecutablePath = Find(Environment.GetEnvironmentVariable(Variable), Environment.GetEnvironmentVariable("PATH")),
-            Args = ["--disable-gpu", "--disable-quic"],
+
+            // With such a name, the browser does not trust a node as it trusts localhost.
+            Args = ["--disable-gpu", "--disable-quic", "--host-resolver-rules=MAP *-host 127.0.0.1"],
         });
     }
 }

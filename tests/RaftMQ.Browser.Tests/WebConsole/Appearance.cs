@@ -37,12 +37,14 @@ internal static class Appearance
         await Expect(tab.Page.Locator(".loading")).ToHaveCountAsync(0);
     }
 
+    /// <summary>All pages. The overview is last, so that its charts have a history.</summary>
+    public static string[] Pages(string queue) =>
+        ["queues", $"queues/{queue}", "exchanges", "connections", "cluster", "limits", "users", "overview"];
+
     /// <summary>Looks at each page.</summary>
     public static async Task AllPagesShouldLookRightAsync(this Tab tab, string cluster, string queue, bool withAxe)
     {
-        // The overview is the last, so that its charts have some history.
-        foreach (string page in (string[])
-            ["queues", $"queues/{queue}", "exchanges", "connections", "cluster", "limits", "users", "overview"])
+        foreach (string page in Pages(queue))
         {
             await tab.LoadAsync(page);
             await tab.ShouldLookRightAsync($"{cluster}-{(page.Contains('/') ? "queue" : page)}", withAxe || page == "overview");

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftMQ.Cluster.Tests;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -59,12 +60,19 @@ public sealed class Failures(Chromium chromium) : IDisposable
 
         await Expect(tab.Banner()).ToContainTextAsync("knows no leader");
         await Expect(tab.Page.Locator(".problems .critical").First).ToBeVisibleAsync();
-        await tab.ShouldLookRightAsync("broken-overview");
-        await tab.LoadAsync("queues");
-        await Expect(tab.Page.Locator(".card .note.critical")).ToContainTextAsync("leader");
+        foreach (string page in Appearance.Pages("none"))
+        {
+            await tab.LoadAsync(page);
+            await Expect(tab.Banner()).ToContainTextAsync("knows no leader");
+            ILocator explained = tab.Page.Locator("main .note.critical", new() { HasText = "leader" });
+            bool needsLeader = page is not ("connections" or "cluster" or "overview");
+            await Expect((needsLeader ? explained : tab.Page.Locator(".card :is(tbody, .note)")).First).ToBeVisibleAsync();
+            await tab.ShouldLookRightAsync($"broken-{(page.Contains('/') ? "queue" : page)}", withAxe: page == "overview");
+        }
 
-        // Each of these pages waits five seconds for a leader.
-        await (Tab.SavesScreenshots ? tab.AllPagesShouldLookRightAsync("broken", "none", withAxe: false) : Task.CompletedTask);
+        // With a leader, the page exchanges the password for a token.
+        _cluster.Start(2);
+        await Eventually.TrueAsync(() => tab.Page.EvaluateAsync<bool>("sessionStorage.length > 0"), () => "there is no token");
     }
 
     [BrowserFact]

@@ -120,6 +120,21 @@ public sealed class Logins(Chromium chromium, SharedCluster shared)
         await Expect(tab.Button("Ready 2")).ToBeVisibleAsync();
     }
 
+    [BrowserFact]
+    public async Task An_image_of_another_site_cannot_remove_a_message_without_TLS()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenAsync();
+        await tab.Page.GotoAsync($"{cluster.Url(2).Replace("127.0.0.1", "other-host")}/healthz/live");
+
+        await tab.Page.EvaluateAsync(
+            "src => new Promise(onerror => Object.assign(new Image(), { onerror, referrerPolicy: 'no-referrer', src }))"
+                + ".then(() => 0)",
+            $"{cluster.Url(1).Replace("127.0.0.1", "node-host")}/message/mails");
+
+        (await cluster.NumberAsync("/v1/queues/mails", "ready")).ShouldBe(2);
+    }
+
     private static Task<string[]> StoredAsync(Tab tab) =>
         tab.Page.EvaluateAsync<string[]>("[...Object.values(sessionStorage), ...Object.values(localStorage)]");
 }

@@ -150,6 +150,7 @@ public sealed class Pages(Chromium chromium, SharedCluster shared)
         await keys.PressAsync("Enter");
         await keys.TypeAsync("typed\n");
         await PressAsync(tab.Button("Delete"));
+        await Expect(tab.Dialog()).ToContainTextAsync("0 messages");
         await keys.TypeAsync("typed\n");
 
         await Expect(tab.Page.Locator(".notice")).ToHaveTextAsync("Deleted typed.");

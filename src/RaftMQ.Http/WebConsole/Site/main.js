@@ -17,8 +17,8 @@ import { UsersPage } from './pages/users.js';
 // `role` only hides a page. The node checks each request.
 const pages = [
     { id: 'overview', title: 'Overview', view: OverviewPage },
-    { id: 'queues', title: 'Queues', view: QueuesPage, detail: QueuePage },
-    { id: 'exchanges', title: 'Exchanges', view: ExchangesPage },
+    { id: 'queues', title: 'Queues', view: QueuesPage, detail: QueuePage, isInHost: true },
+    { id: 'exchanges', title: 'Exchanges', view: ExchangesPage, isInHost: true },
     { id: 'connections', title: 'Connections', view: ConnectionsPage, role: 'monitor' },
     { id: 'cluster', title: 'Cluster', view: ClusterPage, role: 'monitor' },
     { id: 'limits', title: 'Limits', view: LimitsPage },

@@ -1,3 +1,4 @@
+import { conditionOf } from '../components/routing-picture.js';
 import { inHost, path } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
@@ -67,10 +68,13 @@ export const bind = known => ({
     done: ({ created }) => (created ? 'Bound.' : 'This binding exists already.'),
 });
 
-export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers }) => ({
+export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, match }) => ({
     title: 'Remove a binding',
     verb: 'Unbind',
-    loss: `${queue ?? toExchange} will no longer get these messages from ${exchange}.`,
+    reads: inHost(path`/v1/exchanges/${exchange}`),
+    loss: (_, now) => `${queue ?? toExchange} will no longer get messages from ${exchange} through the binding with `
+        + `the routing key "${routingKey}"${headers ? ` and ${conditionOf({ headers, match }) ?? 'no headers'}` : ''}.`
+        + (now?.autoDelete ? ` If it is the last binding of ${exchange}, this exchange will be deleted, too.` : ''),
     takesKey: true,
     request: () => ({ method: 'DELETE', path: inHost(path`/v1/bindings/${id}`) }),
     command: () => !headers && raftmq('bind', [exchange, queue ?? toExchange],

@@ -1,9 +1,11 @@
 import { Message } from '../components/message.js';
 import { inHost, path, send } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
-import { count } from '../lib/format.js';
+import { clock, count } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { refresh } from '../lib/resource.js';
+
+const HOLD_MS = 60_000;
 
 const OUTCOMES = {
     release: ['Put it back', 'The message is ready again.'],
@@ -56,28 +58,34 @@ export const publishToExchange = exchange => ({
     done: ({ messages }) => `Published to ${count(messages[0].queues, 'queue')}.`,
 });
 
-export const receiveOne = queue => ({
-    title: `Receive from ${queue}`,
-    verb: 'Receive',
-    text: 'You hold the next ready message for a minute, and no consumer gets it. Then you decide what becomes of it.',
-    takesKey: true,
-    request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/receive`), body: { visibilityTimeoutMs: 60_000 } }),
-    done: ({ messages: [message] }) => (message ? settle(queue, message) : 'No message is ready.'),
-});
+export function receiveOne(queue) {
+    // The answer may come when the page shows another virtual host.
+    const [source, target] = [path`/v1/queues/${queue}/receive`, path`/v1/queues/${queue}/settle`].map(each => inHost(each));
+    return {
+        title: `Receive from ${queue}`,
+        verb: 'Receive',
+        text: 'You hold the next ready message for a minute, and no consumer gets it. Then you decide what becomes of it. '
+            + 'If you need longer, a failure is counted.',
+        takesKey: true,
+        request: () => ({ method: 'POST', path: source, body: { visibilityTimeoutMs: HOLD_MS } }),
+        done: ({ messages: [message] }) => (message ? settle(target, message) : 'No message is ready.'),
+    };
+}
 
-function settle(queue, message) {
-    const target = inHost(path`/v1/queues/${queue}/settle`);
+function settle(target, message) {
     const request = ({ outcome }) => ({ method: 'POST', path: target, body: { outcome, receipts: [message.receipt] } });
     const options = Object.fromEntries(Object.entries(OUTCOMES).map(([outcome, [title]]) => [outcome, title]));
+    const hint = `Cancel, or leaving the page, puts it back. Decide before ${clock(Date.now() + HOLD_MS)}. Then a failure `
+        + 'is counted, and the message returns, is parked or becomes a dead letter.';
     return {
         title: 'You hold this message',
         verb: 'Settle',
         text: html`<${Message} message=${message} />`,
-        fields: [{ id: 'outcome', label: 'What becomes of it', options, isWide: true, hint: 'Cancel puts it back, too.' }],
+        fields: [{ id: 'outcome', label: 'What becomes of it', options, isWide: true, hint }],
         request,
         done: (_, { outcome }) => OUTCOMES[outcome][1],
 
         // If this fails, the message returns when its minute is over.
-        cancel: () => send(request({ outcome: 'release' })).then(refresh, refresh),
+        cancel: () => send({ ...request({ outcome: 'release' }), keepalive: true }).then(refresh, refresh),
     };
 }

@@ -58,3 +58,22 @@ export function changedSettings(values, current = {}) {
 
     return changed;
 }
+
+/** What these changes of the settings can destroy, or an empty text. */
+export function lossOfChange(old, changes) {
+    const next = { ...old, ...changes };
+    const isLower = id => (next[id] ?? Infinity) < (old[id] ?? Infinity);
+    const drops = id => next.overflow === 'drop-oldest' && next[id] != null && (isLower(id) || old.overflow !== next.overflow);
+    const hasTarget = settings => Boolean(settings.deadLetterQueue || settings.deadLetterExchange != null);
+    const keepsExpired = hasTarget(DEAD_LETTERS.some(id => id in changes) ? changes : old);
+    const expires = next.timeToLiveMs != null && (isLower('timeToLiveMs') || (hasTarget(old) && !keepsExpired));
+    const isUnusedSooner = next.expiresUnusedMs > 0 && (old.expiresUnusedMs === 0 || isLower('expiresUnusedMs'));
+    return [
+        expires && `Messages that wait longer than ${duration(next.timeToLiveMs)} will `
+            + `${keepsExpired ? 'become dead letters' : 'be lost'}, also those that are waiting now.`,
+        drops('maxMessages') && `The oldest messages will be lost while more than ${number(next.maxMessages)} are waiting.`,
+        drops('maxBytes') && `The oldest messages will be lost while more than ${bytes(next.maxBytes)} are waiting.`,
+        isUnusedSooner && `The queue and its messages will be lost if it is unused for ${duration(next.expiresUnusedMs)}.`,
+        changes.autoDelete && 'The queue and its messages will be lost when its last consumer has gone.',
+    ].filter(Boolean).join(' ');
+}

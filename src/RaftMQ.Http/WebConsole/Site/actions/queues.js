@@ -2,8 +2,11 @@ import { inHost, path } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { link } from '../lib/route.js';
-import { changedSettings, settingFields } from './queue-settings.js';
+import { changedSettings, lossOfChange, settingFields } from './queue-settings.js';
 
+const COUNTING = 'Counting the messages…';
+
+const messagesOf = ({ ready, held, delayed, parked }) => ready + held + delayed + parked;
 const queueCommand = (verb, name, options) => raftmq(`queue ${verb}`, [name], { ...options, ...hostOption() });
 
 export const createQueue = () => ({
@@ -23,7 +26,9 @@ export const createQueue = () => ({
 export const changeQueue = ({ queue, settings }) => ({
     title: `Change ${queue}`,
     verb: 'Save',
-    text: 'A time to live, or a limit that drops the oldest messages, can remove messages that are waiting now.',
+    reads: inHost(path`/v1/queues/${queue}`),
+    loss: (values, now) => lossOfChange(now?.settings ?? settings, changedSettings(values, settings)),
+    name: queue,
     fields: settingFields(settings),
     takesKey: true,
     request: values => ({ method: 'PATCH', path: inHost(path`/v1/queues/${queue}`), body: changedSettings(values, settings) }),
@@ -31,10 +36,12 @@ export const changeQueue = ({ queue, settings }) => ({
     done: () => `Changed ${queue}.`,
 });
 
-export const purgeQueue = ({ queue, ready, delayed }) => ({
+export const purgeQueue = queue => ({
     title: `Purge ${queue}`,
     verb: 'Purge',
-    loss: `All ready and delayed messages will be lost: ${count(ready + delayed, 'message')} now. Held and parked ones stay.`,
+    reads: inHost(path`/v1/queues/${queue}`),
+    loss: (_, now) => (!now ? COUNTING : 'All ready and delayed messages will be lost: '
+        + `${count(now.ready + now.delayed, 'message')} now. Held and parked ones stay.`),
     name: queue,
     takesKey: true,
     request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/purge`) }),
@@ -42,14 +49,17 @@ export const purgeQueue = ({ queue, ready, delayed }) => ({
     done: ({ messages }) => `Purged ${count(messages, 'message')}.`,
 });
 
-export const deleteQueue = ({ queue, ready, held, delayed, parked, consumers }) => ({
+export const deleteQueue = queue => ({
     title: `Delete ${queue}`,
     verb: 'Delete',
-    loss: `The queue, its bindings and its ${count(ready + held + delayed + parked, 'message')} will be lost.`
-        + (consumers > 0 ? ` Its ${count(consumers, 'consumer')} will be cancelled.` : ''),
+    reads: inHost(path`/v1/queues/${queue}`),
+    loss: (_, now) => (!now ? COUNTING : `The queue, its bindings and its ${count(messagesOf(now), 'message')} will be lost.`
+        + (now.consumers > 0 ? ` Its ${count(now.consumers, 'consumer')} will be cancelled.` : '')),
     name: queue,
     takesKey: true,
-    request: () => ({ method: 'DELETE', path: inHost(path`/v1/queues/${queue}`) }),
+
+    // A user who has read "0 messages" must not lose one that has come since.
+    request: (_, now) => ({ method: 'DELETE', path: inHost(path`/v1/queues/${queue}`, { ifEmpty: !now || !messagesOf(now) }) }),
     command: () => queueCommand('delete', queue),
     done() {
         location.assign(link('queues'));

@@ -2,39 +2,44 @@
 // dangerous change what is lost. An action has these properties:
 //   title, verb   the heading, and the text of the button
 //   text          what it does, or null
-//   loss          what is lost; makes it dangerous
-//   name          what the user must type to confirm it
+//   loss          what is lost; makes it dangerous. A text, or (values, now) => a text or null
+//   name          what the user must type to confirm a loss
+//   reads         a path. While the dialog is open it is read again and again, and `now` is the
+//                 answer. Without an answer the action cannot start
 //   fields        its inputs (fields.js)
-//   request       values => the request (api.js). The curl line is made from it
+//   request       (values, now) => the request (api.js). The curl line is made from it
 //   command       values => the line for raftmq, if there is one
 //   takesKey      whether the route accepts an Idempotency-Key
 //   done          (answer, values) => a text for the user, or the next action
 //   send          replaces the sending of the request
-//   cancel        is called if the user closes the dialog
-import { send } from '../lib/api.js';
+//   cancel        is called if the user closes the dialog or leaves the page
 import { curl } from '../lib/command.js';
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib/preact.js';
-import { refresh } from '../lib/resource.js';
-import { Store, useStore } from '../lib/store.js';
+import { useResource } from '../lib/resource.js';
+import { useStore } from '../lib/store.js';
+import { closeAction, current, useSubmission } from '../lib/submission.js';
 import { CommandLine } from './command-line.js';
 import { Fields, initialInputs, valuesOf } from './fields.js';
 import { Failure } from './parts.js';
 
 const NOTICE_MS = 6_000;
 
-const current = new Store({ action: null, notice: null });
-
-// A request is made for the virtual host that is shown, so no dialog may outlive its page.
-addEventListener('hashchange', () => current.update({ action: null }));
-
 /** A button that opens an action. `of` names its row for screen readers. */
-export const ActionButton = ({ action, kind = '', of, children }) => html`
-    <button class=${kind} aria-haspopup="dialog" onClick=${() => current.update({ action: action(), notice: null })}>
-        ${children}${of != null && html`<span class="unseen"> ${of}</span>`}
-    </button>`;
+export function ActionButton({ action, kind = '', of, children }) {
+    const button = useRef();
+    useLayoutEffect(() => {
+        const element = button.current;
+        return () => element === document.activeElement && focusPage();
+    }, []);
+    return html`
+        <button ref=${button} class=${kind} aria-haspopup="dialog"
+            onClick=${() => current.update({ action: action(), notice: null })}>
+            ${children}${of != null && html`<span class="unseen"> ${of}</span>`}
+        </button>`;
+}
 
-/** The open dialog, and the result of the last action. */
-export function Actions() {
+/** The open dialog, and the result of the last action. `vhost` is that of the page, if any. */
+export function Actions({ vhost }) {
     const { action, notice } = useStore(current);
     useEffect(() => () => current.update({ action: null, notice: null }), []);
     useEffect(() => {
@@ -42,48 +47,42 @@ export function Actions() {
         return () => clearTimeout(timer);
     }, [notice]);
     return html`
-        ${action && html`<${Dialog} key=${action} action=${action} />`}
+        ${action && html`<${Dialog} key=${action} action=${action} vhost=${vhost} />`}
         <div class="notice" role="status">${notice && html`<p>${notice}</p>`}</div>`;
 }
 
-function Dialog({ action }) {
-    const { title, verb, text, loss, name, fields = [] } = action;
-    const all = name ? [...fields, { id: 'confirmation', label: `Type ${name} to confirm`, isWide: true }] : fields;
-    const [inputs, setInputs] = useState(() => initialInputs(all));
+function Dialog({ action, vhost }) {
+    const { title, verb, text, reads, fields = [] } = action;
+    const [inputs, setInputs] = useState(() => ({ ...initialInputs(fields), confirmation: '' }));
     const values = valuesOf(fields, inputs);
-    const { isBusy, error, mayBeDone, submit } = useSubmission(action, values);
-    const mayRun = !isBusy && (!name || inputs.confirmation === name);
-    const dialog = useRef();
-    useLayoutEffect(() => {
-        const element = dialog.current;
-        element.showModal();
-
-        // Closing gives the focus back to the button that has opened it.
-        return () => element.close();
-    }, []);
-    function cancel(event) {
-        event.preventDefault();
-        current.update({ action: null });
-        action.cancel?.();
-    }
-
+    const { data: now, error: readError } = useResource(reads, { ignoresPause: true });
+    const loss = typeof action.loss === 'function' ? action.loss(values, now) : action.loss;
+    const name = loss && action.name;
+    const request = action.request(values, now);
+    const { isBusy, error, mayBeDone, submit } = useSubmission(action, request, values);
+    const mayRun = !isBusy && (!reads || (now && !readError)) && (!name || inputs.confirmation === name);
+    const failure = !isBusy && (readError ?? error);
+    const confirmation = name ? [{ id: 'confirmation', label: `Type ${name} to confirm`, isWide: true }] : [];
     return html`
-        <dialog ref=${dialog} aria-labelledby="action-title" aria-describedby="action-text" onCancel=${cancel}>
+        <dialog ref=${useModal()} aria-labelledby="action-title" aria-describedby="action-host action-text action-loss"
+            onCancel=${event => (event.preventDefault(), closeAction())}>
             <form onSubmit=${event => (event.preventDefault(), mayRun && submit())}>
-                <h2 id="action-title">${title}</h2>
-                <div id="action-text">
-                    ${text && html`<div>${text}</div>`}
-                    ${loss && html`<p class="note critical">${loss}</p>`}
+                <div>
+                    <h2 id="action-title">${title}</h2>
+                    <p id="action-host" class="hint">${vhost && html`In the virtual host <strong>${vhost}</strong>`}</p>
                 </div>
-                <${Fields} fields=${all} inputs=${inputs} onChange=${setInputs} />
-                <${CommandLine} lines=${{ raftmq: action.command?.(values), curl: curl(action.request(values)) }} />
+                <div id="action-text">${text && html`<div>${text}</div>`}</div>
+                <${Fields} fields=${fields} inputs=${inputs} onChange=${setInputs} />
+                <div id="action-loss" aria-live="polite">${loss && html`<p class="note critical">${loss}</p>`}</div>
+                <${Fields} fields=${confirmation} inputs=${inputs} onChange=${setInputs} />
+                <${CommandLine} lines=${{ raftmq: action.command?.(values), curl: curl(request) }} />
                 <div class="dialog-end">
                     <div role="alert">
-                        ${error && html`
-                            <${Failure} error=${error}>${mayBeDone && 'The change may have been made.'}<//>`}
+                        ${failure && html`<${Failure} error=${failure}>${mayBeDone && 'The change may have been made.'}<//>`}
                     </div>
                     <div class="buttons">
-                        <button type="button" onClick=${cancel}>Cancel</button>
+                        ${isBusy && html`<span class="hint">The request is sent. Closing does not stop it.</span>`}
+                        <button type="button" onClick=${closeAction}>${isBusy ? 'Close' : 'Cancel'}</button>
                         <button class=${loss ? 'danger' : 'primary'} aria-disabled=${!mayRun}>
                             ${isBusy ? 'Working…' : verb}
                         </button>
@@ -93,32 +92,20 @@ function Dialog({ action }) {
         </dialog>`;
 }
 
-function useSubmission(action, values) {
-    const [state, setState] = useState({});
-    async function submit() {
-        const request = action.request(values);
-        const text = JSON.stringify(request);
-
-        // Once an outcome was unknown, the same key makes all further attempts safe.
-        const isRepeated = state.mayBeDone && state.text === text;
-        const key = isRepeated ? state.key : newKey();
-        setState({ isBusy: true });
-        try {
-            const answer = await (action.send ?? send)({ ...request, key: action.takesKey && key });
-            const result = action.done(answer, values);
-            const other = current.value.action === action ? null : current.value.action;
-            current.update(typeof result === 'string' ? { action: other, notice: result } : { action: result });
-        } catch (error) {
-            setState({ error, text, key, mayBeDone: isRepeated || error.isOutcomeUnknown });
-            if (current.value.action !== action) {
-                current.update({ notice: `${action.title} has failed: ${error.message}.` });
+function useModal() {
+    const dialog = useRef();
+    useLayoutEffect(() => {
+        const element = dialog.current;
+        element.showModal();
+        return () => {
+            // Closing gives the focus back to the button that has opened it, if that still exists.
+            element.close();
+            if (document.activeElement === document.body || element.contains(document.activeElement)) {
+                focusPage();
             }
-        }
-
-        refresh();
-    }
-
-    return { ...state, submit };
+        };
+    }, []);
+    return dialog;
 }
 
-const newKey = () => `console-${crypto.getRandomValues(new Uint32Array(4)).join('-')}`;
+const focusPage = () => document.querySelector('main')?.focus({ preventScroll: true });

@@ -51,7 +51,7 @@ export const Failure = ({ error, children }) =>
     html`<p class="note critical"><strong>${error.message}.</strong> ${error.detail} ${children}</p>`;
 
 /** Shows a resource with the function that is its child. Says if it is missing or old. */
-export function Loaded({ resource: { data, error, readAt }, children }) {
+export function Loaded({ resource: { data, error, readAt, isPrevious }, children }) {
     // The node's advice for an outage is meant for changes: "nothing was done. Send it again".
     const cause = error?.message.split(';')[0];
     if (!data) {
@@ -59,7 +59,10 @@ export function Loaded({ resource: { data, error, readAt }, children }) {
         return error ? html`<${Failure} error=${shown} />` : html`<p class="empty loading">Loading…</p>`;
     }
 
+    // The previous rows are only hidden. Without them, the buttons for order and page would move or
+    // lose the focus.
     return html`
+        ${isPrevious && html`<p class="empty loading replacing">Loading…</p>`}
         ${error && html`<p class="note warning">As of ${clock(readAt)}. ${cause}.</p>`}
         ${children(data)}`;
 }

@@ -13,7 +13,7 @@ const THEME_KEY = 'raftmq.theme';
 document.documentElement.dataset.theme = localStorage.getItem(THEME_KEY) ?? '';
 
 export function Shell({ pages, current, children }) {
-    const { name } = useStore(route);
+    const { name, vhost } = useStore(route);
     const main = useRef();
     const isFirstPage = useRef(true);
     useEvents(current.id === 'queues' ? name : '');
@@ -37,7 +37,7 @@ export function Shell({ pages, current, children }) {
                 <${Navigation} pages=${pages} current=${current} />
                 <${VirtualHosts} page=${current.id} />
             </header>
-            <main ref=${main} tabindex="-1"><${Banner} />${children}<${Actions} /></main>
+            <main ref=${main} tabindex="-1"><${Banner} />${children}<${Actions} vhost=${current.isInHost && vhost} /></main>
             <${Account} />
         </div>`;
 }
@@ -71,7 +71,7 @@ function Connection() {
 
 function VirtualHosts({ page }) {
     const { vhost } = useStore(route);
-    const permitted = useResource('/v1/vhosts', 10_000).data?.vhosts.map(host => host.vhost) ?? [];
+    const permitted = useResource('/v1/vhosts', { refreshMs: 10_000 }).data?.vhosts.map(host => host.vhost) ?? [];
     const names = [...new Set([vhost, ...permitted])].sort();
     const choose = name => location.assign(link(page, '', { vhost: name }));
     useEffect(() => {

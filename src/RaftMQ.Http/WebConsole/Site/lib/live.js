@@ -1,6 +1,6 @@
 // Follows `GET /v1/events`, and collects the points of the charts. EventSource is not used,
 // because it cannot send the header Authorization.
-import { inHost, open } from './api.js';
+import { inHost, open, send } from './api.js';
 import { useEffect } from './preact.js';
 import { Store, useStore } from './store.js';
 
@@ -46,7 +46,18 @@ async function follow(path, stopped) {
             continue;
         }
 
-        live.update({ error: error?.status ? error : { status: 0 } });
+        // The node has no free stream. One request each second gives the same overview.
+        const overview = error?.status === 429 && await send({ path: '/v1/overview' }, stopped).catch(() => null);
+        if (stopped.aborted) {
+            return;
+        }
+
+        if (overview) {
+            recordOverview(overview);
+        } else {
+            live.update({ error: error?.status ? error : { status: 0 } });
+        }
+
         await new Promise(resolve => setTimeout(resolve, RETRY_MS));
     }
 }
@@ -75,11 +86,14 @@ async function read(path, stopped) {
 function record(event) {
     const [, kind, json] = /(?:^|\n)event: (\w+)\ndata: (.*)/s.exec(event) ?? [];
     if (kind === 'overview') {
-        const overview = JSON.parse(json);
-        live.update({ overview, history: added(live.value.history, overview), heardAt: Date.now(), error: null });
+        recordOverview(JSON.parse(json));
     } else if (kind === 'queue') {
         live.update({ queueHistory: added(live.value.queueHistory, JSON.parse(json)) });
     }
+}
+
+function recordOverview(overview) {
+    live.update({ overview, history: added(live.value.history, overview), heardAt: Date.now(), error: null });
 }
 
 function added(history, { timeMs, totals, rates }) {

@@ -3,10 +3,14 @@ import { credentials, send } from './api.js';
 import { Store } from './store.js';
 
 const TOKEN_KEY = 'raftmq.token';
+const RETRY_MS = 5_000;
+const RETRY_AFTER_LIMIT_MS = 60_000;
 const ROLES = ['none', 'monitor', 'operator', 'admin'];
 
 /** `user` is `{name, role}` or null. `isKnown` is false until the node has first been asked. */
 export const login = new Store({ user: null, isKnown: false, notice: null });
+
+let retry;
 
 credentials.subscribe(({ wasRefused }) => {
     if (wasRefused && login.value.user) {
@@ -52,18 +56,25 @@ export async function logOut() {
 }
 
 // A cluster without a leader cannot store a token, and that is when people need the console. Then
-// the secret stays in the memory of the page, and a reload asks for it again.
+// the secret stays in the memory of the page, until a later attempt gets a token.
 async function exchangeForToken() {
-    try {
-        const { token } = await send({ method: 'POST', path: '/v1/login' });
-        if (token) {
-            sessionStorage.setItem(TOKEN_KEY, token);
-            use(`Bearer ${token}`);
-        }
-    } catch (error) {
-        if (error.status === 401) {
-            throw error;
-        }
+    const { header } = credentials.value;
+    const { token, error } = await send({ method: 'POST', path: '/v1/login' }).catch(failure => ({ error: failure }));
+    if (error?.status === 401) {
+        throw error;
+    }
+
+    // The user may have logged out since.
+    if (header !== credentials.value.header) {
+        return;
+    }
+
+    if (token) {
+        sessionStorage.setItem(TOKEN_KEY, token);
+        use(`Bearer ${token}`);
+    } else if (error) {
+        // After a 401 the subscription above ends the login.
+        retry = setTimeout(() => exchangeForToken().catch(() => {}), error.isOutage ? RETRY_MS : RETRY_AFTER_LIMIT_MS);
     }
 }
 
@@ -78,5 +89,6 @@ function forget(notice) {
 }
 
 function use(header) {
+    clearTimeout(retry);
     credentials.update({ header, wasRefused: false });
 }

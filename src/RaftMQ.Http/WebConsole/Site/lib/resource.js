@@ -12,9 +12,10 @@ export const refresh = () => actions.update({ count: actions.value.count + 1 });
 
 /**
  * The answer of a GET, read again every two seconds: `{data, error, readAt}`. While the node or the
- * cluster fails, the last data stays beside the error. Without a path nothing is read.
+ * cluster fails, the last data stays beside the error. Without a path nothing is read. Until a new
+ * path has its answer, `isPrevious` is true, and `data` is that of the previous path.
  */
-export function useResource(path, refreshMs = REFRESH_MS) {
+export function useResource(path, { refreshMs = REFRESH_MS, ignoresPause = false } = {}) {
     const [resource, setResource] = useState({});
     const { count } = useStore(actions);
     const { isPaused, isHidden } = useStore(updates);
@@ -25,7 +26,7 @@ export function useResource(path, refreshMs = REFRESH_MS) {
             const result = await send({ path }, stop.signal).then(data => ({ data, readAt: Date.now() }), error => ({ error }));
             if (!stop.signal.aborted) {
                 setResource(old => ({ ...(result.error?.isOutage && old.path === path && old), ...result, path }));
-                timer = isPaused ? null : setTimeout(read, refreshMs);
+                timer = isPaused && !ignoresPause ? null : setTimeout(read, refreshMs);
             }
         }
 
@@ -38,5 +39,5 @@ export function useResource(path, refreshMs = REFRESH_MS) {
             clearTimeout(timer);
         };
     }, [path, count, isPaused, isHidden]);
-    return resource;
+    return resource.path === path ? resource : { data: resource.data, isPrevious: true };
 }

@@ -22,7 +22,8 @@ export function QueueMessages({ queue }) {
     const limit = parameters.more ? MANY : FEW;
     const request = { path: inHost(path`/v1/queues/${queue.queue}/messages`, { state: state.id, limit }) };
     const resource = useResource(request.path);
-    const hasDeadLetters = state.id === 'ready' && resource.data?.messages.some(message => message.deaths);
+    const hasDeadLetters = state.id === 'ready' && !resource.isPrevious
+        && resource.data?.messages.some(message => message.deaths);
     const buttons = html`
         ${queue.parked > 0 && html`<${ActionButton} action=${() => redrive(queue)}>Redrive parked<//>`}
         ${hasDeadLetters && html`<${ActionButton} action=${() => redrive(queue, true)}>Send dead letters back<//>`}`;

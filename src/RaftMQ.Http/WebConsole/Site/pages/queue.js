@@ -29,8 +29,8 @@ export function QueuePage() {
             ${resource.data && html`
                 <${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>
                 <${ActionButton} action=${() => receiveOne(name)}>Receive one<//>
-                <${ActionButton} kind="risky" action=${() => purgeQueue(resource.data)}>Purge<//>
-                <${ActionButton} kind="risky" action=${() => deleteQueue(resource.data)}>Delete<//>`}
+                <${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>
+                <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}
         <//>
         ${problems.length > 0 && html`<div class="card"><${Problems} problems=${problems} /></div>`}
         <${Loaded} resource=${resource}>

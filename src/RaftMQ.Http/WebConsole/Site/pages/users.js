@@ -44,8 +44,8 @@ const tokenButtons = token =>
 
 export function UsersPage() {
     const { search, offset, limit } = useListParameters();
-    const users = useResource('/v1/users', REFRESH_MS);
-    const tokens = useResource('/v1/tokens', REFRESH_MS);
+    const users = useResource('/v1/users', { refreshMs: REFRESH_MS });
+    const tokens = useResource('/v1/tokens', { refreshMs: REFRESH_MS });
     const found = users.data?.users.filter(({ name }) => name.includes(search)) ?? [];
     const shown = found.slice(offset, offset + limit);
     const permissions = shown.flatMap(({ name, permissions: own }) => own.map(permission => ({ ...permission, name })));

@@ -1,0 +1,66 @@
+// The action whose dialog is open (components/action.js), and the sending of its request.
+import { send } from './api.js';
+import { useState } from './preact.js';
+import { refresh } from './resource.js';
+import { Store } from './store.js';
+
+/** `notice` is the result of the last action. */
+export const current = new Store({ action: null, notice: null });
+
+const running = new Set();
+
+// A request is made for the virtual host that is shown, so no dialog may outlive its page.
+addEventListener('hashchange', closeAction);
+addEventListener('pagehide', closeAction);
+
+/** Closes the dialog. A request that is sent goes on, and its result becomes a notice. */
+export function closeAction() {
+    const { action } = current.value;
+    current.update({ action: null });
+    if (!running.has(action)) {
+        action?.cancel?.();
+    }
+}
+
+/** `submit` sends the request. `mayBeDone` says that the outcome of an attempt is unknown. */
+export function useSubmission(action, request, values) {
+    const [state, setState] = useState({});
+    async function submit() {
+        const text = JSON.stringify(request);
+
+        // Once an outcome was unknown, the same key makes all further attempts safe.
+        const isRepeated = state.mayBeDone && state.text === text;
+        const key = isRepeated ? state.key : newKey();
+        setState({ isBusy: true });
+        running.add(action);
+        try {
+            const answer = await (action.send ?? send)({ ...request, key: action.takesKey && key });
+            finish(action, action.done(answer, values));
+        } catch (error) {
+            const mayBeDone = isRepeated || error.isOutcomeUnknown;
+            setState({ error, text, key, mayBeDone });
+            if (current.value.action !== action) {
+                const outcome = mayBeDone ? 'The change may have been made.' : 'It has failed.';
+                current.update({ notice: `${action.title}: ${error.message}. ${outcome}` });
+            }
+        }
+
+        running.delete(action);
+        refresh();
+    }
+
+    return { ...state, submit };
+}
+
+function finish(action, result) {
+    const isOpen = current.value.action === action;
+    if (typeof result === 'string') {
+        current.update({ notice: result, ...(isOpen && { action: null }) });
+    } else if (isOpen) {
+        current.update({ action: result });
+    } else {
+        result.cancel?.();
+    }
+}
+
+const newKey = () => `console-${crypto.getRandomValues(new Uint32Array(4)).join('-')}`;
