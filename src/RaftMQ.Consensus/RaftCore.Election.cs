@@ -38,10 +38,12 @@ public sealed partial class RaftCore
     public int ElectionTimeoutTicks => _timeout.Ticks;
 
     /// <summary>
-    /// For display: the election timer in ticks, and the votes or pre-votes of a candidate.
+    /// For display: the ticks until this server campaigns, whether its connection to the leader
+    /// broke, and the votes or pre-votes of a candidate.
     /// </summary>
-    public (int ElapsedTicks, int TimeoutTicks, bool IsPreVote, int Votes) Election =>
-        (_electionElapsedTicks, _electionTimeoutTicks, _isPreVote, _votes.Count);
+    public (int TicksLeft, bool SuspectsLeader, bool IsPreVote, int Votes) Election => (
+        Math.Min(_electionTimeoutTicks - _electionElapsedTicks, _campaignInTicks < 0 ? int.MaxValue : _campaignInTicks + 1),
+        _suspectsLeader, _isPreVote, _votes.Count);
 
     /// <summary>
     /// Whether this server may become the leader. It must be a voter, or the configuration in force

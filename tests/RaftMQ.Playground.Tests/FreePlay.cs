@@ -38,11 +38,20 @@ public sealed class FreePlay
         visitor.PlayUntil(frame => frame.Nodes[1].Role == "follower");
     }
 
-    [Fact]
-    public void An_election_begins_when_the_shown_timer_ends()
+    [Theory]
+    [InlineData("pause.1", null)]
+    [InlineData("crash.1", "Node 2 loses its connection to the leader.")]
+    [InlineData("crash.1 crash.2", "Node 3 loses its connection to the leader.")]
+    public void An_election_begins_when_the_shown_timer_ends(string actions, string? cause)
     {
-        Visitor visitor = new Visitor("nodes=3").Do("pause.1").Play(30_000);
-        NodeView first = visitor.Frame.Nodes.Skip(1).MinBy(node => node.TimerEndsAt)!;
+        Visitor visitor = new Visitor("nodes=3").Do(actions.Split(' ')).Play(30_000);
+        if (cause is not null)
+        {
+            long lostAt = visitor.Frame.Notes.Single(note => note.Text == cause).At;
+            visitor.Use(session => session.Seek(lostAt));
+        }
+
+        NodeView first = visitor.Frame.Nodes.Where(node => node.TimerUs > 0).MinBy(node => node.TimerEndsAt)!;
 
         visitor.Use(session => session.Seek(first.TimerEndsAt - 1_000)).Node(first.Id).Role.ShouldBe("follower");
         visitor.Use(session => session.Seek(first.TimerEndsAt)).Node(first.Id).Role.ShouldBe("pre-candidate");

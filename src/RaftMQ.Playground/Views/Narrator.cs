@@ -47,6 +47,7 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
             Role.Candidate when isNew && core.Election.IsPreVote => "hears no leader, and asks for pre-votes",
             Role.Candidate when isNew => $"starts term {term}, and asks for votes",
             Role.Follower when seen.Role == Role.Leader => "steps down",
+            Role.Follower when core.Election.SuspectsLeader && !seen.SuspectsLeader => "loses its connection to the leader",
 
             // The first entry of a cluster comes with a vote for its creator.
             Role.Follower when seen.Last == LogPosition.Zero => null,
@@ -95,6 +96,8 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
 
         public bool IsPreVote { get; private set; }
 
+        public bool SuspectsLeader { get; private set; }
+
         public Term Term { get; private set; }
 
         public bool HasVoted { get; private set; }
@@ -115,7 +118,7 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
             if (process is { Replica.Core: var core })
             {
                 (Turns, IsPaused, Role, IsPreVote) = (process.Turns, process.IsPaused, core.Role, core.Election.IsPreVote);
-                (Term, HasVoted) = (core.CurrentTerm, core.VotedFor is not null);
+                (Term, HasVoted, SuspectsLeader) = (core.CurrentTerm, core.VotedFor is not null, core.Election.SuspectsLeader);
                 (Last, Base, Commit) = (core.Log.Last, core.Log.Base.Index.Value, core.CommitIndex.Value);
             }
         }

@@ -34,11 +34,8 @@ internal static class NodeViews
     }
 
     /// <summary>When the election timer of a process runs out, in microseconds.</summary>
-    public static long TimerEndOf(SimulatedCluster cluster, SimulatedProcess process)
-    {
-        (int elapsed, int timeout, _, _) = process.Replica.Core.Election;
-        return process.NextTickAt + ((timeout - elapsed - 1) * TickUs(cluster));
-    }
+    public static long TimerEndOf(SimulatedCluster cluster, SimulatedProcess process) =>
+        process.NextTickAt + ((process.Replica.Core.Election.TicksLeft - 1) * TickUs(cluster));
 
     public static string RoleOf(QueueReplica replica) => replica switch
     {
