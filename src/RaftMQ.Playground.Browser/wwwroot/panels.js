@@ -46,7 +46,8 @@ function createCell(row, index) {
 function drawEntry(box, node, index, entry) {
     const state = index <= node.commit ? 'committed' : 'open';
     const isSaved = index <= node.base;
-    const title = entry ? `Entry ${index} of term ${entry.term}, ${state === 'open' ? 'not ' : ''}committed: ${entry.text}`
+    const stateText = state === 'open' ? 'not known to be committed' : state;
+    const title = entry ? `Entry ${index} of term ${entry.term}, ${stateText}: ${entry.text}`
         : isSaved ? `Entry ${index} is in a snapshot` : null;
     set(box, {
         class: entry ? `entry ${state} ${termClass(entry.term)}` : isSaved ? 'entry saved' : 'entry none',

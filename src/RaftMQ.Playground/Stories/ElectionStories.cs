@@ -50,7 +50,7 @@ internal static class ElectionStories
             .Watch(scene => scene.IsSending("refusal")).WatchFor(7_000)
             .Claim("The vote is split 1 to 1", scene => scene.VoteOf(2) == 2 && scene.VoteOf(3) == 3)
             .Claim("Term 2 has no leader", scene => scene.Leader == 0),
-        new Step("They try again at different times (RaftMQ lets them take turns), and the earlier one wins.")
+        new Step("In the paper each now waits for a new random timeout (§5.2); RaftMQ saves time and lets them take turns.")
             .Watch(scene => scene.IsInSync)
             .Claim(scene => $"Node {scene.Leader} leads term 3", scene => AllFollow(scene, scene.Leader, term: 3)));
 

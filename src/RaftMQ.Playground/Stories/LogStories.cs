@@ -18,7 +18,7 @@ internal static class LogStories
                 .Watch(scene => scene.Storing(index, 1).Length == 5).WatchFor(3_000)
                 .Claim(_ => $"Entry {index} is on five disks", scene => scene.Holders(index, 1) == "1 2 3 4 5")
                 .Claim("The leader does not know that yet, so it is not committed", scene => scene.Commit(1) < index),
-            new Step("As soon as a majority has the entry, the leader commits it, and m1 is in the queue.")
+            new Step("When a majority has acknowledged the entry, the leader commits it, and m1 is in the queue.")
                 .Watch(scene => scene.Commit(1) >= index)
                 .Claim(
                     "At least 3 of 5 nodes have acknowledged it",

@@ -14,7 +14,7 @@ internal static class QueueStories
                 .Watch(scene => scene.Commit(1) >= index)
                 .Claim("The queue has m1", scene => scene.Messages == "m1")
                 .Claim("The publisher does not know that yet", scene => scene.Message(1).State == "waiting"),
-            new Step("The leader dies before the confirmation is out, so the publisher cannot know whether m1 is stored.")
+            new Step("The leader dies before the confirmation arrives, so the publisher cannot know whether m1 is stored.")
                 .Do("crash.1").WatchFor(12_000)
                 .Claim("The publisher has no confirmation", scene => scene.Message(1).Entry == 0),
             new Step("The others elect a new leader, and only a node with every committed entry can win.")
