@@ -108,7 +108,8 @@ public sealed class Session
     }
 
     /// <summary>What the page shows, as JSON; empty if only the time has changed.</summary>
-    /// <param name="isPaused">Whether the page stands still. Then it gets the trace, too.</param>
+    /// <param name="isPaused">Whether the page stands still. It gets the trace then, and when the
+    /// cluster cannot go on.</param>
     public string Show(bool isPaused)
     {
         if (!isPaused && _shownChanges == _playback.Changes)
@@ -117,7 +118,7 @@ public sealed class Session
         }
 
         _shownChanges = _playback.Changes;
-        return FrameJson.Of(Frames.Of(_playback, _furthest, withTrace: isPaused));
+        return FrameJson.Of(Frames.Of(_playback, _furthest, withTrace: isPaused || _playback.IsStopped));
     }
 
     private void SetGoal(long target, Func<bool>? isAtGoal = null) => (_target, _isAtGoal) = (target, isAtGoal);

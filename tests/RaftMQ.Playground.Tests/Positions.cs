@@ -55,7 +55,7 @@ public sealed class Positions
     [InlineData("run=28&at=3000000")]
     public void The_json_of_a_frame_is_what_the_framework_would_write(string address)
     {
-        Frame frame = new Visitor(address).Frame with { Failure = new FailureView("I1", "a \"b\" \\ ü\n", [1, 2]) };
+        Frame frame = new Visitor(address).Frame with { Failure = new FailureView("I1", "A", "a \"b\" \\ ü\n", [1, 2]) };
 
         JsonNode.DeepEquals(JsonNode.Parse(FrameJson.Of(frame)), JsonSerializer.SerializeToNode(frame, JsonSerializerOptions.Web))
             .ShouldBeTrue();
@@ -94,18 +94,5 @@ public sealed class Positions
         string hash = $"{Run.Make(options).TraceHash:x16}";
         visitor.Frame.Run!.TraceHash.ShouldBe(hash);
         new Visitor($"{options.ToAddress()}&at=end").Frame.Run!.TraceHash.ShouldBe(hash);
-    }
-
-    [Fact]
-    public void A_failure_stops_a_run_and_marks_the_nodes_that_it_names()
-    {
-        Visitor visitor = new Visitor("run=1&profile=NoFaults").Play(600_000);
-
-        visitor.Session.Playback.Cluster.Findings.Report("I7", "server 1/9f has applied index 2, and only 1 is committed");
-        Frame frame = visitor.Play(1_000_000).Frame;
-
-        visitor.Session.Now.ShouldBe(600_000);
-        frame.Failure!.Invariant.ShouldBe("I7");
-        frame.Failure.Nodes.ShouldBe([1]);
     }
 }

@@ -9,8 +9,13 @@ internal sealed class Visitor
     private const long PatienceUs = 60_000_000;
 
     public Visitor(string address)
+        : this(new Session(address))
     {
-        Session = new Session(address);
+    }
+
+    public Visitor(Session session)
+    {
+        Session = session;
         Use(_ => { });
     }
 

@@ -6,6 +6,7 @@ export function drawStory(frame) {
     const isGuided = Boolean(story) && !story.isLeft;
     set(byId('story'), { class: failure ? 'card failed' : 'card', 'data-ended': frame.isStopped });
     set(byId('sentence'), { text: sentenceOf(frame) });
+    set(byId('finding'), { hidden: !failure, text: failure?.message ?? '' });
     set(byId('remark'), { text: remarkOf(frame) });
     byId('choice').value = story?.name ?? (run ? 'run' : 'free');
     set(byId('run-choice'), { hidden: !run, text: `Simulator, seed ${run?.seed}` });
@@ -27,7 +28,8 @@ export function drawStory(frame) {
 
 function sentenceOf({ story, run, failure, isStopped }) {
     if (failure) {
-        return `Invariant ${failure.invariant} is broken: ${failure.message}`;
+        return failure.title ? `Invariant ${failure.invariant} is broken: “${failure.title}.”`
+            : `The run has failed (${failure.invariant}).`;
     }
 
     if (run) {

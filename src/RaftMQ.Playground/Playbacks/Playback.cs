@@ -79,7 +79,7 @@ internal abstract class Playback
     /// <summary>Adds an action of the visitor at the current time.</summary>
     public abstract void Record(string action);
 
-    /// <summary>Does what a story or the visitor do at the current time.</summary>
+    /// <summary>Does what is due between two moments, such as the actions of a story.</summary>
     protected virtual void Act()
     {
     }
@@ -100,12 +100,14 @@ internal abstract class Playback
         }
         catch (Exception e)
         {
-            // The simulator, too, counts an exception as a failure of the run.
-            Cluster.Findings.Report("defect", $"{e.GetType().Name}: {e.Message}");
+            ReportDefect(e);
         }
 
         Flights.Update();
         Narrator.Update();
         Changes++;
     }
+
+    /// <summary>The simulator, too, counts an exception as a failure of the run.</summary>
+    protected void ReportDefect(Exception e) => Cluster.Findings.Report("defect", $"{e.GetType().Name}: {e.Message}");
 }

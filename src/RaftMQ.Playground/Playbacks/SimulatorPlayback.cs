@@ -1,3 +1,4 @@
+using RaftMQ.Playground.Views;
 using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Playground.Playbacks;
@@ -17,21 +18,39 @@ internal sealed class SimulatorPlayback : Playback
 
     public override Address Address { get; }
 
+    /// <summary>The cluster after its last event; null until the run has ended.</summary>
+    public Frame? LastPicture { get; private set; }
+
     public override bool IsStopped => _run.HasEnded || Cluster.Findings.First is not null;
 
     public override void Record(string action) =>
         throw new FormatException("a run of the simulator takes no actions; choose \"Free play\" instead");
 
-    protected override bool HandleEvent()
+    /// <summary>
+    /// The last checks are part of the trace hash, also after a failure. They switch all nodes off,
+    /// so the picture is taken before them.
+    /// </summary>
+    protected override void Act()
     {
-        _run.Step();
+        if (!_run.HasEnded || LastPicture is not null)
+        {
+            return;
+        }
 
-        // The last checks switch all nodes off. After a failure, the picture is more useful.
-        if (_run.HasEnded && Cluster.Findings.First is null)
+        LastPicture = Frames.PictureOf(this);
+        try
         {
             Run.CheckAtEnd(Cluster);
         }
+        catch (Exception e)
+        {
+            ReportDefect(e);
+        }
+    }
 
+    protected override bool HandleEvent()
+    {
+        _run.Step();
         return !IsStopped;
     }
 }

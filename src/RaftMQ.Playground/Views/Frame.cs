@@ -12,7 +12,7 @@ internal sealed record Frame
     public required long Start { get; init; }
 
     /// <summary>The latest time that the visitor has seen, also before going back.</summary>
-    public required long Furthest { get; init; }
+    public long Furthest { get; init; }
 
     public required bool IsStopped { get; init; }
 
@@ -85,4 +85,4 @@ internal sealed record ClaimView(string Text, bool Holds);
 
 internal sealed record RunView(string Seed, long Events, int Clients, string Faults, string TraceHash);
 
-internal sealed record FailureView(string Invariant, string Message, int[] Nodes);
+internal sealed record FailureView(string Invariant, string? Title, string Message, int[] Nodes);

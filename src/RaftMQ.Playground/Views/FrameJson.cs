@@ -59,6 +59,6 @@ internal static class FrameJson
         .Text("traceHash", run.TraceHash);
 
     private static void Write(JsonText json, FailureView failure) => json
-        .Text("invariant", failure.Invariant).Text("message", failure.Message)
+        .Text("invariant", failure.Invariant).Text("title", failure.Title).Text("message", failure.Message)
         .Array("nodes", failure.Nodes, (array, node) => array.Number(null, node));
 }

@@ -3,7 +3,6 @@ using RaftMQ.Playground.Playbacks;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Simulation.Cluster;
-using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Invariants;
 using RaftMQ.Simulation.Runs;
 
@@ -20,6 +19,20 @@ internal static class Frames
     public static Frame Of(Playback playback, long furthest, bool withTrace)
     {
         SimulatedCluster cluster = playback.Cluster;
+        Frame picture = (playback as SimulatorPlayback)?.LastPicture ?? PictureOf(playback);
+        return picture with
+        {
+            Furthest = furthest,
+            Run = playback.Address.Run is { } run ? RunOf(cluster, run) : null,
+            Failure = cluster.Findings.First is { } finding ? Failures.Of(finding, picture.Nodes) : null,
+            Trace = withTrace ? string.Join('\n', cluster.Trace.LastLines.Reverse()) : null,
+        };
+    }
+
+    /// <summary>A frame without the result and the trace.</summary>
+    public static Frame PictureOf(Playback playback)
+    {
+        SimulatedCluster cluster = playback.Cluster;
         var manual = playback as ManualPlayback;
         SimulatedNode[] shown = manual is null ? [.. cluster.Nodes] : [.. manual.Actions.Members.Shown];
         (ulong first, NodeView[] nodes) = NodeViews.Of(playback, shown);
@@ -27,7 +40,6 @@ internal static class Frames
         {
             Address = playback.Address.ToString(),
             Start = playback.Start ?? 0,
-            Furthest = furthest,
             IsStopped = playback.IsStopped,
             FirstIndex = first,
             Nodes = nodes,
@@ -38,9 +50,6 @@ internal static class Frames
             Notes = [.. playback.Journal.Notes],
             Clients = manual is null ? null : ClientsOf(manual.Actions),
             Story = playback.Story?.View(manual!.HasLeftStory),
-            Run = playback.Address.Run is { } run ? RunOf(cluster, run) : null,
-            Failure = cluster.Findings.First is { } finding ? FailureOf(finding, shown) : null,
-            Trace = withTrace ? string.Join('\n', cluster.Trace.LastLines.Reverse()) : null,
         };
     }
 
@@ -111,13 +120,4 @@ internal static class Frames
     private static RunView RunOf(SimulatedCluster cluster, RunOptions run) => new(
         $"{run.Seed}", cluster.Events, cluster.Plan.Clients,
         string.Join(", ", Enum.GetValues<FaultKind>().Where(cluster.Plan.IsOn)), $"{cluster.Trace.Hash:x16}");
-
-    /// <summary>A finding names nodes as "node 3", or as servers such as "3/9f1c".</summary>
-    private static FailureView FailureOf(Finding finding, SimulatedNode[] nodes)
-    {
-        string text = $" {finding.Message.Split('\n')[0]} ";
-        bool Names(int id) => text.Contains($" {id}/", StringComparison.Ordinal)
-            || text.Contains($" node {id} ", StringComparison.Ordinal);
-        return new FailureView(finding.Invariant, text.Trim(), [.. nodes.Select(node => node.Id).Where(Names)]);
-    }
 }

@@ -18,14 +18,17 @@ public static class Run
     /// <summary>Runs one seed.</summary>
     /// <param name="options">What to run.</param>
     /// <returns>The result. It is the same on every machine for the same options.</returns>
-    public static RunResult Make(RunOptions options)
+    public static RunResult Make(RunOptions options) => Finish(new SteppedRun(options), options.Seed);
+
+    /// <summary>Runs the rest of a run, and checks it.</summary>
+    internal static RunResult Finish(SteppedRun run, ulong seed)
     {
-        SimulatedCluster cluster = RunCluster(options);
+        SimulatedCluster cluster = run.StepToEnd();
         HistoryResult? result = CheckAtEnd(cluster);
         Finding? failure = cluster.Findings.First;
         return new RunResult
         {
-            Seed = options.Seed,
+            Seed = seed,
             Events = cluster.Events,
             Operations = cluster.Clients.Operations.Count,
             Messages = result?.Messages ?? 0,
@@ -40,16 +43,7 @@ public static class Run
     }
 
     /// <summary>Runs a cluster until all clients have their answers, or until a failure.</summary>
-    internal static SimulatedCluster RunCluster(RunOptions options)
-    {
-        var run = new SteppedRun(options);
-        while (!run.HasEnded)
-        {
-            run.Step();
-        }
-
-        return run.Cluster;
-    }
+    internal static SimulatedCluster RunCluster(RunOptions options) => new SteppedRun(options).StepToEnd();
 
     /// <summary>What a run waits for. The code between two waits starts the next phase.</summary>
     internal static IEnumerable<Wait> Phases(SimulatedCluster cluster, RunOptions options)

@@ -29,6 +29,17 @@ internal sealed class SteppedRun
         EndWaits();
     }
 
+    /// <summary>Handles all remaining events.</summary>
+    public SimulatedCluster StepToEnd()
+    {
+        while (!HasEnded)
+        {
+            Step();
+        }
+
+        return Cluster;
+    }
+
     private void EndWaits()
     {
         while (!HasEnded && _waits.Current.IsOver())

@@ -80,7 +80,8 @@ public sealed class PlaygroundControls(Chromium chromium, PlaygroundServer serve
     {
         await using Tab tab = await server.OpenAsync(chromium, "nodes=3&do=0.wipe.1,0.wipe.2,0.wipe.3&at=9000000");
 
-        await Expect(tab.Page.Locator("#story.failed #sentence")).ToContainTextAsync("Invariant I14 is broken");
+        await Expect(tab.Page.Locator("#story.failed #sentence")).ToContainTextAsync("Invariant I14 is broken: “No message");
+        await Expect(tab.Page.Locator("#finding")).ToContainTextAsync("cluster");
         await tab.SaveStillAsync("failure");
     }
 
