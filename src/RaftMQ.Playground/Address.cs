@@ -11,6 +11,9 @@ internal sealed record Address
 {
     public const int MostInitialNodes = 7;
 
+    /// <summary>One hour. Free play has no end, and a position is reached by replaying.</summary>
+    private const long LatestPositionUs = 3_600_000_000;
+
     public ulong Seed { get; init; } = 1;
 
     public int Nodes { get; init; } = 5;
@@ -40,8 +43,14 @@ internal sealed record Address
             address = address.With(parts[0], parts.Length == 2 ? parts[1] : string.Empty);
         }
 
-        return address is { At: long.MaxValue, Run: null }
-            ? throw new FormatException("only a run of the simulator has an end; give \"at\" in microseconds") : address;
+        return address switch
+        {
+            { At: long.MaxValue, Run: null } =>
+                throw new FormatException("only a run of the simulator has an end; give \"at\" in microseconds"),
+            { At: > LatestPositionUs, Run: null } =>
+                throw new FormatException($"this position takes too long to replay; \"at\" may be at most {LatestPositionUs}"),
+            _ => address,
+        };
     }
 
     /// <summary>The address without its position.</summary>

@@ -33,7 +33,9 @@ public sealed class Session
         }
         else
         {
-            SetGoal(long.MaxValue, () => _playback.Story is not { } story || story.Step == story.LastStep);
+            // After an action, a story never reaches its later steps.
+            SetGoal(long.MaxValue, () =>
+                _playback is not ManualPlayback { HasLeftStory: false, Story: { } story } || story.Step == story.LastStep);
         }
     }
 

@@ -60,6 +60,15 @@ public sealed class GuidedStories
     }
 
     [Fact]
+    public void An_address_that_leaves_a_story_before_its_step_opens_at_that_action()
+    {
+        var visitor = new Visitor("story=election&step=3&do=0.crash.1");
+
+        visitor.Frame.Story!.IsLeft.ShouldBeTrue();
+        visitor.Session.Now.ShouldBe(visitor.Frame.Start);
+    }
+
+    [Fact]
     public void A_claim_that_is_false_is_shown_as_false()
     {
         var playback = (Playbacks.ManualPlayback)new Visitor("nodes=3").Session.Playback;

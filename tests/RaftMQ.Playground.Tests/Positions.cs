@@ -68,6 +68,7 @@ public sealed class Positions
     [InlineData("do=5.crash.0", "\"0\" is not a node")]
     [InlineData("run=1&profile=x", "profile cannot be \"x\"")]
     [InlineData("nodes=3&at=end", "only a run of the simulator has an end")]
+    [InlineData("nodes=5&at=9000000000000000000", "takes too long to replay")]
     public void A_wrong_address_is_explained(string address, string message) =>
         Should.Throw<FormatException>(() => new Session(address)).Message.ShouldContain(message);
 

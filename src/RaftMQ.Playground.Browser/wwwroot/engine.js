@@ -7,10 +7,12 @@ export class Engine {
     #worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
     #sent = 0;
     #answered = 0;
+    #waitingSeek = null;
 
     constructor({ onStories, onProgress, onAnswer, onError }) {
         const fail = text => {
             this.#answered = this.#sent;
+            this.#waitingSeek = null;
             onError(text);
         };
         this.#worker.addEventListener('error', () => fail('The playground cannot load its files; reload the page'));
@@ -25,6 +27,7 @@ export class Engine {
                 this.#answered = data.number;
                 this.now = data.now;
                 this.frame = data.json ? JSON.parse(data.json) : this.frame;
+                this.#postWaitingSeek();
                 onAnswer();
             }
         });
@@ -34,7 +37,22 @@ export class Engine {
         return this.#answered < this.#sent;
     }
 
+    /** Each seek may replay the whole run. So it waits for the worker, and a newer one replaces it. */
     send(command, argument, isPaused) {
-        this.#worker.postMessage({ number: ++this.#sent, command, argument, isPaused });
+        const mustWait = command === 'Seek' && this.isBusy;
+        const message = { number: ++this.#sent, command, argument, isPaused };
+        if (mustWait) {
+            this.#waitingSeek = message;
+        } else {
+            this.#postWaitingSeek();
+            this.#worker.postMessage(message);
+        }
+    }
+
+    #postWaitingSeek() {
+        if (this.#waitingSeek) {
+            this.#worker.postMessage(this.#waitingSeek);
+            this.#waitingSeek = null;
+        }
     }
 }

@@ -139,7 +139,10 @@ addEventListener('keydown', event => {
     const isTaken = target.matches(key === ' ' ? 'button, input, select, summary, pre' : 'input, select, pre');
     const element = target.dataset.node && (key === ' ' || key === 'Enter') ? target
         : isTaken ? null : byId({ ' ': 'play', ArrowLeft: 'back', ArrowRight: 'forward' }[key]);
-    if (element && !event.altKey && !event.ctrlKey && !event.metaKey) {
+    if (event.repeat && (element || key === 'Enter') && document.body.hasAttribute('aria-busy')) {
+        // A key that is held repeats faster than the worker replays.
+        event.preventDefault();
+    } else if (element && !event.altKey && !event.ctrlKey && !event.metaKey) {
         event.preventDefault();
         activate(element);
     }

@@ -65,6 +65,33 @@ public sealed class PlaygroundControls(Chromium chromium, PlaygroundServer serve
     }
 
     [BrowserFact]
+    public async Task A_held_key_and_a_moved_timeline_do_not_queue_replays()
+    {
+        await using Tab tab = await server.OpenAsync(chromium, "nodes=3&at=900000");
+
+        await tab.Page.EvaluateAsync("""
+            () => {
+                window.commands = [];
+                const post = Worker.prototype.postMessage;
+                Worker.prototype.postMessage = function (message) {
+                    commands.push(message.command);
+                    post.call(this, message);
+                };
+                for (let i = 0; i < 20; i++) {
+                    document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowLeft', repeat: i > 0, bubbles: true }));
+                }
+                for (const at of [800000, 750000, 700000]) {
+                    timeline.value = at;
+                    timeline.dispatchEvent(new Event('change', { bubbles: true }));
+                }
+            }
+            """);
+
+        await Expect(tab.Page.Locator("#clock")).ToHaveTextAsync("0.700 s");
+        (await tab.Page.EvaluateAsync<string[]>("commands")).ShouldBe(["StepBack", "Seek"]);
+    }
+
+    [BrowserFact]
     public async Task A_seed_has_the_same_trace_hash_as_in_the_simulator()
     {
         await using Tab tab = await server.OpenAsync(chromium, server.Run.Url.Split('#')[1]);
