@@ -97,6 +97,7 @@ const clicks = {
     forward: () => send('StepForward', undefined, false),
     leave: () => send('Do', 'leave', true),
     'to-end': () => open(`${engine.frame.address}&at=end`),
+    'new-cluster': () => open(`seed=${1 + Math.floor(Math.random() * 9999)}&nodes=${byId('size').value}`),
     theme: switchTheme,
     next,
     share,
@@ -104,10 +105,6 @@ const clicks = {
 
 const changes = {
     choice: name => open(name === 'free' ? 'nodes=5' : `story=${name}`),
-    size: nodes => {
-        byId('size').value = '';
-        open(`seed=${1 + Math.floor(Math.random() * 9999)}&nodes=${nodes}`);
-    },
     timeline: at => send('Seek', Number(at), false),
     link: () => send('Do', linkAction(player.selected)),
     node: select,

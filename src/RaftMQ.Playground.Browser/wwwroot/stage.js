@@ -4,6 +4,9 @@ import { between, translate } from './layout.js';
 
 const stripEntries = 6;
 
+// The ring is open at the bottom, where the role stands.
+const timerArc = 'M-30.2 23 A38 38 0 1 1 30.2 23';
+
 export function drawStage(frame, layout, selected) {
     set(byId('stage'), { viewBox: `0 0 ${layout.width} ${layout.height}` });
     drawLinks(frame, layout);
@@ -47,7 +50,7 @@ function createNode(parent, node) {
     const group = svg(parent, 'g', { role: 'button', 'aria-roledescription': 'node', tabindex: 0, 'data-node': node.id });
     svg(group, 'circle', { class: 'halo', r: 47 });
     svg(group, 'circle', { class: 'track', r: 38 });
-    const timer = svg(group, 'circle', { class: 'timer', r: 38, pathLength: 100, transform: 'rotate(-90)' });
+    const timer = svg(group, 'path', { class: 'timer', d: timerArc, pathLength: 100 });
     svg(group, 'circle', { class: 'body', r: 32 });
     svg(group, 'path', { class: 'crown', d: 'M-13 -36 l-3 -17 l9 7 l7 -11 l7 11 l9 -7 l-3 17 z' });
     svg(group, 'text', { class: 'id', y: 0, text: node.id });

@@ -17,13 +17,22 @@ export function drawStory(frame) {
     list(byId('steps'), steps, step => step,
         (parent, step) => html(parent, 'button', { text: step, 'aria-label': `Step ${step}`, 'data-step': step }),
         (button, step) => set(button, { 'aria-current': step === story.step && 'step' }));
-    set(byId('leave'), { hidden: !isGuided });
-    set(byId('to-end'), { hidden: !run || frame.isStopped });
+    showButton('leave', isGuided, story ? 'next' : 'play');
+    showButton('to-end', run && !frame.isStopped, 'back');
     set(byId('next'), {
         hidden: !story,
         class: frame.isStopped || !isGuided ? 'primary' : null,
         text: !isGuided ? 'Resume the story' : story.step < story.steps ? 'Next step' : 'Next story',
     });
+}
+
+/** A button that hides passes the focus to another one. The browser would drop it. */
+function showButton(id, isShown, successor) {
+    if (!isShown && document.activeElement === byId(id)) {
+        byId(successor).focus({ preventScroll: true });
+    }
+
+    set(byId(id), { hidden: !isShown });
 }
 
 function sentenceOf({ story, run, failure, isStopped }) {

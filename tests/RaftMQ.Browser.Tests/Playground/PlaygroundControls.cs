@@ -31,6 +31,9 @@ public sealed class PlaygroundControls(Chromium chromium, PlaygroundServer serve
         await page.Locator("#remove").ClickAsync();
         await Expect(page.Locator(".node")).ToHaveCountAsync(3);
         await page.Locator("#size").SelectOptionAsync("7");
+        await PressAsync("#add", ".node[data-node='5']");
+        await Expect(page.Locator(".node")).ToHaveCountAsync(4);
+        await page.Locator("#new-cluster").ClickAsync();
         await Expect(page.Locator(".node")).ToHaveCountAsync(7);
         await tab.SaveStillAsync("seven");
 
@@ -100,6 +103,7 @@ public sealed class PlaygroundControls(Chromium chromium, PlaygroundServer serve
 
         await Expect(tab.Page.Locator("#sentence")).ToHaveTextAsync("Seed 7 has ended without a failure.");
         await Expect(tab.Page.Locator("#remark")).ToContainTextAsync($"trace hash {server.Run.TraceHash}");
+        await Expect(tab.Page.Locator("#back")).ToBeFocusedAsync();
     }
 
     [BrowserFact]

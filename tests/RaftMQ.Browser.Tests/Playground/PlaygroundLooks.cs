@@ -16,6 +16,8 @@ public sealed class PlaygroundLooks(Chromium chromium, PlaygroundServer server)
 
         await tab.ShouldBeAccessibleAsync();
         (await tab.Page.EvaluateAsync<int>("document.documentElement.scrollWidth")).ShouldBe(width);
+        float logsAt = (await tab.Page.Locator("#logs").BoundingBoxAsync())!.Y;
+        logsAt.ShouldBeLessThan((await tab.Page.Locator("#controls").BoundingBoxAsync())!.Y);
     }
 
     [BrowserFact]

@@ -39,6 +39,8 @@ public sealed class PlaygroundStories(Chromium chromium, PlaygroundServer server
         string sentence = await page.Locator("#sentence").InnerTextAsync();
         await page.GetByLabel("Speed").FillAsync("10");
 
+        await page.Locator("#leave").PressAsync("Enter");
+        await Expect(page.Locator("#next")).ToBeFocusedAsync();
         await page.Locator("#crash").ClickAsync();
         await Expect(page.Locator(".node.leader .term")).ToHaveTextAsync("term 2");
         await page.GetByText("Resume the story", new() { Exact = true }).ClickAsync();
