@@ -57,6 +57,32 @@ public sealed class Losses(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task A_repeated_delete_keeps_a_queue_that_was_created_again()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/again");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/again");
+        await tab.BeginAsync("Delete", ("Type again to confirm", "again"));
+        await Expect(tab.Dialog()).ToContainTextAsync("its 0 messages");
+        await tab.Page.RouteAsync(url => url.Contains("ifEmpty", StringComparison.Ordinal), LoseAnswerAsync, new() { Times = 1 });
+
+        await tab.SubmitAsync();
+        await Expect(tab.Dialog()).ToContainTextAsync("The change may have been made");
+        await Expect(tab.Dialog()).ToContainTextAsync("its 1 message");
+        await tab.FinishAsync("Deleted again");
+
+        (await cluster.NumberAsync("/v1/queues?search=again", "total")).ShouldBe(1);
+
+        async Task LoseAnswerAsync(IRoute route)
+        {
+            await route.FetchAsync();
+            await cluster.SendAsync("PUT /v1/queues/again");
+            await cluster.PublishAsync("again", "new");
+            await route.AbortAsync();
+        }
+    }
+
+    [BrowserFact]
     public async Task A_received_message_returns_to_its_virtual_host_without_a_failure_when_the_user_leaves()
     {
         const string Messages = "/v1/queues/held/messages?vhost=away";

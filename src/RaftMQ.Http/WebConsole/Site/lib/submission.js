@@ -26,19 +26,20 @@ export function closeAction() {
 export function useSubmission(action, request, values) {
     const [state, setState] = useState({});
     async function submit() {
-        const text = JSON.stringify(request);
+        const text = JSON.stringify(values);
 
-        // Once an outcome was unknown, the same key makes all further attempts safe.
+        // Once an outcome was unknown, the same key makes all further attempts safe. They repeat the
+        // first request, because a new one may depend on what the queue holds now.
         const isRepeated = state.mayBeDone && state.text === text;
-        const key = isRepeated ? state.key : newKey();
+        const sent = isRepeated ? state.sent : { ...request, key: action.takesKey && newKey() };
         setState({ isBusy: true });
         running.add(action);
         try {
-            const answer = await (action.send ?? send)({ ...request, key: action.takesKey && key });
+            const answer = await (action.send ?? send)(sent);
             finish(action, action.done(answer, values));
         } catch (error) {
             const mayBeDone = isRepeated || error.isOutcomeUnknown;
-            setState({ error, text, key, mayBeDone });
+            setState({ error, text, sent, mayBeDone });
             if (current.value.action !== action) {
                 const outcome = mayBeDone ? 'The change may have been made.' : 'It has failed.';
                 current.update({ notice: `${action.title}: ${error.message}. ${outcome}` });
