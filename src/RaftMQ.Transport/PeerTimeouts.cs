@@ -15,6 +15,11 @@ public sealed record PeerTimeouts
     public TimeSpan Stall { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
+    /// How long the last messages of an unreachable peer are still delivered. Default 500 ms.
+    /// </summary>
+    public TimeSpan Drain { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>
     /// The wait before the second attempt to connect. It doubles with each attempt. Default 20 ms.
     /// </summary>
     public TimeSpan FirstRedial { get; init; } = TimeSpan.FromMilliseconds(20);

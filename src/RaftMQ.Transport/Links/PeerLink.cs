@@ -12,8 +12,6 @@ namespace RaftMQ.Transport.Links;
 /// </summary>
 internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint address)
 {
-    private static readonly TimeSpan DrainTimeout = TimeSpan.FromMilliseconds(500);
-
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _redialNow = new(0, 1);
 
@@ -136,7 +134,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         {
             // A process that ended has closed its connection after its last message. A machine that
             // cannot be reached has not, so the wait is limited.
-            await Task.WhenAny(inbound.Ended.Task, Task.Delay(DrainTimeout)).ConfigureAwait(false);
+            await Task.WhenAny(inbound.Ended.Task, Task.Delay(context.Options.Timeouts.Drain)).ConfigureAwait(false);
             inbound.Connection.Close("the peer cannot be reached");
             await inbound.Ended.Task.ConfigureAwait(false);
         }

@@ -115,7 +115,10 @@ public sealed class Reconnecting
         const int Count = 10_000;
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
         Socket listener = Listen(ports[2]);
-        await using TestNode node = TestNode.Start(One, ports);
+
+        // On a busy machine these messages take longer than the default limit.
+        await using TestNode node = TestNode.Start(
+            One, ports, options => options with { Timeouts = new PeerTimeouts { Drain = TimeSpan.FromHours(1) } });
         RawPeer dialled = await WelcomeAsync(listener);
         RawPeer dialling = await RawPeer.HandshakeAsync(ports[1], Two, One.Server);
         await node.Events.UntilUp(Two.Server);
