@@ -4,10 +4,10 @@ namespace RaftMQ.Server.Tests.Commands;
 internal static class ProgramUnderTest
 {
     /// <summary>
-    /// The folder in RAFTMQ_PUBLISHED, otherwise that of the tests. A published program is compiled
+    /// The folder in PUBLISHED_RAFTMQ, otherwise that of the tests. A published program is compiled
     /// ahead of time, and starts much faster.
     /// </summary>
-    private static readonly string Folder = Environment.GetEnvironmentVariable("RAFTMQ_PUBLISHED") ?? AppContext.BaseDirectory;
+    private static readonly string Folder = Environment.GetEnvironmentVariable("PUBLISHED_RAFTMQ") ?? AppContext.BaseDirectory;
 
     public static string Executable { get; } = Path.Combine(Folder, "raftmq");
 
