@@ -28,8 +28,8 @@ export function useSubmission(action, request, values) {
     async function submit() {
         const text = JSON.stringify(values);
 
-        // Once an outcome was unknown, the same key makes all further attempts safe. They repeat the
-        // first request, because a new one may depend on what the queue holds now.
+        // Once an outcome was unknown, the same key makes all further attempts safe. They repeat
+        // the first request, because a new one may depend on what the queue holds now.
         const isRepeated = state.mayBeDone && state.text === text;
         const sent = isRepeated ? state.sent : { ...request, key: action.takesKey && newKey() };
         setState({ isBusy: true });
