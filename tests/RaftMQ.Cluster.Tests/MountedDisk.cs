@@ -50,17 +50,24 @@ internal sealed class MountedDisk : IDisposable
     public void LimitFiles(int count) => Run("mount", "-o", $"remount,nr_inodes={count}", Path).ShouldBeNull();
 
     /// <summary>Fills space with a file.</summary>
-    /// <returns>The path of the file.</returns>
-    public string Fill(long bytes)
+    /// <returns>
+    /// The path of the file, or null if the space is not free. A running node can take free space
+    /// at any time.
+    /// </returns>
+    public string? TryFill(long bytes)
     {
         string path = System.IO.Path.Combine(Path, $"filler-{Guid.NewGuid():N}");
-        new FileStream(path, new FileStreamOptions
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, PreallocationSize = bytes };
+        try
         {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            PreallocationSize = bytes,
-        }).Dispose();
-        return path;
+            new FileStream(path, options).Dispose();
+            return path;
+        }
+        catch (IOException)
+        {
+            File.Delete(path);
+            return null;
+        }
     }
 
     /// <summary>

@@ -37,9 +37,9 @@ internal static class DiskFaults
         var fillers = new List<string>();
         bool IsFull()
         {
-            if (disk.FreeBytes > 2 * LeftBytes)
+            if (disk.FreeBytes is > 2 * LeftBytes and var free && disk.TryFill(free - LeftBytes) is { } filler)
             {
-                fillers.Add(disk.Fill(disk.FreeBytes - LeftBytes));
+                fillers.Add(filler);
             }
 
             return process.Output.IndexOf(Full, before, StringComparison.Ordinal) >= 0;
