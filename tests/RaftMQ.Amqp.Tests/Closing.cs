@@ -3,6 +3,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests;
@@ -200,6 +201,81 @@ public sealed class Closing
 
         hasFailed[0].ShouldBeTrue();
         hasFailed[(Count / 2)..].ShouldAllBe(failed => !failed);
+    }
+
+    [Fact]
+    public async Task A_lost_connection_returns_unsent_messages_also_if_another_connection_ends_first()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using IConnection staying = await cluster.ConnectAsync();
+        await using IChannel channel = await staying.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
+        var pause = new TaskCompletionSource();
+        using (var lost = new RawConnection(cluster))
+        {
+            FrameWriter frames = RawClient.WithChannel();
+            frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "orders", "tag", (byte)0, default(FieldTable));
+            await lost.SendAsync(frames.Written);
+            await lost.ReadAsync(AmqpMethod.BasicConsumeOk);
+
+            // Its session cannot end before this publish has a result.
+            cluster.Queues.Pause = pause.Task;
+            frames.Clear();
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "nowhere", (byte)0);
+            frames.Content(1, default, "one"u8, 131_072);
+            await lost.SendAsync(frames.Written);
+            await TestCluster.EventuallyAsync(() => cluster.Queues.Submitted.Contains(OperationKind.Publish));
+            cluster.Queues.Pause = Task.CompletedTask;
+        }
+
+        await TestCluster.EventuallyAsync(() => cluster.Clients.All.Count == 1);
+        await using (IConnection other = await cluster.ConnectAsync())
+        {
+            await other.CloseAsync();
+        }
+
+        await channel.BasicPublishAsync("", "orders", "two"u8.ToArray());
+        pause.SetResult();
+
+        await TestCluster.EventuallyAsync(() => channel.MessageCountAsync("orders").Result == 1);
+        (await channel.BasicGetAsync("orders", autoAck: true))!.Redelivered.ShouldBeFalse();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_acknowledgement_does_not_overtake_the_publishes_before_it(bool isFollowedByMethod)
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(limits: options => options with { MaxPublishes = 1 });
+        using var worker = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, "input"u8, 131_072);
+        frames.Add(1, AmqpMethod.BasicGet, (ushort)0, "a", (byte)0);
+        await worker.SendAsync(frames.Written);
+        await worker.ReadAsync(AmqpMethod.BasicGetOk);
+        cluster.Queues.Submitted.Clear();
+
+        // The second list of publishes waits until the first one has its result.
+        frames.Clear();
+        foreach (int bytes in (int[])[20_000, 20_000])
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+            frames.Content(1, default, new byte[isFollowedByMethod ? 1 : bytes], 131_072);
+        }
+
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        if (isFollowedByMethod)
+        {
+            frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)1, (byte)0);
+        }
+
+        await worker.SendAsync(frames.Written);
+
+        QueueInfo Queue() => cluster.Queues.ReadAsync(state => state.Queues().Single(), default).AsTask().Result.Value!;
+        await TestCluster.EventuallyAsync(() => Queue().Counters is { Published: 3, Accepted: 1 });
+        cluster.Queues.Submitted.Last().ShouldBe(OperationKind.Settle);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using RaftMQ.Broker;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -25,7 +26,10 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     public int EndedReplies { get; private set; }
 
     /// <summary>How many requests of AMQP clients have settled messages.</summary>
-    public int Settles { get; private set; }
+    public int Settles => Submitted.Count(kind => kind == OperationKind.Settle);
+
+    /// <summary>The requests of AMQP clients in their order, also those that wait.</summary>
+    public ConcurrentQueue<OperationKind> Submitted { get; } = new();
 
     public NodeStatus Status => node.Status;
 
@@ -37,8 +41,9 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     public async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
-        await Pause;
-        Settles += request.Kind == OperationKind.Settle ? 1 : 0;
+        Task pause = Pause;
+        Submitted.Enqueue(request.Kind);
+        await pause;
         if (!IsRefusing)
         {
             return await node.SubmitAsync(request, consumer, cancellation);

@@ -31,7 +31,7 @@ internal sealed class AmqpChannel
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
         _transaction = new ChannelTransaction(this);
-        _publisher = new Publisher(this, PublishAsync);
+        _publisher = new Publisher(this, _confirms, _transaction);
         _queues = new QueueMethods(this);
         _exchanges = new ExchangeMethods(this);
         _consumers = new ConsumerMethods(this, _queues);
@@ -240,8 +240,7 @@ internal sealed class AmqpChannel
                 _publisher.Begin(ref arguments);
                 return ValueTask.CompletedTask;
             case AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject:
-                Settle(method, ref arguments);
-                return ValueTask.CompletedTask;
+                return SettleAsync(method, payload);
             case AmqpMethod.ChannelOpen:
                 throw new AmqpException(ReplyCode.ChannelError, $"channel {Number} is open already");
             case AmqpMethod.ChannelFlow when arguments.Octet() != 0:
@@ -276,8 +275,14 @@ internal sealed class AmqpChannel
         });
     }
 
-    private void Settle(AmqpMethod method, ref ArgumentReader arguments)
+    /// <summary>
+    /// A worker publishes its result, then acknowledges its input. A crash must not keep only the
+    /// acknowledgement, so the publish goes to the node first.
+    /// </summary>
+    private async ValueTask SettleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
+        await _confirms.SendAsync();
+        var arguments = new ArgumentReader(payload);
         ulong tag = arguments.LongLong();
         byte flags = arguments.Octet();
         bool isMultiple = method != AmqpMethod.BasicReject && (flags & 1) != 0;
@@ -304,29 +309,6 @@ internal sealed class AmqpChannel
         {
             Settlements.Add(message.Queue, outcome, message.Receipt);
         }
-    }
-
-    private ValueTask PublishAsync(Publish publish)
-    {
-        ValueTask check = Session.RequirePermissionAsync(publish);
-        return check.IsCompletedSuccessfully ? PublishPermittedAsync(publish) : PublishAfterAsync(check, publish);
-    }
-
-    private async ValueTask PublishAfterAsync(ValueTask check, Publish publish)
-    {
-        await check;
-        await PublishPermittedAsync(publish);
-    }
-
-    private ValueTask PublishPermittedAsync(Publish publish)
-    {
-        if (!_transaction.IsOn)
-        {
-            return _confirms.PublishAsync(publish);
-        }
-
-        _transaction.Add(publish);
-        return ValueTask.CompletedTask;
     }
 
     private ValueTask SelectConfirms(ReadOnlyMemory<byte> payload)

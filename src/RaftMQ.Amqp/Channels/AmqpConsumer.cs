@@ -31,6 +31,9 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
 
     public uint Number { get; } = ClientSession.NextNumber();
 
+    public uint Session => channel.Session.Number;
+
+    /// <summary>Whether the client gets no more messages.</summary>
     public bool HasEnded => channel.HasEnded;
 
     /// <summary>Whether the client has cancelled it, or its queue was deleted.</summary>

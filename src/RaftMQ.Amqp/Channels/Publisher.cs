@@ -10,9 +10,9 @@ namespace RaftMQ.Amqp.Channels;
 
 /// <summary>Puts the frames of a publish together: method, header and body.</summary>
 /// <param name="channel">The channel.</param>
-/// <param name="publish">Gets the whole message, which is valid until it returns. It must be routed
-/// if the client wants it back otherwise.</param>
-internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> publish)
+/// <param name="confirms">Gets the whole message.</param>
+/// <param name="transaction">Gets it instead, if the channel has transactions.</param>
+internal sealed class Publisher(AmqpChannel channel, Confirms confirms, ChannelTransaction transaction)
 {
     private const int SizeAt = 4;
     private const int PropertiesAt = 12;
@@ -96,7 +96,7 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
         Publish operation = ToOperation();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);
-        return _parts.Length == 0 ? publish(operation) : PublishPartsAsync(operation);
+        return _parts.Length == 0 ? PublishAsync(operation) : PublishPartsAsync(operation);
     }
 
     /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
@@ -117,10 +117,33 @@ internal sealed class Publisher(AmqpChannel channel, Func<Publish, ValueTask> pu
         }
     }
 
+    private ValueTask PublishAsync(Publish operation)
+    {
+        ValueTask check = channel.Session.RequirePermissionAsync(operation);
+        return check.IsCompletedSuccessfully ? PublishPermittedAsync(operation) : PublishAfterAsync(check, operation);
+    }
+
+    private async ValueTask PublishAfterAsync(ValueTask check, Publish operation)
+    {
+        await check;
+        await PublishPermittedAsync(operation);
+    }
+
+    private ValueTask PublishPermittedAsync(Publish operation)
+    {
+        if (!transaction.IsOn)
+        {
+            return confirms.PublishAsync(operation);
+        }
+
+        transaction.Add(operation);
+        return ValueTask.CompletedTask;
+    }
+
     /// <summary>The body counts as unfinished until the publish window counts it.</summary>
     private async ValueTask PublishPartsAsync(Publish operation)
     {
-        await publish(operation);
+        await PublishAsync(operation);
         await channel.SendCollectedAsync();
         Release();
     }

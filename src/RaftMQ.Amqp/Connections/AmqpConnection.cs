@@ -1,17 +1,12 @@
 using System.Buffers;
-using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
-using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Node.Connections;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Connections;
@@ -19,11 +14,8 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>One client, from its first byte to its last.</summary>
 internal sealed class AmqpConnection : IDisposable
 {
-    private const int ConfirmsPollMs = 5;
-
     private static readonly byte[] ProtocolHeader = [(byte)'A', (byte)'M', (byte)'Q', (byte)'P', 0, 0, 9, 1];
 
-    private readonly IConsumerService _queues;
     private readonly AmqpOptions _options;
     private readonly ConnectionContext _client;
     private readonly NodeShares _shares;
@@ -31,50 +23,38 @@ internal sealed class AmqpConnection : IDisposable
     private readonly Outbox _outbox = new();
     private readonly ClientSession _session;
     private readonly FrameReader _frames;
-
-    /// <summary>Only the reader of the frames changes it. Timers read it.</summary>
-    private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
-
-    /// <summary>Ends the connection of a client that takes too long to log in or to go.</summary>
-    private readonly Timer _deadline;
-
-    /// <summary>The channels that have had frames since what they collected was sent.</summary>
-    private readonly List<AmqpChannel> _used = [];
+    private readonly ChannelTable _channels;
+    private readonly ConnectionCloser _closer;
     private ListedClient? _listed;
     private LoginWatch? _login;
 
     /// <summary>The method with which the client has ended the connection, if any.</summary>
     private AmqpMethod _lastMethod;
 
-    /// <summary>Whether the node closed the connection, and the client did nothing wrong.</summary>
-    private bool _isClosedWithoutFault;
-
-    /// <summary>Ends when the node's <c>connection.close</c> is in the outbox.</summary>
-    private Task _closing = Task.CompletedTask;
-
     public AmqpConnection(
         IConsumerService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
     {
-        (_queues, _options, _client, _shares, _logger) = (queues, options, client, shares, logger);
+        (_options, _client, _shares, _logger) = (options, client, shares, logger);
         _session = new ClientSession(queues, _outbox, shares.Publishes)
         {
-            Close = reason => Close(reason, AmqpMethod.None),
+            Close = Close,
             Fail = Fail,
             Unfinished = shares.Unfinished,
             MaxUnsettledGets = options.MaxUnsettledGets,
         };
         _frames = new FrameReader(client.Transport.Input, _session);
-        _deadline = new Timer(_ => Abort("the client took too long"), null, options.HandshakeMs, Timeout.Infinite);
+        _channels = new ChannelTable(_session, options.MaxChannels, shares.Channels);
+        _closer = new ConnectionCloser(_session, _channels, client, options);
     }
 
     public void Dispose()
     {
-        _deadline.Dispose();
+        _closer.Dispose();
+        _channels.Dispose();
         if (_login is not null)
         {
             _login.Dispose();
             _shares.Connections.Remove(_session.Caller.Login);
-            _shares.Channels.Remove(_session.Caller.Login, _channels.Count);
         }
     }
 
@@ -83,8 +63,7 @@ internal sealed class AmqpConnection : IDisposable
     public async Task RunAsync(CancellationToken stopping)
     {
         Task sending = SendAsync();
-        using CancellationTokenRegistration stop = stopping.Register(
-            () => Close(Refusals.Of(RequestOutcome.Stopping), AmqpMethod.None));
+        using CancellationTokenRegistration stop = stopping.Register(() => Close(Refusals.Of(RequestOutcome.Stopping)));
         try
         {
             if (await IsAmqpAsync())
@@ -94,13 +73,13 @@ internal sealed class AmqpConnection : IDisposable
         }
         catch (AmqpException wrong)
         {
-            Close(wrong, wrong.Method);
+            Close(wrong);
         }
         catch (LoginRefusedException refused)
         {
             if (refused.WantsReason)
             {
-                Close(new AmqpException(ReplyCode.AccessRefused, refused.Message), AmqpMethod.None);
+                Close(new AmqpException(ReplyCode.AccessRefused, refused.Message));
             }
         }
         catch (Exception gone) when (gone is IOException or ConnectionAbortedException or OperationCanceledException)
@@ -121,12 +100,12 @@ internal sealed class AmqpConnection : IDisposable
     {
         try
         {
-            await _outbox.RunAsync(_client.Transport.Output, LoadAsync);
+            await _outbox.RunAsync(_client.Transport.Output, new DeliveryContents(_session).LoadAsync);
         }
         catch (Exception defect) when (defect is not (IOException or OperationCanceledException))
         {
             Log.Defect(_logger, defect);
-            Abort("an internal error");
+            _closer.Abort("an internal error");
         }
     }
 
@@ -138,11 +117,11 @@ internal sealed class AmqpConnection : IDisposable
         _login = new LoginWatch(_session, _shares.Access);
         _client.Features.Get<UnfinishedHandshakes.Entry>()?.Dispose();
         _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
-        SetDeadline(_session.HasEnded ? _options.LeaveMs : Timeout.Infinite);
-        _listed = new ListedClient(_session, handshake, _client);
+        _closer.OnOpened();
+        _listed = new ListedClient(_session, handshake, _client, _channels);
         _options.Clients.Add(_listed);
         using var ended = new CancellationTokenSource();
-        Task heartbeat = new Heartbeats(_frames, _outbox, () => Abort("the client was silent for two heartbeats"))
+        Task heartbeat = new Heartbeats(_frames, _outbox, () => _closer.Abort("the client was silent for two heartbeats"))
             .RunAsync(handshake.HeartbeatSeconds, ended.Token);
         using var slowPublishes = new SlowPublishes(_frames, _session, _channels, _options.PublishMs);
         try
@@ -194,24 +173,7 @@ internal sealed class AmqpConnection : IDisposable
             return method == AmqpMethod.ConnectionUpdateSecret ? await UpdateSecretAsync(frame) : HandleOwn(method);
         }
 
-        if (!_channels.TryGetValue(frame.Channel, out AmqpChannel? channel))
-        {
-            Open(frame);
-            return true;
-        }
-
-        if (_used.Count == 0 || _used[^1] != channel)
-        {
-            _used.Add(channel);
-        }
-
-        if (!await channel.HandleAsync(frame))
-        {
-            _channels.TryRemove(frame.Channel, out _);
-            _shares.Channels.Remove(_session.Caller.Login);
-            _listed?.SetChannels(_channels.Keys);
-        }
-
+        await _channels.HandleAsync(frame);
         return true;
     }
 
@@ -235,126 +197,41 @@ internal sealed class AmqpConnection : IDisposable
         return true;
     }
 
-    private void Open(in Frame frame)
-    {
-        AmqpMethod method = ArgumentReader.MethodOf(frame);
-        if (method == AmqpMethod.ChannelCloseOk)
-        {
-            // Both sides have closed the channel at the same time.
-            return;
-        }
-
-        if (method != AmqpMethod.ChannelOpen)
-        {
-            throw new AmqpException(ReplyCode.ChannelError, $"channel {frame.Channel} is not open") { Method = method };
-        }
-
-        if (_channels.Count >= _options.MaxChannels)
-        {
-            throw new AmqpException(ReplyCode.NotAllowed, $"{_options.MaxChannels} channels are open, the limit of a connection");
-        }
-
-        _shares.Channels.Add(_session.Caller.Login);
-        var channel = new AmqpChannel(frame.Channel, _session);
-        _channels[frame.Channel] = channel;
-        _listed?.SetChannels(_channels.Keys);
-        channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));
-    }
-
     /// <summary>
     /// A client that does not take its answers is not read, so that they stay few.
     /// </summary>
     private async Task OnReadAsync()
     {
-        await SendCollectedAsync();
+        await _channels.SendCollectedAsync();
         if (_listed?.TakeChannelsToClose() is { } reasons)
         {
-            await CloseChannelsAsync(reasons);
+            await _channels.CloseAsync(reasons);
         }
 
         await _outbox.WhenSpaceAsync();
     }
 
-    private async Task CloseChannelsAsync(IReadOnlyDictionary<ushort, string> reasons)
-    {
-        foreach ((ushort number, string reason) in reasons)
-        {
-            if (!_session.HasEnded && _channels.TryGetValue(number, out AmqpChannel? channel))
-            {
-                // Clients would take connection-forced (320) as the end of the whole connection.
-                await channel.EndAsync();
-                channel.Close(new AmqpException(ReplyCode.PreconditionFailed, reason), AmqpMethod.None);
-            }
-        }
-    }
-
-    private async ValueTask SendCollectedAsync()
-    {
-        foreach (AmqpChannel channel in _used)
-        {
-            await channel.SendCollectedAsync();
-        }
-
-        _used.Clear();
-    }
-
-    private void SetDeadline(int milliseconds) => _deadline.Change(milliseconds, Timeout.Infinite);
-
-    private void Abort(string reason) => _client.Abort(new ConnectionAbortedException(reason));
+    private void Close(AmqpException reason) => _closer.Close(reason);
 
     private void Fail(Exception defect)
     {
         Log.Defect(_logger, defect);
-        Close(new AmqpException(ReplyCode.InternalError, "an internal error; see the log of the node"), AmqpMethod.None);
-    }
-
-    private void Close(AmqpException reason, AmqpMethod method)
-    {
-        if (_session.HasEnded)
-        {
-            return;
-        }
-
-        RefusalCounters.RecordAmqpError((int)reason.Code);
-        _isClosedWithoutFault = reason.Code is ReplyCode.ConnectionForced or ReplyCode.ResourceError;
-        _session.HasEnded = true;
-        _closing = SendCloseAsync(reason, method);
-    }
-
-    /// <summary>
-    /// A client that is asked to leave first gets the confirms of what it has published. Otherwise
-    /// it would publish these messages again on another node.
-    /// </summary>
-    private async Task SendCloseAsync(AmqpException reason, AmqpMethod method)
-    {
-        long began = Stopwatch.GetTimestamp();
-        while (reason.Code == ReplyCode.ConnectionForced && _channels.Any(open => open.Value.HasPendingConfirms)
-            && Stopwatch.GetElapsedTime(began).TotalMilliseconds < _options.LastConfirmsMs)
-        {
-            await Task.Delay(ConfirmsPollMs);
-        }
-
-        SetDeadline(_options.LeaveMs);
-        _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionClose, writer =>
-        {
-            writer.Short((ushort)reason.Code);
-            writer.ShortText(reason.ReplyText);
-            writer.Long((uint)method);
-        }));
+        Close(new AmqpException(ReplyCode.InternalError, "an internal error; see the log of the node"));
     }
 
     private async Task EndAsync(Task sending)
     {
-        await Task.WhenAll(_channels.Values.Select(channel => channel.EndWithConnectionAsync()));
-        await _closing;
-        bool wasTold = _session.HasEnded || _lastMethod == AmqpMethod.ConnectionClose;
-        _session.HasEnded = true;
-        bool isLost = _lastMethod == AmqpMethod.None && !_isClosedWithoutFault;
+        await Task.WhenAll(_channels.All.Select(channel => channel.EndWithConnectionAsync()));
+        ReplyCode? closedWith = await _closer.EndAsync();
+        bool wasTold = closedWith is not null || _lastMethod == AmqpMethod.ConnectionClose;
+
+        // These two codes are no fault of the client.
+        bool isLost = _lastMethod == AmqpMethod.None && closedWith is not (ReplyCode.ConnectionForced or ReplyCode.ResourceError);
         if (isLost)
         {
             // The outbox first returns what it has not sent, so that no failure is counted for it.
-            await Task.WhenAll(_channels.Values.Select(channel => channel.StopDeliveriesAsync()));
-            SetDeadline(_options.LeaveMs);
+            await Task.WhenAll(_channels.All.Select(channel => channel.StopDeliveriesAsync()));
+            _closer.SetLeaveDeadline();
             _outbox.Complete();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -371,7 +248,7 @@ internal sealed class AmqpConnection : IDisposable
             _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk));
         }
 
-        SetDeadline(_options.LeaveMs);
+        _closer.SetLeaveDeadline();
         _outbox.Complete();
         try
         {
@@ -401,32 +278,5 @@ internal sealed class AmqpConnection : IDisposable
             input.AdvanceTo(read.Buffer.End);
         }
         while (!read.IsCompleted);
-    }
-
-    /// <summary>
-    /// Reads the contents of messages that have left memory. What has left its queue meanwhile is
-    /// not sent.
-    /// </summary>
-    private async Task LoadAsync(List<ConsumerMessage> messages)
-    {
-        Delivery[] Find(QueueEngine state) =>
-            [.. messages.Select(message => message.Delivery).Where(delivery => state.IsHeldBy(delivery))];
-
-        ReadResult<IReadOnlyList<TakenMessage>> read;
-        while ((read = await _queues.ReadMessagesAsync(Find, isLocal: true, CancellationToken.None)).Outcome
-            != RequestOutcome.Replied && !_session.HasEnded)
-        {
-            await Task.Delay(ClientSession.RetryInterval);
-        }
-
-        IReadOnlyList<TakenMessage> found = read.Value ?? [];
-        int next = 0;
-        foreach (ConsumerMessage message in messages)
-        {
-            if (next < found.Count && found[next].Delivery == message.Delivery)
-            {
-                message.SetContent(found[next++].Content);
-            }
-        }
     }
 }

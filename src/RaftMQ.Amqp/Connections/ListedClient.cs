@@ -19,12 +19,12 @@ internal sealed class ListedClient : IListedClient
     private readonly ClientSession _session;
     private readonly Handshake _handshake;
     private readonly PipeReader _input;
-    private volatile int[] _channels = [];
+    private readonly ChannelTable _channels;
     private ImmutableDictionary<ushort, string>? _toClose;
 
-    public ListedClient(ClientSession session, Handshake handshake, ConnectionContext client)
+    public ListedClient(ClientSession session, Handshake handshake, ConnectionContext client, ChannelTable channels)
     {
-        (_session, _handshake, _input) = (session, handshake, client.Transport.Input);
+        (_session, _handshake, _input, _channels) = (session, handshake, client.Transport.Input, channels);
         Remote = client.RemoteEndPoint as IPEndPoint ?? _unknown;
         Local = client.LocalEndPoint as IPEndPoint ?? _unknown;
         Name = $"{Remote} -> {Local}";
@@ -55,10 +55,7 @@ internal sealed class ListedClient : IListedClient
 
     public int MaxFrameBytes => _session.MaxFrameBytes;
 
-    public IReadOnlyList<int> Channels => _channels;
-
-    /// <summary>A channel was opened or closed.</summary>
-    public void SetChannels(IEnumerable<ushort> numbers) => _channels = [.. numbers.Select(number => (int)number).Order()];
+    public IReadOnlyList<int> Channels => [.. _channels.All.Select(channel => (int)channel.Number).Order()];
 
     public void Close(string reason) => _session.Close(new AmqpException(ReplyCode.ConnectionForced, reason));
 

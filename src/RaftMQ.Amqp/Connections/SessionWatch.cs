@@ -15,7 +15,7 @@ internal sealed class SessionWatch(ClientSession session) : IDeliveryTarget
 {
     public uint Number => session.Number;
 
-    public bool HasEnded => session.HasEnded;
+    public uint Session => session.Number;
 
     public void OnSubscribed()
     {

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
 
@@ -14,7 +13,7 @@ internal sealed class SlowPublishes : IDisposable
 
     private readonly FrameReader _frames;
     private readonly ClientSession _session;
-    private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels;
+    private readonly ChannelTable _channels;
     private readonly int _limitMs;
     private readonly Timer _timer;
 
@@ -22,8 +21,7 @@ internal sealed class SlowPublishes : IDisposable
     /// <param name="session">The connection.</param>
     /// <param name="channels">Its open channels.</param>
     /// <param name="limitMs">See <see cref="AmqpOptions.PublishMs"/>.</param>
-    public SlowPublishes(
-        FrameReader frames, ClientSession session, ConcurrentDictionary<ushort, AmqpChannel> channels, int limitMs)
+    public SlowPublishes(FrameReader frames, ClientSession session, ChannelTable channels, int limitMs)
     {
         (_frames, _session, _channels, _limitMs) = (frames, session, channels, limitMs);
         _timer = new Timer(_ => OnTick(), null, limitMs / TicksPerLimit, limitMs / TicksPerLimit);
@@ -38,13 +36,14 @@ internal sealed class SlowPublishes : IDisposable
             return;
         }
 
-        foreach ((ushort number, AmqpChannel channel) in _channels)
+        foreach (AmqpChannel channel in _channels.All)
         {
             if (channel.CountPublishTick() > TicksPerLimit)
             {
                 _session.Close(new AmqpException(
                     ReplyCode.FrameError,
-                    $"a message on channel {number} is not complete after {_limitMs} ms; send it faster, or send smaller ones"));
+                    $"a message on channel {channel.Number} is not complete after {_limitMs} ms; "
+                    + "send it faster, or send smaller ones"));
                 return;
             }
         }

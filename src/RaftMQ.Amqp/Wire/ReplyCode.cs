@@ -7,9 +7,7 @@ namespace RaftMQ.Amqp.Wire;
 internal enum ReplyCode : ushort
 {
     Success = 200,
-    ContentTooLarge = 311,
     NoRoute = 312,
-    NoConsumers = 313,
     ConnectionForced = 320,
     InvalidPath = 402,
     AccessRefused = 403,

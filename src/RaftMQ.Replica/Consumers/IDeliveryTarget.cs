@@ -11,11 +11,8 @@ public interface IDeliveryTarget
     /// <summary>The number of the consumer within the run of the node.</summary>
     uint Number { get; }
 
-    /// <summary>
-    /// Whether the client has gone, so that it needs no more messages. Those that it has return
-    /// when its session ends.
-    /// </summary>
-    bool HasEnded { get; }
+    /// <summary>The number of its session. The consumer ends with it.</summary>
+    uint Session { get; }
 
     /// <summary>The consumer exists. Its first message comes after this call.</summary>
     void OnSubscribed();

@@ -26,23 +26,22 @@ internal sealed class Subscriptions(ReplicaContext context)
     }
 
     /// <summary>
-    /// Forgets consumers that were cancelled, or whose session has ended. The same entry may have
-    /// had messages for them before that, so these must be passed on first.
+    /// Forgets a cancelled consumer. The same entry may have had messages for it before that, so
+    /// these must be passed on first.
     /// </summary>
     /// <param name="run">The run of this process.</param>
-    /// <param name="cancelled">The consumer that was cancelled; null for all whose client has
-    /// gone.</param>
-    public void Remove(uint run, IDeliveryTarget? cancelled)
-    {
-        if (cancelled is not null)
-        {
-            _targets.Remove(Holder.Of(run, cancelled.Number));
-            return;
-        }
+    /// <param name="cancelled">The consumer.</param>
+    public void Remove(uint run, IDeliveryTarget cancelled) => _targets.Remove(Holder.Of(run, cancelled.Number));
 
-        foreach ((ulong id, IDeliveryTarget ended) in _targets.Where(pair => pair.Value.HasEnded).ToArray())
+    /// <summary>Like <see cref="Remove"/>, for all consumers of a session that has ended.</summary>
+    public void RemoveSession(uint session)
+    {
+        foreach ((ulong id, IDeliveryTarget target) in _targets)
         {
-            _targets.Remove(id);
+            if (target.Session == session)
+            {
+                _targets.Remove(id);
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
@@ -89,9 +90,13 @@ internal sealed class OperationTracker(
         place = 0;
         foreach (PendingOperation operation in own)
         {
-            if (operation.Request.Kind is OperationKind.Cancel or OperationKind.EndSession)
+            if (operation is { Request.Kind: OperationKind.Cancel, Consumer: { } cancelled })
             {
-                _subscriptions.Remove(run, operation.Consumer);
+                _subscriptions.Remove(run, cancelled);
+            }
+            else if (operation.Request.Kind == OperationKind.EndSession)
+            {
+                _subscriptions.RemoveSession(((EndSession)Request.Decode(operation.Request.Encoded)).Session);
             }
 
             if (operation.Request.ListCount > 0)

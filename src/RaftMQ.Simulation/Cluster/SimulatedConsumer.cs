@@ -5,14 +5,14 @@ using RaftMQ.Simulation.Invariants;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>A subscribed consumer. The replica gives it messages as it does for AMQP.</summary>
-internal sealed class SimulatedConsumer(uint number, SimulatedOutbox outbox) : IDeliveryTarget
+internal sealed class SimulatedConsumer(uint number, uint session, SimulatedOutbox outbox) : IDeliveryTarget
 {
     private readonly List<Delivery> _received = [];
     private int _checked;
 
     public uint Number => number;
 
-    public bool HasEnded { get; set; }
+    public uint Session => session;
 
     public bool HasSubscribed { get; private set; }
 

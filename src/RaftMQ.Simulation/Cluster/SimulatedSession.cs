@@ -25,6 +25,7 @@ internal sealed class SimulatedSession
     private readonly List<Delivery> _unsettled = [];
     private readonly Queue<ClientRequest> _planned = new();
     private int _attempts;
+    private bool _isEnding;
 
     public SimulatedSession(SimulatedCluster cluster, SimulatedProcess process, RandomSource random)
     {
@@ -46,7 +47,7 @@ internal sealed class SimulatedSession
     /// <summary>The node to which all requests of the session go.</summary>
     public int Node => _process.Node.Id;
 
-    public bool IsOpen => _process.Node.Process == _process && (!Newest.HasEnded || _planned.Count > 0);
+    public bool IsOpen => _process.Node.Process == _process && (!_isEnding || _planned.Count > 0);
 
     private SimulatedConsumer Newest => _consumers[^1];
 
@@ -114,7 +115,7 @@ internal sealed class SimulatedSession
 
     private void PlanSubscribe()
     {
-        _consumers.Add(new SimulatedConsumer(NextNumber(), _outbox));
+        _consumers.Add(new SimulatedConsumer(NextNumber(), _number, _outbox));
         var subscribe = new Subscribe(_queue, Newest.Number, _number, _random.Below(MostCredit))
         {
             Priority = (byte)_random.Below(2),
@@ -137,7 +138,7 @@ internal sealed class SimulatedSession
 
     private void PlanEnd(bool isLost)
     {
-        _consumers.ForEach(consumer => consumer.HasEnded = true);
+        _isEnding = true;
         if (_outbox.Unsent.Any())
         {
             // Without the cancel, the consumer would get the returned messages again.

@@ -1,0 +1,104 @@
+using System.Collections.Concurrent;
+using RaftMQ.Amqp.Channels;
+using RaftMQ.Amqp.Wire;
+
+namespace RaftMQ.Amqp.Connections;
+
+/// <summary>
+/// The open channels of a connection. Only the reader of the frames changes them. Any thread may
+/// read them.
+/// </summary>
+/// <param name="session">The connection.</param>
+/// <param name="maxChannels">The most channels of this connection.</param>
+/// <param name="ofUsers">The channels of each user on this node.</param>
+internal sealed class ChannelTable(ClientSession session, int maxChannels, CountPerUser ofUsers) : IDisposable
+{
+    private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
+
+    /// <summary>The channels that have had frames since what they collected was sent.</summary>
+    private readonly List<AmqpChannel> _used = [];
+
+    public IEnumerable<AmqpChannel> All => _channels.Select(open => open.Value);
+
+    /// <summary>The channels no longer count for their user.</summary>
+    public void Dispose()
+    {
+        if (!_channels.IsEmpty)
+        {
+            ofUsers.Remove(session.Caller.Login, _channels.Count);
+        }
+    }
+
+    /// <summary>Handles a frame whose channel is not 0.</summary>
+    /// <exception cref="AmqpException">The frame closes the connection.</exception>
+    public async ValueTask HandleAsync(Frame frame)
+    {
+        if (!_channels.TryGetValue(frame.Channel, out AmqpChannel? channel))
+        {
+            Open(frame);
+            return;
+        }
+
+        if (_used.Count == 0 || _used[^1] != channel)
+        {
+            _used.Add(channel);
+        }
+
+        if (!await channel.HandleAsync(frame))
+        {
+            _channels.TryRemove(frame.Channel, out _);
+            ofUsers.Remove(session.Caller.Login);
+        }
+    }
+
+    /// <inheritdoc cref="AmqpChannel.SendCollectedAsync"/>
+    public async ValueTask SendCollectedAsync()
+    {
+        foreach (AmqpChannel channel in _used)
+        {
+            await channel.SendCollectedAsync();
+        }
+
+        _used.Clear();
+    }
+
+    /// <summary>Closes channels for an operator.</summary>
+    /// <param name="reasons">The numbers of the channels, and why.</param>
+    public async Task CloseAsync(IReadOnlyDictionary<ushort, string> reasons)
+    {
+        foreach ((ushort number, string reason) in reasons)
+        {
+            if (!session.HasEnded && _channels.TryGetValue(number, out AmqpChannel? channel))
+            {
+                // Clients would take connection-forced (320) as the end of the whole connection.
+                await channel.EndAsync();
+                channel.Close(new AmqpException(ReplyCode.PreconditionFailed, reason), AmqpMethod.None);
+            }
+        }
+    }
+
+    private void Open(in Frame frame)
+    {
+        AmqpMethod method = ArgumentReader.MethodOf(frame);
+        if (method == AmqpMethod.ChannelCloseOk)
+        {
+            // Both sides have closed the channel at the same time.
+            return;
+        }
+
+        if (method != AmqpMethod.ChannelOpen)
+        {
+            throw new AmqpException(ReplyCode.ChannelError, $"channel {frame.Channel} is not open") { Method = method };
+        }
+
+        if (_channels.Count >= maxChannels)
+        {
+            throw new AmqpException(ReplyCode.NotAllowed, $"{maxChannels} channels are open, the limit of a connection");
+        }
+
+        ofUsers.Add(session.Caller.Login);
+        var channel = new AmqpChannel(frame.Channel, session);
+        _channels[frame.Channel] = channel;
+        channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));
+    }
+}
