@@ -16,6 +16,7 @@ internal static class MetricsCommand
     private const int Queues = 10_000;
     private const int Creators = 32;
     private const int Scrapes = 21;
+    private const int WarmUpScrapes = 100;
 
     private static readonly HttpClient _http = new();
 
@@ -23,7 +24,7 @@ internal static class MetricsCommand
     {
         Option<int> pairs = SharedOptions.Bounded("--pairs", "How many pairs of runs; 0 for only the scrapes.", 10, 0, 100);
         Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each run is.", 4, 1, 60);
-        Option<int> warmUp = SharedOptions.Bounded("--warm-up", "Seconds of load on each cluster before the pairs.", 30, 1, 600);
+        Option<int> warmUp = SharedOptions.Bounded("--warm-up", "Seconds of load before the pairs.", 40, 1, 600);
         Option<int> connections = SharedOptions.Bounded("--connections", "Requests under way at a time.", 64, 1, 256);
         Option<string> server = SharedOptions.Server();
         Option<string> data = SharedOptions.Data();
@@ -42,12 +43,15 @@ internal static class MetricsCommand
             {
                 using NodeSet off = Start(arguments.GetRequiredValue(server), folder, hasMetrics: false);
 
-                // The runtime needs many seconds under load until it has optimised the code.
-                var first = new PairedCpu(1, arguments.GetValue(connections), TimeSpan.FromSeconds(arguments.GetValue(warmUp)));
-                Array.ForEach([on, off], nodes => first.Measure(nodes, NodeLoad.Topic));
+                // The runtime needs many seconds under load until it has optimised the code. That
+                // includes the code of a scrape, which it optimises after 30 calls.
+                int clients = arguments.GetValue(connections);
+                MeasureScraped(off, on, clients, TimeSpan.FromSeconds(arguments.GetValue(warmUp)), WarmUpScrapes);
+
+                // One scrape in each pair is more often than usual.
                 var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
-                var cpu = new PairedCpu(arguments.GetValue(pairs), arguments.GetValue(connections), duration);
-                cpu.Compare(report, () => cpu.Measure(off, NodeLoad.Topic), () => MeasureScraped(cpu, on, duration), AimPercent);
+                PairedCpu.Compare(
+                    report, arguments.GetValue(pairs), _ => MeasureScraped(off, on, clients, duration, scrapes: 1), AimPercent);
             }
 
             MeasureScrapes(report, on);
@@ -66,15 +70,18 @@ internal static class MetricsCommand
         return nodes;
     }
 
-    /// <summary>Each node is scraped once in the run, which is more often than usual.</summary>
-    private static double MeasureScraped(PairedCpu cpu, NodeSet nodes, TimeSpan duration)
+    /// <summary>Runs a pair, and scrapes each node with metrics in its first half.</summary>
+    private static (double, double) MeasureScraped(NodeSet off, NodeSet on, int connections, TimeSpan duration, int scrapes)
     {
         var scraper = Task.Run(async () =>
         {
-            await Task.Delay(duration / 2);
-            return nodes.Cluster.Ports.Sum(port => Scrape(port, ""));
+            for (int i = 0; i < scrapes; i++)
+            {
+                await Task.Delay(duration / 2 / scrapes);
+                _ = on.Cluster.Ports.Sum(port => Scrape(port, ""));
+            }
         });
-        double microseconds = cpu.Measure(nodes, NodeLoad.Topic);
+        (double, double) microseconds = new PairedCpu(NodeLoad.Topic, connections, duration).Measure(off, on);
         scraper.GetAwaiter().GetResult();
         return microseconds;
     }

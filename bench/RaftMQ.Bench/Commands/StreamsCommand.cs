@@ -16,45 +16,60 @@ internal static class StreamsCommand
     {
         Option<int> pairs = SharedOptions.Bounded("--pairs", "How many pairs of runs.", 10, 1, 100);
         Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each run is.", 4, 1, 60);
+        Option<int> warmUp = SharedOptions.Bounded("--warm-up", "Seconds of load before the pairs.", 40, 1, 600);
         Option<int> queues = SharedOptions.Bounded("--queues", "How many queues the cluster has.", 1, 1, 100_000);
         Option<int> connections = SharedOptions.Bounded("--connections", "Requests under way at a time.", 64, 1, 256);
         Option<string> server = SharedOptions.Server();
         Option<string> data = SharedOptions.Data();
         Option<string?> json = SharedOptions.Json();
-        var command = new Command("streams", "Publish with and without ten open event streams, in pairs of short runs.")
+        var command = new Command("streams", "Publish with and without ten open event streams, to two clusters at once.")
         {
-            pairs, seconds, queues, connections, server, data, json,
+            pairs, seconds, warmUp, queues, connections, server, data, json,
         };
         command.SetAction(arguments =>
         {
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
             var report = new Report($"streams --pairs {arguments.GetValue(pairs)} --queues {arguments.GetValue(queues)}");
-            using NodeSet nodes = NodeSet.Start(arguments.GetRequiredValue(server), 3, folder.Path);
-            nodes.Cluster.CreateTopic(NodeLoad.Topic);
-            CreateIdleQueues(nodes, arguments.GetValue(queues) - 1);
-            var cpu = new PairedCpu(
-                arguments.GetValue(pairs), arguments.GetValue(connections), TimeSpan.FromSeconds(arguments.GetValue(seconds)));
-            cpu.Compare(report, () => cpu.Measure(nodes, NodeLoad.Topic), () => MeasureWithStreams(cpu, nodes), AimPercent);
+            string program = arguments.GetRequiredValue(server);
+            using NodeSet first = Start(program, Path.Combine(folder.Path, "first"), arguments.GetValue(queues));
+            using NodeSet second = Start(program, Path.Combine(folder.Path, "second"), arguments.GetValue(queues));
+
+            // The runtime needs many seconds under load until it has optimised the code.
+            var halfOfWarmUp = TimeSpan.FromSeconds(arguments.GetValue(warmUp) / 2.0);
+            var warm = new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), halfOfWarmUp);
+            _ = (MeasureWithStreams(warm, first, second), MeasureWithStreams(warm, second, first));
+
+            // The streams go to each cluster in turn, so a difference between the two cancels out.
+            var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
+            var cpu = new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), duration);
+            PairedCpu.Compare(
+                report, arguments.GetValue(pairs),
+                pair => pair % 2 == 0 ? MeasureWithStreams(cpu, first, second) : MeasureWithStreams(cpu, second, first),
+                AimPercent);
             report.Save(arguments.GetValue(json));
             return report.HasMissed ? 1 : 0;
         });
         return command;
     }
 
-    private static void CreateIdleQueues(NodeSet nodes, int count)
+    private static NodeSet Start(string server, string folder, int queues)
     {
+        var nodes = NodeSet.Start(server, 3, folder);
+        nodes.Cluster.CreateTopic(NodeLoad.Topic);
         using var client = new QueueClient(nodes.Cluster.Leader().Port);
-        for (int number = 0; number < count; number++)
+        for (int number = 1; number < queues; number++)
         {
             client.Send(HttpConnection.Request("PUT", $"/v1/queues/idle-{number}", "{}"));
         }
+
+        return nodes;
     }
 
     /// <summary>Every node has streams, so each one takes samples. That costs most.</summary>
-    private static double MeasureWithStreams(PairedCpu cpu, NodeSet nodes)
+    private static (double, double) MeasureWithStreams(PairedCpu cpu, NodeSet without, NodeSet with)
     {
-        using var listeners = new EventListeners(nodes.Cluster.Ports, Streams, NodeLoad.Topic);
-        double microseconds = cpu.Measure(nodes, NodeLoad.Topic);
+        using var listeners = new EventListeners(with.Cluster.Ports, Streams, NodeLoad.Topic);
+        (double, double) microseconds = cpu.Measure(without, with);
         return listeners.AreOpen ? microseconds : throw new BenchFailedException("an event stream has ended during a run");
     }
 }

@@ -63,12 +63,23 @@ internal sealed class HttpConnection : IDisposable
     /// understood here.</exception>
     public HttpAnswer Exchange(ReadOnlySpan<byte> request)
     {
+        Send(request);
+        return ReadAnswer();
+    }
+
+    /// <summary>The first half of <see cref="Exchange"/>.</summary>
+    public void Send(ReadOnlySpan<byte> request)
+    {
         _tls?.Write(request);
         while (_tls is null && !request.IsEmpty)
         {
             request = request[_socket.Send(request)..];
         }
+    }
 
+    /// <summary>The second half of <see cref="Exchange"/>.</summary>
+    public HttpAnswer ReadAnswer()
+    {
         _end = 0;
         int headEnd = ReceiveHead();
         ReadOnlySpan<byte> head = _buffer.AsSpan(0, headEnd);

@@ -6,44 +6,50 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Measures how much processor time a feature adds to a publish. Short runs with and without it
-/// form pairs, and the order changes each time. So slow changes of the machine cancel out.
+/// Measures how much processor time a feature adds to a publish. A pair is two clusters, one with
+/// the feature and one without. They get the same requests in turn, a few milliseconds each. So
+/// both see the same speed of the machine, and have the same backlog and snapshots.
 /// </summary>
-/// <param name="pairs">How many pairs.</param>
-/// <param name="connections">Requests under way at a time.</param>
-/// <param name="duration">The length of each run.</param>
-internal sealed class PairedCpu(int pairs, int connections, TimeSpan duration)
+/// <param name="topic">The topic that gets the messages.</param>
+/// <param name="connections">The requests of one turn.</param>
+/// <param name="duration">The length of each pair.</param>
+internal sealed class PairedCpu(string topic, int connections, TimeSpan duration)
 {
     private const int MessageBytes = 100;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Publishes to a topic of the leader for the length of one run.</summary>
+    private readonly byte[] _publish = HttpConnection.Request(
+        "PUT", "/message", $$"""{"topic":"{{topic}}","message":"{{new string('m', MessageBytes)}}"}""");
+
+    /// <summary>Runs one pair.</summary>
     /// <returns>The processor time of all nodes for one message, in microseconds.</returns>
-    public double Measure(NodeSet nodes, string topic)
+    public (double Without, double With) Measure(NodeSet without, NodeSet with)
     {
-        byte[] publish = HttpConnection.Request(
-            "PUT", "/message", $$"""{"topic":"{{topic}}","message":"{{new string('m', MessageBytes)}}"}""");
-        int leader = nodes.Cluster.Leader().Port;
-        TimeSpan before = ProcessorTimeOf(nodes);
-        LoadResult load = ClosedLoop.Run([leader], publish, 200, connections, TimeSpan.Zero, duration);
-        TimeSpan used = ProcessorTimeOf(nodes) - before;
-        return load.Errors == 0 && load.Latency.Count > 0 ? used.TotalMicroseconds / load.Latency.Count
-            : throw new BenchFailedException($"{load.Errors} publishes failed, and {load.Latency.Count} were stored");
+        (HttpConnection[] first, HttpConnection[] second) = (Connect(without), Connect(with));
+        (TimeSpan Without, TimeSpan With) before = (ProcessorTimeOf(without), ProcessorTimeOf(with));
+        long messages = 0;
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < duration; messages += connections)
+        {
+            Publish(first);
+            Publish(second);
+        }
+
+        (TimeSpan off, TimeSpan on) = (ProcessorTimeOf(without) - before.Without, ProcessorTimeOf(with) - before.With);
+        Array.ForEach([.. first, .. second], connection => connection.Dispose());
+        return (off.TotalMicroseconds / messages, on.TotalMicroseconds / messages);
     }
 
     /// <summary>Reports each pair, and the median of their differences.</summary>
     /// <param name="report">Gets the figures.</param>
-    /// <param name="without">Calls <see cref="Measure"/> without the feature.</param>
-    /// <param name="with">Calls it with the feature.</param>
+    /// <param name="pairs">How many pairs.</param>
+    /// <param name="measure">Runs the pair with this number, from 1.</param>
     /// <param name="aimPercent">The feature should add less than this.</param>
-    public void Compare(Report report, Func<double> without, Func<double> with, double aimPercent)
+    public static void Compare(Report report, int pairs, Func<int, (double Without, double With)> measure, double aimPercent)
     {
-        // The runtime compiles the code of both kinds of runs first.
-        _ = (with(), without());
         var added = new List<double>();
         for (int pair = 1; pair <= pairs; pair++)
         {
-            double? first = pair % 2 == 0 ? with() : null;
-            (double off, double on) = (without(), first ?? with());
+            (double off, double on) = measure(pair);
             added.Add(((on / off) - 1) * 100);
             report.Row($"pair {pair}", $"{off:0.00} µs without, {on:0.00} µs with: {added[^1]:+0.0;-0.0} %");
             report.Record($"pair{pair}Percent", added[^1]);
@@ -53,6 +59,28 @@ internal sealed class PairedCpu(int pairs, int connections, TimeSpan duration)
         double median = (added[(pairs - 1) / 2] + added[pairs / 2]) / 2;
         report.Add("added processor time, median", "medianPercent", median, "%", "+0.0;-0.0");
         report.Aim("median", $"under {aimPercent} %", median < aimPercent, $"{median:+0.0;-0.0} %");
+    }
+
+    private HttpConnection[] Connect(NodeSet nodes)
+    {
+        int leader = nodes.Cluster.Leader().Port;
+        return [.. Enumerable.Range(0, connections).Select(_ => new HttpConnection(leader, RequestTimeout))];
+    }
+
+    private void Publish(HttpConnection[] turn)
+    {
+        foreach (HttpConnection connection in turn)
+        {
+            connection.Send(_publish);
+        }
+
+        foreach (HttpConnection connection in turn)
+        {
+            if (connection.ReadAnswer().Status is not 200 and var status)
+            {
+                throw new BenchFailedException($"a publish was answered with {status}");
+            }
+        }
     }
 
     private static TimeSpan ProcessorTimeOf(NodeSet nodes) => nodes.Nodes.Aggregate(TimeSpan.Zero, (sum, node) =>
