@@ -14,10 +14,8 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
     private const int MostEntries = 100_000;
 
-    private static readonly TimeSpan _window = TimeSpan.FromMinutes(1);
-
     private readonly Lock _gate = new();
-    private readonly Dictionary<(IPAddress? Address, string? User), int> _failures = [];
+    private readonly MinuteCounts<(IPAddress? Address, string? User)> _failures = new(clock);
     private readonly ConcurrentDictionary<(IPAddress Address, string User), bool> _succeeded = [];
 
     /// <summary>How many guesses are being verified, with the same keys as failures.</summary>
@@ -26,7 +24,6 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     /// <summary>Completes when the next open guess ends; null if there is none.</summary>
     private volatile TaskCompletionSource? _guessEnded;
     private volatile bool _hasFailures;
-    private long _windowBegan;
 
     /// <summary>Ends a login that may not be tried now.</summary>
     /// <param name="address">The address of the client.</param>
@@ -41,14 +38,15 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 
         lock (_gate)
         {
-            TimeSpan rest = UpdateWindow();
+            _failures.Update();
+            _hasFailures = _failures.Keys > 0;
             if (ReachedLimit(RemoteNetwork.Of(address), user) is var (setting, limit))
             {
                 throw new ProblemException(new Problem(Reason.TooManyFailedLogins, $"{limit} in a minute (security.{setting})")
                 {
                     Limit = limit,
                     Setting = $"security.{setting}",
-                    RetryAfterSeconds = (int)Math.Ceiling(rest.TotalSeconds),
+                    RetryAfterSeconds = _failures.RestSeconds,
                 });
             }
         }
@@ -84,7 +82,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     {
         lock (_gate)
         {
-            Add(_open, address, user, 1);
+            ChangeOpen(address, user, 1);
             _guessEnded ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
         }
     }
@@ -94,7 +92,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     {
         lock (_gate)
         {
-            Add(_open, address, user, -1);
+            ChangeOpen(address, user, -1);
             _guessEnded!.SetResult();
             _guessEnded = _open.Count == 0 ? null : new(TaskCreationOptions.RunContinuationsAsynchronously);
         }
@@ -104,9 +102,9 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     {
         lock (_gate)
         {
-            UpdateWindow();
+            _failures.Update();
             _hasFailures = true;
-            Add(_failures, address, user, 1);
+            Array.ForEach(KeysOf(address, user), _failures.Add);
         }
     }
 
@@ -119,15 +117,19 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    private static void Add(Dictionary<(IPAddress?, string?), int> counts, IPAddress address, string? user, int change)
+    private static (IPAddress?, string?)[] KeysOf(IPAddress address, string? user)
     {
         IPAddress network = RemoteNetwork.Of(address);
-        (IPAddress?, string?)[] keys = user is null ? [(network, null)] : [(network, null), (null, user), (network, user)];
-        foreach ((IPAddress?, string?) key in keys)
+        return user is null ? [(network, null)] : [(network, null), (null, user), (network, user)];
+    }
+
+    private void ChangeOpen(IPAddress address, string user, int change)
+    {
+        foreach ((IPAddress?, string?) key in KeysOf(address, user))
         {
-            if ((counts[key] = counts.GetValueOrDefault(key) + change) == 0)
+            if ((_open[key] = _open.GetValueOrDefault(key) + change) == 0)
             {
-                counts.Remove(key);
+                _open.Remove(key);
             }
         }
     }
@@ -140,26 +142,12 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
 
         return user is not null && _succeeded.ContainsKey((network, user)) ? null
-            : _failures.Count >= MostEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress
+            : _failures.Keys >= MostEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress
                 ? ("maxFailedLoginsPerAddress", options.MaxFailedLoginsPerAddress)
             : Count((null, user)) >= options.MaxFailedLoginsPerUser
                 ? ("maxFailedLoginsPerUser", options.MaxFailedLoginsPerUser)
             : null;
 
-        int Count((IPAddress?, string?) key) =>
-            _failures.GetValueOrDefault(key) + (countsOpen ? _open.GetValueOrDefault(key) : 0);
-    }
-
-    /// <summary>Forgets the failures of a minute that is over.</summary>
-    /// <returns>The rest of this minute.</returns>
-    private TimeSpan UpdateWindow()
-    {
-        if (_failures.Count == 0 || clock.GetElapsedTime(_windowBegan) >= _window)
-        {
-            _failures.Clear();
-            (_hasFailures, _windowBegan) = (false, clock.GetTimestamp());
-        }
-
-        return _window - clock.GetElapsedTime(_windowBegan);
+        int Count((IPAddress?, string?) key) => _failures[key] + (countsOpen ? _open.GetValueOrDefault(key) : 0);
     }
 }

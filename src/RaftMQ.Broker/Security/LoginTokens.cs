@@ -15,19 +15,9 @@ public sealed class LoginTokens(AccessControl access)
     /// <summary>Every user can create them, and must not fill the table of tokens.</summary>
     private const int MostPerUser = 10;
 
-    /// <summary>Each login writes to the Raft log and to the audit log.</summary>
-    private const int MostPerMinute = 20;
-
-    private const int MostWaiting = 4;
-
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(12);
 
-    private static readonly PartitionedRateLimiter<string> _turns = PartitionedRateLimiter.Create<string, string>(
-        user => RateLimitPartition.GetConcurrencyLimiter(user, _ => new() { PermitLimit = 1, QueueLimit = MostWaiting }));
-
-    private readonly Lock _gate = new();
-    private readonly Dictionary<string, int> _loginsInMinute = [];
-    private long _minuteBegan;
+    private readonly LoginTokenLimits _limits = new(access.Clock);
 
     /// <summary>Creates a token, and revokes the oldest ones of the user beyond ten.</summary>
     /// <returns>Null if the caller has not shown a password. So a token cannot renew
@@ -42,9 +32,9 @@ public sealed class LoginTokens(AccessControl access)
         }
 
         // One at a time, and the old ones go first. So many requests cannot exceed the limit.
-        using RateLimitLease turn = await WaitForTurnAsync(user, cancellation);
+        using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(user, cancellation);
         Accounts accounts = await access.ReadAccountsAsync(cancellation);
-        CountLogin(user);
+        _limits.CountLogin(user);
         foreach (Token old in accounts.Tokens.Where(token => token.User == user && TokenText.IsOfLogin(token.Id))
             .OrderByDescending(token => token.ExpiresMs).Skip(MostPerUser - 1))
         {
@@ -64,40 +54,8 @@ public sealed class LoginTokens(AccessControl access)
         if (caller.Login.TokenId is { } id && TokenText.IsOfLogin(id))
         {
             // Otherwise thousands of requests could revoke one token at the same time.
-            using RateLimitLease turn = await WaitForTurnAsync(caller.Login.User, cancellation);
+            using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(caller.Login.User, cancellation);
             await SubmitAsync(caller, new DeleteToken(id), cancellation);
-        }
-    }
-
-    private static async Task<RateLimitLease> WaitForTurnAsync(string user, CancellationToken cancellation)
-    {
-        RateLimitLease turn = await _turns.AcquireAsync(user, 1, cancellation);
-        return turn.IsAcquired ? turn
-            : throw new ProblemException(new Problem(Reason.Overloaded, $"{MostWaiting} logins or logouts of \"{user}\" wait"));
-    }
-
-    private void CountLogin(string user)
-    {
-        lock (_gate)
-        {
-            TimeSpan rest = TimeSpan.FromMinutes(1) - access.Clock.GetElapsedTime(_minuteBegan);
-            if (_loginsInMinute.Count == 0 || rest <= TimeSpan.Zero)
-            {
-                _loginsInMinute.Clear();
-                _minuteBegan = access.Clock.GetTimestamp();
-            }
-
-            int count = _loginsInMinute.GetValueOrDefault(user);
-            if (count >= MostPerMinute)
-            {
-                throw new ProblemException(new Problem(Reason.Overloaded, $"\"{user}\" has logged in {count} times in a minute")
-                {
-                    Advice = "keep the token, or try again later",
-                    RetryAfterSeconds = (int)Math.Ceiling(rest.TotalSeconds),
-                });
-            }
-
-            _loginsInMinute[user] = count + 1;
         }
     }
 

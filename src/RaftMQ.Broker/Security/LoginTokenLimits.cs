@@ -1,0 +1,47 @@
+using System.Threading.RateLimiting;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>Limits how often a user creates and revokes <see cref="LoginTokens"/>.</summary>
+internal sealed class LoginTokenLimits(TimeProvider clock)
+{
+    /// <summary>Each login writes to the Raft log and to the audit log.</summary>
+    private const int MostPerMinute = 20;
+
+    private const int MostWaiting = 4;
+
+    private static readonly PartitionedRateLimiter<string> _turns = PartitionedRateLimiter.Create<string, string>(
+        user => RateLimitPartition.GetConcurrencyLimiter(user, _ => new() { PermitLimit = 1, QueueLimit = MostWaiting }));
+
+    private readonly Lock _gate = new();
+    private readonly MinuteCounts<string> _logins = new(clock);
+
+    /// <summary>Waits until no other login or logout of the user is under way.</summary>
+    /// <exception cref="ProblemException">Too many wait.</exception>
+    public static async Task<RateLimitLease> WaitForTurnAsync(string user, CancellationToken cancellation)
+    {
+        RateLimitLease turn = await _turns.AcquireAsync(user, 1, cancellation);
+        return turn.IsAcquired ? turn
+            : throw new ProblemException(new Problem(Reason.Overloaded, $"{MostWaiting} logins or logouts of \"{user}\" wait"));
+    }
+
+    /// <exception cref="ProblemException">The user logs in too often.</exception>
+    public void CountLogin(string user)
+    {
+        lock (_gate)
+        {
+            _logins.Update();
+            if (_logins[user] is >= MostPerMinute and var count)
+            {
+                throw new ProblemException(new Problem(Reason.Overloaded, $"\"{user}\" has logged in {count} times in a minute")
+                {
+                    Advice = "keep the token, or try again later",
+                    RetryAfterSeconds = _logins.RestSeconds,
+                });
+            }
+
+            _logins.Add(user);
+        }
+    }
+}
