@@ -10,7 +10,8 @@ public static class Quorum
 {
     /// <summary>
     /// The highest value that a majority has reached. For match indexes this is what a leader may
-    /// commit (§5.4.2). For read rounds it is the latest confirmed round (thesis §6.4).
+    /// commit, if that entry is of its own term (§5.4.2). For read rounds it is the latest
+    /// confirmed round (thesis §6.4).
     /// </summary>
     /// <param name="membership">The configuration in force.</param>
     /// <param name="valueOf">The value that a voter has reached.</param>

@@ -39,6 +39,9 @@ public sealed partial class RaftCore
             server == _options.Self ? _durableIndex.Value
             : PeerFor(server)?.MatchIndex.Value ?? 0;
         var index = new LogIndex(Quorum.ReachedByMajority(Membership!, _matchOf));
+
+        // Figure 8 (§5.4.2): an entry of an earlier term can be overwritten even if a majority has
+        // it. It is committed with the first entry of this term, the no-op of BecomeLeader.
         if (index > CommitIndex && _log.TermAt(index) == CurrentTerm)
         {
             AdvanceCommit(index);

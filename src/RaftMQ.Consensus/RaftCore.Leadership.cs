@@ -125,6 +125,7 @@ public sealed partial class RaftCore
     private PeerProgress? MostCompleteOf(Func<PeerProgress, bool> mayLead) =>
         _peers.Where(mayLead).MaxBy(peer => peer.MatchIndex);
 
+    /// <summary>The no-op lets the leader commit the entries of earlier terms (§5.4.2).</summary>
     private void BecomeLeader()
     {
         Invariant.Require(Role == Role.Candidate && !_isPreVote, "a leader was a candidate (Figure 4)");

@@ -32,6 +32,7 @@ public sealed class Section5_4_Safety
     [Fact]
     public void An_entry_of_an_earlier_term_is_not_committed_by_counting()
     {
+        // Figure 8. There are five servers, and three entries of term 1. Entry 4 is the no-op.
         Server leader = Of(5, 1, 1, 1).Elected();
 
         leader.Acknowledges(S2, 3).Acknowledges(S3, 3).Acknowledges(S4, 3).Acknowledges(S5, 3);
