@@ -146,7 +146,8 @@ internal sealed class RequestRules
             DeletePermission delete => _accounts.Apply(delete),
             AddToken add => _accounts.Apply(add),
             DeleteToken delete => _accounts.Apply(delete),
-            _ => Change((ChangeLimits)operation),
+            ChangeLimits change => Change(change),
+            _ => throw new InvalidOperationException($"{operation.Kind} has no rule in {nameof(RequestRules)}"),
         };
     }
 

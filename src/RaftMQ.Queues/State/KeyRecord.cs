@@ -37,6 +37,9 @@ internal readonly record struct KeyRecord(ulong Value, uint SmallValue, uint Che
     /// The kind of a request and 15 bits of its hash. The kind is exact: the result of one
     /// operation is never read as that of another, even if a client looks for equal hashes.
     /// </summary>
-    public static uint RequestOf(OperationKind kind, ulong hash) =>
-        ((uint)kind << HashBits) | ((uint)hash & ((1 << HashBits) - 1));
+    public static uint RequestOf(OperationKind kind, ulong hash)
+    {
+        Invariant.Require((int)kind < 1 << KindBits, "the kind of an operation with a key fits into KeyRecord.KindBits");
+        return ((uint)kind << HashBits) | ((uint)hash & ((1 << HashBits) - 1));
+    }
 }

@@ -72,7 +72,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
                     held.Select(message => new ModelDelivery(known.Result.Number, message with { UntilMs = 0 })));
                 return held.Length == 0 ? null
                     : known.Result with { First = results.Deliveries.Count - held.Length, Count = held.Length };
-            case PurgeQueue or RedriveQueue when known.Result.ContinueBelow != 0:
+            case not null when known.Result.ContinueBelow != 0:
                 return known.Result with { Count = 0, ContinueFrom = 0 };
             default:
                 return known.Result;

@@ -55,7 +55,8 @@ public sealed class Histories
             Assert.Fail($"These seeds differ: {seeds}. The shortest history is that of {seed}:\n{steps}\n{run.Difference}");
         }
 
-        reached.Missing().ShouldBeEmpty("the histories reach each rule");
+        reached.Missing().ShouldBeEmpty(
+            "the histories reach each rule; generate a new operation in RandomRequests.cs, and add it to ModelEngine.Do");
         reached.Counts.GetValueOrDefault(Reached.KeyCollision).ShouldBeLessThan(3 + (count / 2_000));
     }
 }
