@@ -203,6 +203,12 @@ public sealed class QueueEngine
     public MessageCounts CountsOfDeleted => new() { Counters = _state.Deleted, Delivered = _state.DeliveredByDeleted };
 
     /// <summary>
+    /// The messages that no queue got, and that were not refused for it. Like
+    /// <see cref="MessageCounts.Delivered"/>, this is not replicated.
+    /// </summary>
+    public long Unroutable => _state.Unroutable;
+
+    /// <summary>
     /// The sums over all queues. The counters include deleted queues, so they do not fall.
     /// </summary>
     public MessageCounts Totals()

@@ -28,7 +28,8 @@ internal sealed class MessageTotals(IQueueService queues)
         foreach (MessageMetric metric in MessageMetric.All)
         {
             IEnumerable<Measurement<long>> Observe() =>
-                Current() is { } totals ? metric.Values.Select(value => new Measurement<long>(value.Of(totals), value.Tags)) : [];
+                Current().Totals is { } totals
+                    ? metric.Values.Select(value => new Measurement<long>(value.Of(totals), value.Tags)) : [];
 
             if (metric.IsCounter)
             {
@@ -39,24 +40,29 @@ internal sealed class MessageTotals(IQueueService queues)
                 meter.CreateObservableGauge($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
             }
         }
+
+        meter.CreateObservableCounter(
+            "raftmq.messages.unroutable",
+            IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : [],
+            "{message}", "Messages that were dropped, because no queue is bound for them");
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
     public async Task RefreshAsync() =>
-        _last = await ReadAsync(state => new Reading(state.Totals())) ?? new Reading(null);
+        _last = await ReadAsync(state => new Reading(state.Totals(), state.Unroutable)) ?? new Reading(null, 0);
 
     /// <summary>An exporter cannot await. It collects on a thread of its own.</summary>
-    private MessageCounts? Current()
+    private Reading Current()
     {
         if (_last is not { } last || Environment.TickCount64 - last.AtMs > FreshMs)
         {
             RefreshAsync().GetAwaiter().GetResult();
         }
 
-        return _last!.Totals;
+        return _last!;
     }
 
-    private sealed record Reading(MessageCounts? Totals)
+    private sealed record Reading(MessageCounts? Totals, long Unroutable)
     {
         public long AtMs { get; } = Environment.TickCount64;
     }

@@ -88,6 +88,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
 
         if (_targets.Count == 0)
         {
+            state.Unroutable += _first is null ? 1 : 0;
             return _first is { } first ? first.ToPublish() with { IsDuplicate = true, Count = 0 }
                 : new RequestResult { Message = id };
         }

@@ -55,6 +55,9 @@ internal sealed class EngineState
     /// <summary>The sum of <see cref="Queue.Delivered"/> of these queues. Not replicated.</summary>
     public long DeliveredByDeleted { get; set; }
 
+    /// <inheritdoc cref="QueueEngine.Unroutable"/>
+    public long Unroutable { get; set; }
+
     public QueueTable Queues { get; }
 
     public ConsumerTable Consumers { get; }

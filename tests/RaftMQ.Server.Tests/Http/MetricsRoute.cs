@@ -44,6 +44,18 @@ public sealed class MetricsRoute : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Only_messages_that_are_dropped_without_an_error_count_as_unroutable()
+    {
+        await _service.Put("/v1/queues/jobs");
+        await _service.Post("/v1/queues/jobs/messages", """{"body":"a"}""");
+        await _service.Post("/v1/queues/missing/messages", """{"body":"b"}""");
+        await _service.Post("/v1/exchanges/amq.topic/messages", """{"body":"c","routingKey":"job.new"}""");
+        await _service.Post("/v1/exchanges/amq.topic/messages", """{"body":"d","routingKey":"job.new","mustRoute":false}""");
+
+        (await _service.Get("/metrics")).Body.ShouldContain("\nraftmq_messages_unroutable_total 1\n");
+    }
+
+    [Fact]
     public async Task A_node_that_replays_its_log_has_no_counts_of_messages()
     {
         (await _service.Get("/metrics")).Body.ShouldContain("\nraftmq_messages_published_total ");
