@@ -14,14 +14,14 @@ public sealed class Explanations
         ["there is no queue jobs; create it: raftmq queue create jobs"]);
 
     [Theory]
-    [InlineData("""{}""", "the queue is empty: nobody has published to it yet")]
+    [InlineData("""{}""", "the queue is empty: no message has reached it yet")]
     [InlineData("""{"published":7,"accepted":7}""", "the queue is empty: nothing is left of 7 messages")]
     [InlineData("""{"published":7,"expired":7}""", "the queue is empty; 7 messages removed after their time to live")]
     [InlineData("""{"published":7,"dropped":1}""", "the queue is empty; 1 message removed, because the queue was full")]
     [InlineData("""{"ready":3}""", "3 messages ready, and no subscribed consumer; to get one: raftmq receive jobs")]
     [InlineData("""{"ready":3,"consumers":2}""",
         "3 messages ready; each of the 2 consumers has as many as it accepts at a time: start more consumers, or raise their "
-        + "prefetch")]
+        + "prefetch; if the same messages stay held, a consumer hangs: raftmq queue consumers jobs")]
     [InlineData("""{"ready":3,"consumers":2,"settings":{"singleActiveConsumer":true}}""",
         "3 messages ready; only one of 2 consumers gets messages (single-active-consumer), and it has as many as it accepts at a "
         + "time")]
@@ -30,7 +30,7 @@ public sealed class Explanations
     [InlineData("""{"delayed":2}""", "2 messages delayed; the first is ready at 2026-01-02 12:01:00 UTC")]
     [InlineData("""{"parked":2}""",
         "2 messages parked, because they have failed too often or were rejected; to see them: raftmq peek jobs --state parked; "
-        + "to try again: raftmq queue redrive jobs")]
+        + "when the cause is fixed: raftmq queue redrive jobs")]
     public void Each_state_of_a_message_has_a_reason(string info, string finding) =>
         QueueExplanation.Of(FactsOf(info) with { FirstReturn = Noon, FirstReady = Noon.AddMinutes(1) }).ShouldBe([finding]);
 
@@ -90,6 +90,12 @@ public sealed class Explanations
         {
             DeadLetterQueue = target is null ? null : JsonElement.Parse(target),
         }).Skip(1).ShouldBe(finding is null ? [] : [finding]);
+
+    [Fact]
+    public void Consumers_that_never_accept_are_not_told_to_raise_their_prefetch() =>
+        QueueExplanation.Of(FactsOf("""{"ready":3,"held":5,"consumers":1}""")).First().ShouldBe(
+            "3 messages ready; the consumers hold as many as their prefetch allows, and have never accepted one: check that "
+            + "they acknowledge; to see them: raftmq queue consumers jobs");
 
     private static QueueFacts FactsOf(string info)
     {

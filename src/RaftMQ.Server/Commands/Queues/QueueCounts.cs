@@ -22,6 +22,8 @@ internal sealed class QueueCounts(JsonElement info)
 
     public long Published => Number(info, "published");
 
+    public long Accepted => Number(info, "accepted");
+
     public long Expired => Number(info, "expired");
 
     public long Dropped => Number(info, "dropped");

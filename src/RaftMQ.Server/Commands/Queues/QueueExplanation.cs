@@ -7,6 +7,8 @@ namespace RaftMQ.Server.Commands.Queues;
 /// </summary>
 internal static class QueueExplanation
 {
+    private const int MostBindings = 5;
+
     public static IEnumerable<string> Of(QueueFacts facts)
     {
         if (facts.Info is not { } info)
@@ -22,6 +24,7 @@ internal static class QueueExplanation
             Delayed(facts, counts),
             Parked(facts.Argument, counts, info),
             counts.All == 0 ? Empty(counts) : null,
+            Bindings(facts),
             DeadLetters(facts, info),
             Full(facts.Argument, counts),
             Policy(facts),
@@ -40,11 +43,14 @@ internal static class QueueExplanation
                 ", and no subscribed consumer; only an AMQP consumer gets them (single-active-consumer); subscribe one, or "
                 + $"allow other clients: raftmq queue set {queue} --single-active-consumer false",
             { Consumers: 0 } => $", and no subscribed consumer; to get one: raftmq receive {queue}",
+            { Held: > 0, Accepted: 0 } =>
+                "; the consumers hold as many as their prefetch allows, and have never accepted one: check that they "
+                + $"acknowledge; to see them: raftmq queue consumers {queue}",
             { Consumers: > 1, HasSingleActiveConsumer: true } =>
                 $"; only one of {counts.Consumers} consumers gets messages (single-active-consumer), and it has as many as it "
                 + "accepts at a time",
             _ => $"; each of the {counts.Consumers} consumers has as many as it accepts at a time: start more consumers, or "
-                + "raise their prefetch",
+                + $"raise their prefetch; if the same messages stay held, a consumer hangs: raftmq queue consumers {queue}",
         };
         return counts.Ready == 0 ? null : $"{MessageCount.Of(counts.Ready)} ready{why}";
     }
@@ -64,7 +70,7 @@ internal static class QueueExplanation
     private static string? Parked(string queue, QueueCounts counts, JsonElement info) =>
         counts.Parked == 0 ? null
         : $"{MessageCount.Of(counts.Parked)} parked, because {WhyParked(info)}; to see them: "
-            + $"raftmq peek {queue} --state parked; to try again: raftmq queue redrive {queue}";
+            + $"raftmq peek {queue} --state parked; when the cause is fixed: raftmq queue redrive {queue}";
 
     /// <summary>The API does not say why, so this names what the settings allow.</summary>
     private static string WhyParked(JsonElement info) => QueueFacts.DeadLetterTargetOf(info) switch
@@ -79,11 +85,22 @@ internal static class QueueExplanation
 
     private static string Empty(QueueCounts counts) => counts switch
     {
-        { Published: 0 } => "the queue is empty: nobody has published to it yet",
+        { Published: 0 } => "the queue is empty: no message has reached it yet",
         { Expired: > 0 } => $"the queue is empty; {MessageCount.Of(counts.Expired)} removed after their time to live",
         { Dropped: > 0 } => $"the queue is empty; {MessageCount.Of(counts.Dropped)} removed, because the queue was full",
         _ => $"the queue is empty: nothing is left of {MessageCount.Of(counts.Published)}",
     };
+
+    /// <summary>A mistake in a routing key causes no error: the message is dropped.</summary>
+    private static string? Bindings(QueueFacts facts)
+    {
+        IEnumerable<string> bindings = facts.Bindings.Take(MostBindings)
+            .Select(binding => $"{QueueFacts.TextOf(binding, "exchange")} with \"{QueueFacts.TextOf(binding, "routingKey")}\"");
+        string more = facts.Bindings.Count > MostBindings ? " and more" : "";
+        return facts.Bindings.Count == 0 ? null
+            : $"it is bound to {string.Join(", ", bindings)}{more}; compare that with what the publishers send, because a "
+                + "message that fits no binding is dropped (raftmq_messages_unroutable_total in /metrics counts them)";
+    }
 
     private static string? DeadLetters(QueueFacts facts, JsonElement info)
     {

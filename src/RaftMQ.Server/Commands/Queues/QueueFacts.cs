@@ -36,6 +36,9 @@ internal sealed record QueueFacts(string Queue)
     /// <summary>Whether the exchange for dead letters exists, if the settings name one.</summary>
     public bool HasDeadLetterExchange { get; init; }
 
+    /// <summary>The bindings of a queue that has never had a message; otherwise none.</summary>
+    public IReadOnlyList<JsonElement> Bindings { get; init; } = [];
+
     /// <summary>Asks the cluster.</summary>
     public static async Task<QueueFacts> ReadAsync(ApiCall call, string queue)
     {
@@ -52,6 +55,7 @@ internal sealed record QueueFacts(string Queue)
         (string? deadLetters, string? exchange) = DeadLetterTargetOf(info);
         return facts with
         {
+            Bindings = new QueueCounts(info).Published > 0 ? [] : await BindingsAsync(call, queue),
             FirstReturn = await FirstUntilAsync(call, queue, info, "held"),
             FirstReady = await FirstUntilAsync(call, queue, info, "delayed"),
             Policy = TextOf(info, "policy") is { } policy ? await call.FindAsync(PolicyCommand.PathOf(policy)) : null,
@@ -70,6 +74,12 @@ internal sealed record QueueFacts(string Queue)
     /// <summary>A text in an answer; null if it is not set.</summary>
     public static string? TextOf(JsonElement answer, string field) =>
         answer.TryGetProperty(field, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+
+    private static async Task<JsonElement[]> BindingsAsync(ApiCall call, string queue) =>
+    [
+        .. (await call.SendAsync(HttpMethod.Get, $"{QueueCommand.PathOf(queue)}/bindings"))
+            .GetProperty("bindings").EnumerateArray(),
+    ];
 
     /// <summary>When the first message of a state changes it. Only the first 100 count.</summary>
     private static async Task<DateTimeOffset?> FirstUntilAsync(ApiCall call, string queue, JsonElement info, string state)
