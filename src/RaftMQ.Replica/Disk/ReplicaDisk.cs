@@ -359,7 +359,8 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     private static SnapshotPieceFailedInput NoSpaceFor(SnapshotPiece piece, string reason) =>
-        new(piece, $"{reason}; the snapshot needs space beside the current data of this node");
+        new(piece, $"{reason}; the snapshot needs space beside the current data of this node: free space, consume most messages, "
+            + "or stop this node and empty its data folder (docs/guides/full-disks.md)");
 
     private ReadOnlyMemory<byte>[] Read(IReadOnlyList<Message> messages)
     {

@@ -113,7 +113,8 @@ internal static class EventText
             $"the committed entry {e.Entry} is wrong: {e.Reason}; another node is faulty, or a stranger uses the peer port; "
             + "check the other nodes and who can reach that port"),
         ConfiguredAddressDiffers { Known: null } e => Warn(
-            $"{Configured(e.Configured)}; the cluster knows no such member; correct the configuration file"),
+            $"node {e.Configured.Node} ({e.Configured.PeerAddress}) is not a member of the cluster; if the configuration file "
+            + "names it, replace members there by those that raftmq cluster status shows"),
         ConfiguredAddressDiffers e => Warn(
             $"{Configured(e.Configured)}; the cluster knows peer {e.Known.PeerAddress}, client {e.Known.ClientAddress}; "
             + $"if it has moved, tell the cluster: raftmq cluster move {e.Configured.Node} "
