@@ -27,7 +27,7 @@ groups:
           description: "Run raftmq cluster status. Start the missing nodes, or repair the network between them."
 
       - alert: RaftMQPublishesRefused
-        expr: max by (job) (raftmq_cluster_full) == 1
+        expr: max by (job) (raftmq_nodes_full) == 1
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -32,7 +32,7 @@ internal sealed class StatusMetrics(HttpService service, Meter meter)
         Flag("raftmq.node.ready", "1 if /healthz/ready succeeds", () => Health.ReasonNotReady(
             Status, service.Options.Forward, service.Connections.IsDraining, Environment.TickCount64) is null);
         Flag("raftmq.node.full", "1 if the disk or the memory of this node is full", () => !Status.AcceptsPublishes);
-        Flag("raftmq.cluster.full", "1 if publishes are refused because disks or memory are full", () => Status.IsClusterFull);
+        Flag("raftmq.nodes.full", "1 if publishes are refused because disks or memory are full", () => Status.IsClusterFull);
         Gauge("raftmq.queues", "{queue}", "Queues", () => Status.Gauges.Queues);
         Gauges("raftmq.connections", "{connection}", "Connections of clients to this node", () =>
             [Of(service.Connections.Count, Signals.Protocol, "http"), Of(service.Clients.Count, Signals.Protocol, "amqp")]);

@@ -44,7 +44,7 @@ internal static class ClusterAlerts
         else if (status.IsClusterFull)
         {
             yield return new(
-                Alert.Critical, "cluster-full", "publishes are refused, because disks or memory are full", FreeSpace);
+                Alert.Critical, "nodes-full", "publishes are refused, because disks or memory are full", FreeSpace);
         }
     }
 
