@@ -49,10 +49,10 @@ public sealed record Overview
 /// <param name="Accepted">Messages that were accepted.</param>
 /// <param name="Expired">Messages whose time to live was over.</param>
 /// <param name="Dropped">Messages that were removed from a full queue.</param>
-/// <param name="DeadLettered">Messages that went to another queue.</param>
+/// <param name="Moved">Messages that went to another queue: dead letters, and redrives.</param>
 public sealed record OverviewTotals(
     int Queues, int Consumers, long Ready, long Held, long Delayed, long Parked, long Bytes,
-    long Published, long Delivered, long Accepted, long Expired, long Dropped, long DeadLettered);
+    long Published, long Delivered, long Accepted, long Expired, long Dropped, long Moved);
 
 /// <summary>Messages per second.</summary>
 /// <param name="Published">That came in.</param>

@@ -186,7 +186,7 @@ public sealed class OperationKills
         JsonElement work = await requests.SendAsync(HttpMethod.Get, "queues/work", null);
         (work.GetProperty("held").GetInt32(), work.GetProperty("parked").GetInt32()).ShouldBe((0, 0));
         work.GetProperty("published").GetInt32().ShouldBe(all.Length);
-        work.GetProperty("deadLettered").GetInt32().ShouldBe(all.Count(number => number % 3 == 1));
+        work.GetProperty("moved").GetInt32().ShouldBe(all.Count(number => number % 3 == 1));
     }
 
     /// <summary>The numbers in a queue, in ascending order. It is empty afterwards.</summary>

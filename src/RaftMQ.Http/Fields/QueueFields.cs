@@ -63,7 +63,7 @@ internal static class QueueFields
         writer.WriteNumber("accepted", queue.Counters.Accepted);
         writer.WriteNumber("expired", queue.Counters.Expired);
         writer.WriteNumber("dropped", queue.Counters.Dropped);
-        writer.WriteNumber("deadLettered", queue.Counters.Moved);
+        writer.WriteNumber("moved", queue.Counters.Moved);
         writer.WriteString("policy", queue.Policy?.ToString());
         writer.WriteStartObject("settings");
         WriteSettings(writer, queue.Settings, _ => true);

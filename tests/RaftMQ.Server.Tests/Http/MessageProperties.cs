@@ -110,7 +110,7 @@ public sealed class MessageProperties
         (death.GetProperty("queue").GetString(), death.GetProperty("reason").GetString(), death.GetProperty("count").GetInt32())
             .ShouldBe(("jobs", "rejected", 1));
         JsonElement queue = (await service.Get(Jobs)).Json;
-        queue.GetProperty("deadLettered").GetInt32().ShouldBe(1);
+        queue.GetProperty("moved").GetInt32().ShouldBe(1);
         queue.GetProperty("settings").GetProperty("deadLetterQueue").GetString().ShouldBe("failed");
     }
 

@@ -36,7 +36,7 @@ public sealed class MetricsRoute : IAsyncLifetime
         string[] expected =
         [
             "raftmq_messages{state=\"ready\"} 2", "raftmq_messages{state=\"held\"} 1", "raftmq_messages{state=\"delayed\"} 1",
-            "raftmq_messages_published_total 4", "raftmq_messages_delivered_total 1", "raftmq_messages_acknowledged_total 0",
+            "raftmq_messages_published_total 4", "raftmq_messages_delivered_total 1", "raftmq_messages_accepted_total 0",
             "# TYPE raftmq_messages_published_total counter", "raftmq_raft_role{role=\"leader\"} 1", "raftmq_raft_term 3",
         ];
         expected.Except(metrics.Body.Split('\n')).ShouldBeEmpty();

@@ -31,7 +31,7 @@ export const nodeColumns = {
             ofLimit(used, free == null ? null : used + free, `· ${bytes(free)} free`),
     },
     memory: {
-        title: 'Memory',
+        title: 'Memory budget',
         cell: ({ memoryBytes: used, memoryBudgetBytes: budget }) => ofLimit(used, budget, `of ${bytes(budget)}`),
     },
 };

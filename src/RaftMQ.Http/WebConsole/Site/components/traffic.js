@@ -13,7 +13,7 @@ export const STATES = [
 const RATES = [
     { id: 'published', title: 'Published' },
     { id: 'delivered', title: 'Delivered' },
-    { id: 'accepted', title: 'Acknowledged' },
+    { id: 'accepted', title: 'Accepted' },
 ];
 
 /** The charts of messages and rates, of the cluster or of one queue. */

@@ -47,7 +47,7 @@ const CONSUMER_COLUMNS = [
         title: 'Session',
         cell: ({ session, state, exclusive }) => html`
             ${hasRole('monitor') ? html`<a href=${link('connections', '', { search: `${session}-` })}>${session}</a>` : session}
-            ${state !== 'subscribed' && html` <${Badge}>not subscribed<//>`}
+            ${state !== 'subscribed' && html` <${Badge}>cancelled<//>`}
             ${exclusive && html` <${Badge}>exclusive<//>`}`,
     },
     { title: 'Node', isNumber: true, cell: ({ node }) => node },
@@ -96,10 +96,10 @@ const Totals = ({ queue }) => html`
     <${Card} title="Totals" hint="Since the queue was created.">
         <${Facts} facts=${[
             ['Published', number(queue.published)],
-            ['Acknowledged', number(queue.accepted)],
+            ['Accepted', number(queue.accepted)],
             ['Expired', number(queue.expired)],
             ['Dropped', number(queue.dropped)],
-            ['Dead-lettered', number(queue.deadLettered)],
+            ['Dead-lettered or sent back', number(queue.moved)],
             ['Size now', bytes(queue.bytes)],
         ]} />
     <//>`;
