@@ -12,7 +12,7 @@ public static class ClusterLimits
     public static IReadOnlyList<EngineLimit> All { get; } =
     [
         EngineLimit.MaxQueues, EngineLimit.MaxMessageBytes, EngineLimit.MaxMessages, EngineLimit.MaxBytes,
-        EngineLimit.MaxKeys, EngineLimit.RequestKeyWindowMs, EngineLimit.MaxExchanges, EngineLimit.MaxBindings,
+        EngineLimit.MaxKeys, EngineLimit.IdempotencyKeyWindowMs, EngineLimit.MaxExchanges, EngineLimit.MaxBindings,
     ];
 
     /// <summary>The name of a limit, for example <c>maxQueues</c>.</summary>

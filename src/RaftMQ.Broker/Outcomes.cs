@@ -152,9 +152,9 @@ public static class Outcomes
         Refusal.UserExists => new Problem(Reason.UserExists, $"\"{queue}\""),
         Refusal.NoSuchToken => new Problem(Reason.NoSuchToken),
         Refusal.TooManyAccounts => new Problem(Reason.TooManyAccounts, $"{reply.Limit}") { Limit = reply.Limit },
-        Refusal.KeyReused => new Problem(Reason.RequestKeyReused),
+        Refusal.KeyReused => new Problem(Reason.IdempotencyKeyReused),
         Refusal.TooManyKeys => OfTheCluster(
-            Reason.RequestKeysFull, EngineLimit.MaxKeys, reply.Limit, $"{reply.Limit} keys (limits.maxKeys)") with
+            Reason.IdempotencyKeysFull, EngineLimit.MaxKeys, reply.Limit, $"{reply.Limit} keys (limits.maxKeys)") with
         {
             RetryAfterSeconds = (int)Math.Max(1, (reply.RetryAfterMs + 999) / 1_000),
         },

@@ -159,21 +159,21 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason TransactionTooLarge = new(
         "transaction-too-large", 413, "the transaction is too large; nothing was done", "split it into smaller transactions");
 
-    /// <summary>The request key was used for another request.</summary>
-    public static readonly Reason RequestKeyReused = new(
-        "request-key-reused",
+    /// <summary>The idempotency key was used for another request.</summary>
+    public static readonly Reason IdempotencyKeyReused = new(
+        "idempotency-key-reused",
         422,
         "the Idempotency-Key was already used for another request",
         "use a new key for every new request");
 
-    /// <summary>The table of request keys is full.</summary>
-    public static readonly Reason RequestKeysFull = new(
-        "request-keys-full", 429, "the limit for remembered Idempotency-Keys is reached",
+    /// <summary>The table of idempotency keys is full.</summary>
+    public static readonly Reason IdempotencyKeysFull = new(
+        "idempotency-keys-full", 429, "the limit for remembered Idempotency-Keys is reached",
         "send the request again later or without a key, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 10);
 
     /// <summary>The <c>Idempotency-Key</c> header is malformed.</summary>
-    public static readonly Reason BadRequestKey = new(
-        "bad-request-key", 400, "the Idempotency-Key is malformed", "send one key of 1 to 255 visible ASCII characters");
+    public static readonly Reason BadIdempotencyKey = new(
+        "bad-idempotency-key", 400, "the Idempotency-Key is malformed", "send one key of 1 to 255 visible ASCII characters");
 
     /// <summary>Not done: no leader was found in time.</summary>
     public static readonly Reason NoLeader = new(
@@ -410,9 +410,9 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         StaleReceipt,
         PartlyDone,
         TransactionTooLarge,
-        RequestKeyReused,
-        RequestKeysFull,
-        BadRequestKey,
+        IdempotencyKeyReused,
+        IdempotencyKeysFull,
+        BadIdempotencyKey,
         NoLeader,
         NotAMember,
         NotLeader,

@@ -20,8 +20,8 @@ public enum EngineLimit : byte
     /// <summary><see cref="EngineLimits.MaxKeys"/>.</summary>
     MaxKeys = 4,
 
-    /// <summary><see cref="EngineLimits.RequestKeyWindowMs"/>.</summary>
-    RequestKeyWindowMs = 5,
+    /// <summary><see cref="EngineLimits.IdempotencyKeyWindowMs"/>.</summary>
+    IdempotencyKeyWindowMs = 5,
 
     /// <summary><see cref="EngineLimits.WorkPerRequest"/>.</summary>
     WorkPerRequest = 6,

@@ -55,7 +55,7 @@ public sealed record EngineLimits
     /// <summary>
     /// How long a request key is remembered, in milliseconds. Default ten minutes.
     /// </summary>
-    public long RequestKeyWindowMs { get; init; } = 600_000;
+    public long IdempotencyKeyWindowMs { get; init; } = 600_000;
 
     /// <summary>The work of any request. Default 256.</summary>
     public int WorkPerRequest { get; init; } = 256;
@@ -96,7 +96,7 @@ public sealed record EngineLimits
         EngineLimit.MaxConsumers => MaxConsumers,
         EngineLimit.MaxMessageBytes => MaxMessageBytes,
         EngineLimit.MaxKeys => MaxKeys,
-        EngineLimit.RequestKeyWindowMs => RequestKeyWindowMs,
+        EngineLimit.IdempotencyKeyWindowMs => IdempotencyKeyWindowMs,
         EngineLimit.WorkPerRequest => WorkPerRequest,
         EngineLimit.WorkPerMessage => WorkPerMessage,
         EngineLimit.WorkPerAdvance => WorkPerAdvance,
@@ -116,7 +116,7 @@ public sealed record EngineLimits
             new ValueRange(0, MostQueues),
         EngineLimit.MaxMessageBytes => new ValueRange(0, MessageContent.MaxBodyBytes),
         EngineLimit.MaxKeys => new ValueRange(0, MostKeys),
-        EngineLimit.RequestKeyWindowMs => new ValueRange(0, MaxDelayMs),
+        EngineLimit.IdempotencyKeyWindowMs => new ValueRange(0, MaxDelayMs),
         EngineLimit.WorkPerRequest or EngineLimit.WorkPerMessage => new ValueRange(0, MostWork),
 
         // Without work in each half and in each turn, AdvanceTime would never end what is due.
@@ -135,7 +135,7 @@ public sealed record EngineLimits
         EngineLimit.MaxConsumers => this with { MaxConsumers = (int)value },
         EngineLimit.MaxMessageBytes => this with { MaxMessageBytes = (int)value },
         EngineLimit.MaxKeys => this with { MaxKeys = (int)value },
-        EngineLimit.RequestKeyWindowMs => this with { RequestKeyWindowMs = value },
+        EngineLimit.IdempotencyKeyWindowMs => this with { IdempotencyKeyWindowMs = value },
         EngineLimit.WorkPerRequest => this with { WorkPerRequest = (int)value },
         EngineLimit.WorkPerMessage => this with { WorkPerMessage = (int)value },
         EngineLimit.WorkPerAdvance => this with { WorkPerAdvance = (int)value },

@@ -34,7 +34,7 @@ public sealed class MaintenanceKills
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024, tailBytes = 64 * 1024 };
     private static readonly object LongKeyWindow = new
     {
-        requestKeyWindowMs = 60_000,
+        idempotencyKeyWindowMs = 60_000,
     };
 
     private readonly Random _random = new(TestLength.Seed);

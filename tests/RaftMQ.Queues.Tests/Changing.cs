@@ -76,7 +76,7 @@ public sealed class Changing
     public void The_first_entry_of_a_cluster_sets_its_limits()
     {
         var engine = new QueueEngine();
-        var limits = new EngineLimits { MaxQueues = 7, MaxBytes = 1_000, RequestKeyWindowMs = 5 };
+        var limits = new EngineLimits { MaxQueues = 7, MaxBytes = 1_000, IdempotencyKeyWindowMs = 5 };
         var results = new EngineResults();
 
         engine.Apply(new CommittedEntry(1, 0, BatchWriter.Alone(new ChangeLimits(LimitChanges.To(limits)))), results);

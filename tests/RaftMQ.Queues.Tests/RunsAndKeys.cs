@@ -129,7 +129,7 @@ public sealed class RunsAndKeys
         _engine.Engine.HasRequestKey("other"u8).ShouldBeFalse();
         _engine.Engine.RequestKeyCount.ShouldBe(1);
 
-        _engine.Now += _engine.Engine.Limits.RequestKeyWindowMs;
+        _engine.Now += _engine.Engine.Limits.IdempotencyKeyWindowMs;
         _engine.Publish("a", "2");
         _engine.Engine.HasRequestKey("k"u8).ShouldBeFalse("log time has reached the end of its window");
     }
@@ -138,7 +138,7 @@ public sealed class RunsAndKeys
     public void A_key_is_known_for_exactly_its_window_and_its_memory_is_given_back()
     {
         _engine.Declare("a");
-        long window = _engine.Engine.Limits.RequestKeyWindowMs;
+        long window = _engine.Engine.Limits.IdempotencyKeyWindowMs;
         _engine.Publish("a", "1", key: "k");
         _engine.Wait(window - 1);
         _engine.Publish("a", "1", key: "k").IsDuplicate.ShouldBeTrue();
@@ -164,8 +164,8 @@ public sealed class RunsAndKeys
         _engine.Publish("a", "3").Refusal.ShouldBe(Refusal.None);
 
         // The waiting time may be longer than announced only by the tick at which time advances.
-        _engine.Wait(_engine.Engine.Limits.RequestKeyWindowMs / 4);
-        _engine.Wait(refused.RetryAfterMs - (_engine.Engine.Limits.RequestKeyWindowMs / 4));
+        _engine.Wait(_engine.Engine.Limits.IdempotencyKeyWindowMs / 4);
+        _engine.Wait(refused.RetryAfterMs - (_engine.Engine.Limits.IdempotencyKeyWindowMs / 4));
         _engine.Publish("a", "3", key: "3").Refusal.ShouldBe(Refusal.None);
     }
 

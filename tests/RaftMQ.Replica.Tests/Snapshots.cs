@@ -239,7 +239,7 @@ public sealed class Snapshots
         SnapshotsOf(node).ShouldBe(before);
         cluster.Do(1, Ask.Pop("orders", "key 0")).Text().Length.ShouldBe(10_000);
 
-        cluster.Pass((int)(EngineLimits.Default.RequestKeyWindowMs / 10));
+        cluster.Pass((int)(EngineLimits.Default.IdempotencyKeyWindowMs / 10));
         cluster.Do(1, Ask.Publish("orders", "later"u8));
 
         cluster.Until(() => node.Disk.UsedBytes < used / 4);

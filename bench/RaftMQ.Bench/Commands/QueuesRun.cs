@@ -54,7 +54,7 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
     public void MeasureKeys()
     {
         LoadResult load = Run((client, lane, count) => client.PublishWithKey(Live, $"{lane}-{count}"));
-        Add("publish with a request key", "keyed", load, 1);
+        Add("publish with an idempotency key", "keyed", load, 1);
         report.Aim("keyed", $"at least {KeyedPerSecond:#,0} a second", load.PerSecond >= KeyedPerSecond, $"{load.PerSecond:#,0}");
         Purge(Live);
     }

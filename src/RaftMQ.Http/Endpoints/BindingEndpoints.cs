@@ -128,7 +128,7 @@ internal sealed class BindingEndpoints(HttpService service)
 
         if (found.Value.IsReused && !found.Value.IsRepeated)
         {
-            ProblemAnswer.Write(context, new Problem(Reason.RequestKeyReused), found.Index);
+            ProblemAnswer.Write(context, new Problem(Reason.IdempotencyKeyReused), found.Index);
         }
         else if (found.Value.Binding is { } info)
         {

@@ -45,5 +45,5 @@ internal static class RequestKey
 
     /// <summary>Refuses a key.</summary>
     /// <param name="what">What is wrong with it.</param>
-    public static ProblemException Refused(string what) => new(new Problem(Reason.BadRequestKey, what));
+    public static ProblemException Refused(string what) => new(new Problem(Reason.BadIdempotencyKey, what));
 }

@@ -59,7 +59,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             }),
             _ => KeyResult.OfOther(result),
         };
-        state.RequestKeys.Put(_key, remembered, _request, state.NowMs, state.Limits.RequestKeyWindowMs);
+        state.RequestKeys.Put(_key, remembered, _request, state.NowMs, state.Limits.IdempotencyKeyWindowMs);
     }
 
     /// <summary>Refuses a key because its table is full.</summary>

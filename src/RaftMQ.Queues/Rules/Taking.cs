@@ -47,7 +47,7 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
     private void HandOut(Queue queue, in Take take, ulong holder, Consumer? consumer)
     {
         long until = take.LeaseMs > 0 ? state.NowMs + take.LeaseMs
-            : take.RemoveAtDeadline ? state.NowMs + state.Limits.RequestKeyWindowMs : long.MaxValue;
+            : take.RemoveAtDeadline ? state.NowMs + state.Limits.IdempotencyKeyWindowMs : long.MaxValue;
         Message.Flag flags = take.RemoveAtDeadline ? Message.Flag.RemoveAtDeadline : Message.Flag.None;
         int work = state.Limits.WorkPerRequest + take.MaxMessages;
         for (; work > 0 && queue.Messages.TryGetFirstOf(Holder.Isolated, 0, out StoredMessage suspect); work--)

@@ -108,7 +108,7 @@ internal static class EntryText
             if (count++ < MostRequests)
             {
                 string queue = QueueOf(request) is { } name ? $" \"{Printable(name)}\"" : "";
-                texts.Add($"{NameOf(request.Kind)}{queue}{(request.Key.IsEmpty ? "" : " with a request key")}");
+                texts.Add($"{NameOf(request.Kind)}{queue}{(request.Key.IsEmpty ? "" : " with an idempotency key")}");
             }
         }
 

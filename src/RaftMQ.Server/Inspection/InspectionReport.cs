@@ -204,7 +204,7 @@ internal sealed record ListedReport
 internal sealed record BatchReport(uint Run, ulong Number);
 
 /// <summary>A request. The queue is missing if it names none.</summary>
-internal sealed record RequestReport(string Kind, string? Queue, bool HasRequestKey)
+internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempotencyKey)
 {
     public static IReadOnlyList<RequestReport> AllOf(Batch batch)
     {

@@ -178,7 +178,7 @@ internal sealed class RandomSettings
             MaxMessages = Vary((int)standard.MaxMessages, 2, 10, 40),
             MaxBytes = Vary(int.MaxValue, 200, 4_000),
             MaxKeys = Vary(standard.MaxKeys, 2, 10, 50),
-            RequestKeyWindowMs = HasShortKeyWindow ? ShortWindowMs : standard.RequestKeyWindowMs,
+            IdempotencyKeyWindowMs = HasShortKeyWindow ? ShortWindowMs : standard.IdempotencyKeyWindowMs,
             WorkPerRequest = Vary(standard.WorkPerRequest, 0, 1, 5),
             WorkPerMessage = Vary(standard.WorkPerMessage, 0, 1),
             WorkPerAdvance = Vary(standard.WorkPerAdvance, 2, 10),

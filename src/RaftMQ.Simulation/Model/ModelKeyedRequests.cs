@@ -37,7 +37,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
             && engine.Results.Settled.Skip(settled).All(one => one == SettleResult.Done);
         if (isSuccess)
         {
-            _keys.Add(new ModelKey(name, engine.NowMs, engine.Limits.RequestKeyWindowMs)
+            _keys.Add(new ModelKey(name, engine.NowMs, engine.Limits.IdempotencyKeyWindowMs)
             {
                 Operation = bytes,
                 Result = result,

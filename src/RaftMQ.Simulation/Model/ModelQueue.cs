@@ -113,7 +113,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     public int HandOut(Take take, ulong holder)
     {
         long untilMs = take.LeaseMs > 0 ? engine.NowMs + take.LeaseMs
-            : take.RemoveAtDeadline ? engine.NowMs + engine.Limits.RequestKeyWindowMs : long.MaxValue;
+            : take.RemoveAtDeadline ? engine.NowMs + engine.Limits.IdempotencyKeyWindowMs : long.MaxValue;
         var taken = new List<ModelMessage>();
         for (int work = engine.Limits.WorkPerRequest + take.MaxMessages; work > 0 && taken.Count < take.MaxMessages; work--)
         {

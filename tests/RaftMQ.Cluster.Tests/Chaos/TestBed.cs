@@ -35,7 +35,7 @@ internal sealed class TestBed : IDisposable
     /// </summary>
     private static readonly object LongKeyWindow = new
     {
-        requestKeyWindowMs = 240_000,
+        idempotencyKeyWindowMs = 240_000,
     };
 
     private readonly List<SteppedClock> _clocks = [];

@@ -53,7 +53,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         MaxConsumers = random.Next(1, 6),
         MaxMessageBytes = random.OneIn(3) ? random.Next(6, 30) : 1_000,
         MaxKeys = random.Next(1, 6),
-        RequestKeyWindowMs = random.Next(100),
+        IdempotencyKeyWindowMs = random.Next(100),
         WorkPerRequest = random.Next(0, 11),
         WorkPerMessage = random.Next(3),
         WorkPerAdvance = random.Next(2, 11),

@@ -214,7 +214,7 @@ internal static class BadRequestTable
             new(
                 "a bad key on a pop",
                 RawRequest.Bytes("GET /message/a", [], "Idempotency-Key: a b"),
-                Reason.BadRequestKey,
+                Reason.BadIdempotencyKey,
                 "visible ASCII"),
         ];
 
@@ -357,7 +357,7 @@ internal static class BadRequestTable
             path.StartsWith("/v1/", StringComparison.Ordinal) ? "GET /v1/openapi.json" : "GET /message/{topic}");
 
     private static BadRequestCase Key(string name, string header, string word) =>
-        new(name, RawRequest.Bytes("PUT /topic", """{"topic":"a"}"""u8, JsonType, header), Reason.BadRequestKey, word);
+        new(name, RawRequest.Bytes("PUT /topic", """{"topic":"a"}"""u8, JsonType, header), Reason.BadIdempotencyKey, word);
 
     private static BadRequestCase Head(string name, string header, string content, Reason reason, string word) =>
         new(

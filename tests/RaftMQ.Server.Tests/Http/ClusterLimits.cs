@@ -71,6 +71,6 @@ public sealed class ClusterLimits
         ClusterText
             .Limits(limits)
             .ShouldStartWith(
-                $"maxQueues           2{Environment.NewLine}maxMessageBytes     1048576{Environment.NewLine}");
+                $"maxQueues               2{Environment.NewLine}maxMessageBytes         1048576{Environment.NewLine}");
     }
 }

@@ -76,7 +76,7 @@ public sealed class Exchanges
             service.Send(HttpMethod.Delete, $"/v1/bindings/{binding}", null, key, TestContext.Current.CancellationToken);
         (await Remove(1, "removal")).Status.ShouldBe(200);
 
-        (await Remove(999, "publish")).Reason.ShouldBe("request-key-reused");
+        (await Remove(999, "publish")).Reason.ShouldBe("idempotency-key-reused");
         (await Remove(999, "removal")).Reason.ShouldBe("no-such-binding");
     }
 

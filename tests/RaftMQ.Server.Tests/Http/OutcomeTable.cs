@@ -71,8 +71,8 @@ public sealed class OutcomeTable
     [InlineData(Refusal.MessageTooLarge, QueueSetting.None, 413, "message-too-large", null, "77 bytes")]
     [InlineData(Refusal.MessageTooLarge, QueueSetting.MaxBytes, 413, "message-too-large", null, "77 bytes fit into \"t\"")]
     [InlineData(Refusal.InvalidName, QueueSetting.None, 400, "bad-queue-name", null, "slashes")]
-    [InlineData(Refusal.KeyReused, QueueSetting.None, 422, "request-key-reused", null, "new key")]
-    [InlineData(Refusal.TooManyKeys, QueueSetting.None, 429, "request-keys-full", "3", "77 keys (limits.maxKeys)")]
+    [InlineData(Refusal.KeyReused, QueueSetting.None, 422, "idempotency-key-reused", null, "new key")]
+    [InlineData(Refusal.TooManyKeys, QueueSetting.None, 429, "idempotency-keys-full", "3", "77 keys (limits.maxKeys)")]
     public async Task A_refusal_of_the_queue_names_the_limit_that_was_reached(
         Refusal refusal, QueueSetting setting, int status, string reason, string? retryAfter, string word)
     {

@@ -191,7 +191,7 @@ public sealed class QueueRequests
         again.Json.GetProperty("messages")[0].GetProperty("duplicate").GetBoolean().ShouldBeTrue();
         again.Json.GetProperty("messages")[0].GetProperty("id").GetString()
             .ShouldBe(first.Json.GetProperty("messages")[0].GetProperty("id").GetString());
-        (other.Status, other.Reason).ShouldBe((422, "request-key-reused"));
+        (other.Status, other.Reason).ShouldBe((422, "idempotency-key-reused"));
         received.Json.GetProperty("messages").GetArrayLength().ShouldBe(1);
         repeated.Body.ShouldBe(received.Body, "the same message with the same receipt");
     }
@@ -199,12 +199,13 @@ public sealed class QueueRequests
     [Fact]
     public async Task A_full_table_of_keys_says_when_it_has_space_again()
     {
-        await using Service service = await Service.StartAsync(new EngineLimits { MaxKeys = 1, RequestKeyWindowMs = 100_000 });
+        await using Service service =
+            await Service.StartAsync(new EngineLimits { MaxKeys = 1, IdempotencyKeyWindowMs = 100_000 });
         await service.Put(Jobs, key: "first");
 
         Reply full = await service.Post(Jobs + "/messages", """{"body":"m"}""", "second");
 
-        (full.Status, full.Reason).ShouldBe((429, "request-keys-full"));
+        (full.Status, full.Reason).ShouldBe((429, "idempotency-keys-full"));
         full.Detail.ShouldContain("1 keys (limits.maxKeys)");
         int seconds = int.Parse(full.Header("Retry-After")!, null);
         seconds.ShouldBeGreaterThanOrEqualTo(100, "the first key is remembered as long as the limits say");

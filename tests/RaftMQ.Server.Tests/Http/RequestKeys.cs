@@ -41,7 +41,7 @@ public sealed class RequestKeys
 
         Reply reply = await service.PutMessage("""{"topic":"t","message":"two"}""", "key");
 
-        (reply.Status, reply.Reason).ShouldBe((422, "request-key-reused"));
+        (reply.Status, reply.Reason).ShouldBe((422, "idempotency-key-reused"));
     }
 
     [Fact]

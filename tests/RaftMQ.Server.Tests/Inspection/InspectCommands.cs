@@ -51,7 +51,7 @@ public sealed class InspectCommands : IDisposable
             "     index    term  kind        time                          bytes  what",
             "         2       1  command     2023-11-14 22:13:20.002Z         28  batch 1 of run 1: declare-queue \"orders\"",
             "         3       1  command     2023-11-14 22:13:20.003Z         35  batch 2 of run 1: "
-            + "publish \"orders\" with a request key",
+            + "publish \"orders\" with an idempotency key",
             "         4       1  command     2023-11-14 22:13:20.004Z         32  batch 3 of run 1: publish \"orders\"",
             "            entries from 4 on are dropped here: replaced by entries of another leader",
             "         4       1  command     2023-11-14 22:13:20.004Z         30  batch 3 of run 1: take \"orders\"",
@@ -79,7 +79,7 @@ public sealed class InspectCommands : IDisposable
         JsonElement root = document.RootElement;
         root.GetProperty("entries")[2].GetRawText().ShouldBe(
             """{"index":3,"term":1,"kind":"command","time":1700000000003,"payloadBytes":35"""
-            + ""","batch":{"run":1,"number":2},"requests":[{"kind":"publish","queue":"orders","hasRequestKey":true}]}""");
+            + ""","batch":{"run":1,"number":2},"requests":[{"kind":"publish","queue":"orders","hasIdempotencyKey":true}]}""");
         root.GetProperty("entries")[4].GetRawText().ShouldBe("""{"truncatedFrom":4}""");
         root.GetProperty("identity").GetRawText().ShouldBe(
             """{"cluster":"000000000000000000000000000000c1","node":1,"incarnation":"0000000000000007"}""");

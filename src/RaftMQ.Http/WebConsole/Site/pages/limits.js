@@ -13,7 +13,7 @@ const MEANINGS = {
     maxMessages: 'Messages in all queues',
     maxBytes: 'Size of all messages',
     maxKeys: 'Idempotency keys',
-    requestKeyWindowMs: 'How long a key is remembered',
+    idempotencyKeyWindowMs: 'How long a key is remembered',
     maxExchanges: 'Exchanges',
     maxBindings: 'Bindings',
     'budgets.memoryBytes': 'Memory for queues',
