@@ -78,7 +78,7 @@ public sealed class CommandLines
     [InlineData("queue create jobs --max-messages x", "--max-messages is a whole number, or none, not \"x\"")]
     [InlineData("queue create jobs --max-failures none", "--max-failures is a whole number, not \"none\"")]
     [InlineData("publish", "QUEUE is missing, or --exchange")]
-    [InlineData("publish jobs x --key a", "--key needs --exchange")]
+    [InlineData("publish jobs x --routing-key a", "--routing-key needs --exchange")]
     [InlineData("publish jobs x --exchange a", "a message goes to a queue or to --exchange, not to both: \"jobs\" and \"a\"")]
     [InlineData("publish jobs x --file a", "the message is given twice, as BODY and with --file; omit one")]
     [InlineData("publish jobs --file missing.txt", "--file: Could not find file")]

@@ -27,7 +27,7 @@ public sealed class ExchangeCommands
     {
         using FakeApi api = new FakeApi().On($"POST {Bindings}", """{"id":7,"created":true}""", 201);
 
-        (await api.RunAsync("bind", "orders", "jobs", "--key", "a.*")).ShouldBe((0, "bound\n", ""));
+        (await api.RunAsync("bind", "orders", "jobs", "--routing-key", "a.*")).ShouldBe((0, "bound\n", ""));
         (await api.RunAsync("bind", "orders", "jobs", "--to-exchange", "--header", "n=1", "--match", "any")).Code.ShouldBe(0);
 
         api.Requests.ShouldBe(
@@ -38,9 +38,9 @@ public sealed class ExchangeCommands
     }
 
     [Theory]
-    [InlineData("/v1/bindings/7", "--key", "a.*")]
+    [InlineData("/v1/bindings/7", "--routing-key", "a.*")]
     [InlineData("/v1/bindings/8", "--to-exchange", "--match", "any", "--header", "n=1")]
-    [InlineData(null, "--key", "c")]
+    [InlineData(null, "--routing-key", "c")]
     [InlineData(null)]
     public async Task Only_exactly_the_described_binding_is_removed(string? removed, params string[] options)
     {

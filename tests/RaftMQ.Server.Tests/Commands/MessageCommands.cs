@@ -32,7 +32,7 @@ public sealed class MessageCommands
     {
         using FakeApi api = new FakeApi().On("POST /v1/exchanges/orders/messages", """{"messages":[{"id":"6-19"}]}""");
 
-        (await api.RunAsync("publish", "--exchange", "orders", "--key", "a.b", "text")).Code.ShouldBe(0);
+        (await api.RunAsync("publish", "--exchange", "orders", "--routing-key", "a.b", "text")).Code.ShouldBe(0);
 
         api.Requests.ShouldBe(["""POST /v1/exchanges/orders/messages {"routingKey":"a.b","body":"text"}"""]);
     }

@@ -12,7 +12,7 @@ internal static class BindCommand
     {
         Argument<string> exchange = ApiCommand.Exchange();
         var target = new Argument<string>("QUEUE") { Description = "The queue, or the exchange with --to-exchange." };
-        var key = new Option<string>("--key") { Description = "Routing key or pattern.", HelpName = "KEY" };
+        var key = new Option<string>("--routing-key") { Description = "Routing key or pattern.", HelpName = "KEY" };
         Option<JsonObject> headers = HeaderOption.Build("A header that messages must have. Can be given several times.");
         var match = new Option<string>("--match")
         {
@@ -23,7 +23,7 @@ internal static class BindCommand
         var remove = new Option<bool>("--remove") { Description = "Remove the binding." };
         var command = new CommandWithExample(
             "bind", "Send messages of an exchange to a queue.",
-            "raftmq bind orders jobs --key 'order.*'\nraftmq bind orders jobs --key 'order.*' --remove")
+            "raftmq bind orders jobs --routing-key 'order.*'\nraftmq bind orders jobs --routing-key 'order.*' --remove")
         {
             exchange, target, key, headers, match, toExchange, remove,
         };

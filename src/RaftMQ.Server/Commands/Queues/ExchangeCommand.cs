@@ -10,7 +10,7 @@ internal static class ExchangeCommand
 {
     public static Command Build() => new CommandWithExample(
         "exchange", "Create, show and delete exchanges, which route messages to queues.",
-        "raftmq exchange create orders --type topic\nraftmq bind orders jobs --key 'order.*'")
+        "raftmq exchange create orders --type topic\nraftmq bind orders jobs --routing-key 'order.*'")
     {
         Create(), List(), Show(), RemovalCommands.DeleteExchange(),
     };

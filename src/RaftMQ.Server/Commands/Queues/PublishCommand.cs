@@ -23,7 +23,7 @@ internal static class PublishCommand
         var command = new CommandWithExample(
             "publish", "Publish a message, or each line of a file.",
             "raftmq publish jobs 'resize cat.jpg'\nraftmq publish jobs --lines --file jobs.txt\n"
-            + "raftmq publish --exchange orders --key order.new --file order.json --content-type application/json");
+            + "raftmq publish --exchange orders --routing-key order.new --file order.json --content-type application/json");
         target.AddTo(command);
         source.AddTo(command);
         command.Add(headers);

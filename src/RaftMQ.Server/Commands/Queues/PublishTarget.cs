@@ -5,7 +5,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Server.Commands.Queues;
 
 /// <summary>
-/// Where a message goes: <c>QUEUE [BODY]</c>, or <c>--exchange NAME --key KEY [BODY]</c>.
+/// Where a message goes: <c>QUEUE [BODY]</c>, or <c>--exchange NAME --routing-key KEY [BODY]</c>.
 /// </summary>
 internal sealed class PublishTarget
 {
@@ -27,14 +27,18 @@ internal sealed class PublishTarget
         HelpName = "EXCHANGE",
     };
 
-    private readonly Option<string> _key = new("--key") { Description = "Routing key for the exchange.", HelpName = "KEY" };
+    private readonly Option<string> _routingKey = new("--routing-key")
+    {
+        Description = "Routing key for the exchange.",
+        HelpName = "KEY",
+    };
 
     public void AddTo(Command command)
     {
         command.Add(_queue);
         command.Add(_body);
         command.Add(_exchange);
-        command.Add(_key);
+        command.Add(_routingKey);
     }
 
     /// <summary>Reads the command line.</summary>
@@ -48,7 +52,7 @@ internal sealed class PublishTarget
         if (arguments.GetValue(_exchange) is not { } exchange)
         {
             return first is null ? throw Wrong("QUEUE is missing, or --exchange")
-                : arguments.GetValue(_key) is not null ? throw Wrong("--key needs --exchange")
+                : arguments.GetValue(_routingKey) is not null ? throw Wrong("--routing-key needs --exchange")
                 : ($"{QueueCommand.PathOf(first)}/messages", second);
         }
 
@@ -57,7 +61,7 @@ internal sealed class PublishTarget
             throw Wrong($"a message goes to a queue or to --exchange, not to both: \"{first}\" and \"{exchange}\"");
         }
 
-        properties["routingKey"] = arguments.GetValue(_key) ?? "";
+        properties["routingKey"] = arguments.GetValue(_routingKey) ?? "";
         return ($"{ExchangeCommand.PathOf(exchange)}/messages", first);
     }
 

@@ -60,9 +60,9 @@ export const bind = known => ({
         const body = { [toExchange ? 'toExchange' : 'queue']: target, routingKey, headers, match: headers && match };
         return { method: 'POST', path: inHost(path`/v1/exchanges/${exchange}/bindings`), body };
     },
-    command({ exchange = 'EXCHANGE', target = 'QUEUE', routingKey: key, toExchange, match, headers: lines }) {
+    command({ exchange = 'EXCHANGE', target = 'QUEUE', routingKey, toExchange, match, headers: lines }) {
         const { headers, header } = readHeaders(lines);
-        const options = { key, toExchange: toExchange || undefined, header, match: headers && match };
+        const options = { routingKey, toExchange: toExchange || undefined, header, match: headers && match };
         return raftmq('bind', [exchange, target], { ...options, ...hostOption() });
     },
     done: ({ created }) => (created ? 'Bound.' : 'This binding exists already.'),
@@ -78,6 +78,6 @@ export const unbind = ({ id, exchange, queue, toExchange, routingKey, headers, m
     takesKey: true,
     request: () => ({ method: 'DELETE', path: inHost(path`/v1/bindings/${id}`) }),
     command: () => !headers && raftmq('bind', [exchange, queue ?? toExchange],
-        { key: routingKey || undefined, toExchange: toExchange && true, remove: true, ...hostOption() }),
+        { routingKey: routingKey || undefined, toExchange: toExchange && true, remove: true, ...hostOption() }),
     done: () => 'Unbound.',
 });

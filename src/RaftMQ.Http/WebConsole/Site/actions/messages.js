@@ -35,8 +35,7 @@ const MESSAGE_FIELDS = [
 ];
 
 const bodyOf = ({ body = '', headers, ...others }) => ({ body, headers: readHeaders(headers).headers, ...others });
-const optionsOf = ({ body, headers, routingKey, ...others }) =>
-    ({ key: routingKey, header: readHeaders(headers).header, ...others, ...hostOption() });
+const optionsOf = ({ body, headers, ...others }) => ({ header: readHeaders(headers).header, ...others, ...hostOption() });
 
 export const publishToQueue = queue => ({
     title: `Publish to ${queue}`,
