@@ -139,7 +139,7 @@ public sealed class Kills
         await load;
 
         answers.Where(answer => !answer.IsDone).Select(answer => answer.Reason).ShouldBeEmpty();
-        cluster.Process(leader.Id).Output.ShouldContain("handing leadership over");
+        cluster.Process(leader.Id).Output.ShouldContain("transferring leadership");
 
         async Task PublishUntilAsync(Node client, CancellationToken stopped)
         {

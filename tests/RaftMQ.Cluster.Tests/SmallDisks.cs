@@ -67,7 +67,7 @@ public sealed class SmallDisks : IDisposable
         using var stop = new CancellationTokenSource();
         (Accounting accounting, Task load) = await LoadAsync(cluster, await cluster.UntilLeadsAsync(1), stop.Token);
         await Eventually.TrueAsync(
-            () => cluster.Process(1).Output.Contains("handing leadership over to node", StringComparison.Ordinal), () =>
+            () => cluster.Process(1).Output.Contains("transferring leadership to node", StringComparison.Ordinal), () =>
                 Describe(cluster, accounting, "it stays leader"));
 
         await RequireToGoOnAsync(cluster, accounting);

@@ -19,7 +19,7 @@ internal static class CommandLine
     /// <summary>Returns the program with all its commands.</summary>
     public static RootCommand Build()
     {
-        var root = new RootCommand("RaftMQ: a replicated, durable message queue with an HTTP API.");
+        var root = new RootCommand("RaftMQ: a replicated, durable message broker for AMQP 0-9-1 and HTTP.");
         root.Options.OfType<VersionOption>().Single().Action = new PrintVersion();
         HelpOption help = root.Options.OfType<HelpOption>().Single();
         help.Action = new PrintHelp((HelpAction)help.Action!);

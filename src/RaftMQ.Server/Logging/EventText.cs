@@ -22,15 +22,15 @@ internal static class EventText
         LeaderChanged e => Info($"following node {e.Leader}, the leader of term {e.Term}"),
         LeadershipGained e => Info($"leader of term {e.Term}"),
         LeadershipLost e => Info($"no longer the leader; term {e.Term}"),
-        LeaderStopping => Info("stopping: handing leadership over"),
+        LeaderStopping => Info("stopping: transferring leadership"),
         LeaderDiskStalled e => Warn(
-            $"handing leadership over: the disk of this node has written nothing for {e.StalledMs} ms, "
+            $"transferring leadership: the disk of this node has written nothing for {e.StalledMs} ms, "
             + "and the disks of other nodes work; check the disk"),
         LeaderFull { IsDisk: true } e => Warn(
-            $"handing leadership over to node {e.Target}: the disk of this node is full, "
+            $"transferring leadership to node {e.Target}: the disk of this node is full, "
             + "and a majority of the nodes has space; free some space"),
         LeaderFull e => Warn(
-            $"handing leadership over to node {e.Target}: the memory budget of this node is used up, "
+            $"transferring leadership to node {e.Target}: the memory budget of this node is used up, "
             + "and a majority of the nodes has space; consume messages or raise budgets.memoryBytes"),
 
         WaitingToJoin { Cluster.IsSet: true } e => Info(

@@ -39,11 +39,11 @@ internal static class ClusterText
             return text.ToString().TrimEnd();
         }
 
-        text.AppendLine("node  part      clients                peers");
+        text.AppendLine("node  role      clients                peers");
         foreach (ClusterMember member in report.Members)
         {
-            string part = member.Node == report.Leader ? "leader" : member.Suffrage;
-            text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {part,-9} {member.Client,-22} {member.Peer}");
+            string role = member.Node == report.Leader ? "leader" : member.Suffrage;
+            text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {role,-9} {member.Client,-22} {member.Peer}");
             text.AppendLine(StatusText.RemarkFor(member, report));
         }
 

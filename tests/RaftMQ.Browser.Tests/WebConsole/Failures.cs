@@ -76,14 +76,14 @@ public sealed class Failures(Chromium chromium) : IDisposable
     }
 
     [BrowserFact]
-    public async Task Leadership_is_handed_over_and_members_are_added_replaced_and_removed_on_a_follower()
+    public async Task Leadership_is_transferred_and_members_are_added_replaced_and_removed_on_a_follower()
     {
         await _cluster.StartAsync();
         await _cluster.SendAsync("PUT /v1/cluster/leader?forward=true", new { node = 3 });
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1), "cluster");
         ILocator members = tab.Page.Locator("tbody th");
 
-        await tab.ActAsync("Make leader node 2", "Node 2 takes over");
+        await tab.ActAsync("Transfer leadership to node 2", "Node 2 takes over");
         await Expect(tab.Card("Members")).ToContainTextAsync("node 2 leads");
         await tab.ActAsync("Add node", "Node 5 is a learner", NewNode(5));
         await Expect(tab.Row("learner")).ToContainTextAsync("Node 5");

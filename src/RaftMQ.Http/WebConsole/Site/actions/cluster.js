@@ -50,9 +50,9 @@ export function removeMember({ node, suffrage }, nodes) {
     };
 }
 
-export const makeLeader = node => ({
-    title: `Hand over leadership to node ${node}`,
-    verb: 'Hand over',
+export const transferLeadership = node => ({
+    title: `Transfer leadership to node ${node}`,
+    verb: 'Transfer',
     text: 'Requests wait for a moment. No message is lost.',
     request: () => ({ method: 'PUT', path: '/v1/cluster/leader?forward=true', body: { node } }),
     command: () => raftmq('cluster transfer', [node]),

@@ -1,4 +1,4 @@
-import { addMember, downloadBackup, makeLeader, removeMember, replaceMember } from '../actions/cluster.js';
+import { addMember, downloadBackup, transferLeadership, removeMember, replaceMember } from '../actions/cluster.js';
 import { ActionButton } from '../components/action.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
 import { Card, Facts, Heading, Loaded } from '../components/parts.js';
@@ -27,7 +27,8 @@ function buttonsOf(member, nodes) {
     const { node, role, suffrage } = member;
     return html`
         ${role === 'follower' && suffrage === 'voter' && html`
-            <${ActionButton} kind="quiet" of="node ${node}" action=${() => makeLeader(node)}>Make leader<//>`}
+            <${ActionButton} kind="quiet" of="to node ${node}" action=${() => transferLeadership(node)}>
+                Transfer leadership<//>`}
         ${hasRole('admin') && suffrage === 'voter' && html`
             <${ActionButton} kind="quiet" of="node ${node}" action=${() => replaceMember(node)}>Replace<//>`}
         ${hasRole('admin') && html`
