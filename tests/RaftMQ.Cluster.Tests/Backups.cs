@@ -127,7 +127,7 @@ public sealed class Backups : IDisposable
     {
         using var cluster = new ServeCluster(3);
         cluster.Start(1);
-        await cluster.UntilPhaseAsync(1, "Uninitialised");
+        await cluster.UntilPhaseAsync(1, "uninitialised");
 
         using RaftMqProcess process = RaftMqProcess.Start("backup", "--from", cluster[1].Url.ToString(), BackupPath);
 

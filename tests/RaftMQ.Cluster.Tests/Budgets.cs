@@ -138,7 +138,7 @@ public sealed class Budgets
         long least = long.MaxValue;
         foreach (Node node in cluster.Nodes)
         {
-            least = Math.Min(least, await node.ReportAsync() is { } report ? report.RoomBytes : 0);
+            least = Math.Min(least, await node.ReportAsync() is { } report ? report.DiskFreeBytes : 0);
         }
 
         return least;

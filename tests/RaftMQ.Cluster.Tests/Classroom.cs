@@ -102,7 +102,7 @@ public sealed class Classroom : IDisposable
         await Eventually.TrueAsync(
             () => _processes[2]!.Output.Contains("leaving cluster", StringComparison.Ordinal), () =>
                 string.Join("\n---\n", _processes.Select(process => process!.Output)));
-        await Eventually.TrueAsync(async () => (await _nodes[2].ReportAsync())?.Phase == "Member", () => _processes[2]!.Output);
+        await Eventually.TrueAsync(async () => (await _nodes[2].ReportAsync())?.Phase == "member", () => _processes[2]!.Output);
         (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Answer.Body.ShouldBe("""{"success":true,"topics":[]}""");
         _processes[2]!.Output.ShouldContain("lost");
     }
@@ -187,8 +187,8 @@ public sealed class Classroom : IDisposable
                 Node follower = _nodes.First(node => node != leader);
                 Report?[] before = [await leader.ReportAsync(), await follower.ReportAsync()];
                 answered = (leader, await ask(follower));
-                return before is [{ Role: "Leader", Term: var term }, { Role: "Follower", CaughtUp: true } known]
-                    && known.Term == term && await follower.ReportAsync() is { Role: "Follower" } after && after.Term == term;
+                return before is [{ Role: "leader", Term: var term }, { Role: "follower", CaughtUp: true } known]
+                    && known.Term == term && await follower.ReportAsync() is { Role: "follower" } after && after.Term == term;
             },
             () => string.Join("\n---\n", _processes.Select(process => process?.Output)));
         return answered;
@@ -201,7 +201,7 @@ public sealed class Classroom : IDisposable
             async () =>
             {
                 Report?[] reports = await Task.WhenAll(_nodes.Select(node => node.ReportAsync()));
-                int found = Array.FindIndex(reports, report => report is { Role: "Leader" });
+                int found = Array.FindIndex(reports, report => report is { Role: "leader" });
                 leader = found >= 0 ? _nodes[found] : null;
                 return leader is not null;
             },

@@ -33,7 +33,7 @@ public sealed class Compaction
         string[] before = SnapshotsOf(cluster, leader.Id);
         await Eventually.TrueAsync(() => SnapshotsOf(cluster, leader.Id).Except(before).Any(), cluster.Outputs);
         cluster.Start(away.Id);
-        await cluster.UntilPhaseAsync(away.Id, "Member");
+        await cluster.UntilPhaseAsync(away.Id, "member");
         await cluster.UntilEqualAsync();
         cluster.Process(away.Id).Output.ShouldContain("installed a snapshot");
 
@@ -41,7 +41,7 @@ public sealed class Compaction
         (await away.PopAsync("orders")).Message.ShouldBe(MessageOf(100));
         cluster.Kill(away.Id);
         cluster.Start(away.Id);
-        await cluster.UntilPhaseAsync(away.Id, "Member");
+        await cluster.UntilPhaseAsync(away.Id, "member");
         for (int i = 101; i < 220; i++)
         {
             (await away.PopAsync("orders")).Message.ShouldBe(MessageOf(i));
@@ -62,7 +62,7 @@ public sealed class Compaction
         cluster.Wipe(wiped.Id);
 
         cluster.Start(wiped.Id);
-        await cluster.UntilPhaseAsync(wiped.Id, "Member");
+        await cluster.UntilPhaseAsync(wiped.Id, "member");
         await cluster.UntilEqualAsync();
 
         cluster.Process(wiped.Id).Output.ShouldContain("installed a snapshot");

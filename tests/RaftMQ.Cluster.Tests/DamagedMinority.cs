@@ -118,7 +118,7 @@ public sealed class DamagedMinority
             {
                 Report? report = await cluster[node].ReportAsync();
                 now = report?.Incarnation ?? before;
-                return report is { Phase: "Member" } && (now != before || IsReplaced() || IsPassedOver())
+                return report is { Phase: "member" } && (now != before || IsReplaced() || IsPassedOver())
                     && Directory.GetFiles(cluster.DataOf(node), "aside.*").Length == 0;
             },
             () => $"node {node} is not repaired, seed {TestLength.Seed}\n" + cluster.Outputs());

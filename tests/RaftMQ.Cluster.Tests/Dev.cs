@@ -54,7 +54,7 @@ public sealed class Dev : IDisposable
 
         await Eventually.TrueAsync(() => dev.Output.Contains("started again", StringComparison.Ordinal), () => dev.Output);
         dev.Output.ShouldContain("ended with signal 9; starting it again in 1 s");
-        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "Member", () => dev.Output);
+        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "member", () => dev.Output);
 
         using Process hanging = Process.GetProcessById(_run.PidOf(3));
         Signals.Pause(hanging);
@@ -73,12 +73,12 @@ public sealed class Dev : IDisposable
         using Process dev = RaftMqProcess.StartUnread(
             "dev", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(DevRun.ConsecutivePorts(3)),
             "--management-port", DevRun.Text(DevRun.ConsecutivePorts(3)), "--data", _run.Folder);
-        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "Member", () => "no cluster");
+        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "member", () => "no cluster");
         int first = _run.PidOf(1);
         Process.GetProcessById(first).Kill();
 
         await Eventually.TrueAsync(
-            async () => _run.PidOf(1) != first && (await _run[1].ReportAsync())?.Phase == "Member", () => "not started again");
+            async () => _run.PidOf(1) != first && (await _run[1].ReportAsync())?.Phase == "member", () => "not started again");
         Signals.Term(dev);
 
         using var patience = new CancellationTokenSource(Eventually.Patience);
@@ -170,7 +170,7 @@ public sealed class Dev : IDisposable
 
         again.Output.ShouldContain("and this is node 1");
         again.HasExited.ShouldBeFalse();
-        await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "Member" }, () => again.Output);
+        await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "member" }, () => again.Output);
     }
 
     [Fact]

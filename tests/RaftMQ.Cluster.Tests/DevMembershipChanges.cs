@@ -155,5 +155,5 @@ public sealed class DevMembershipChanges : IDisposable
     }
 
     private async Task UntilMemberAsync(int node, RaftMqProcess dev) =>
-        await Eventually.TrueAsync(async () => await _run[node].ReportAsync() is { Phase: "Member" }, () => dev.Output);
+        await Eventually.TrueAsync(async () => await _run[node].ReportAsync() is { Phase: "member" }, () => dev.Output);
 }

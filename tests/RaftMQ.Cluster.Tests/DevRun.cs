@@ -53,7 +53,7 @@ internal sealed class DevRun : IDisposable
             async () =>
             {
                 Report?[] reports = await Task.WhenAll(nodes.Select(node => this[node].ReportAsync()));
-                return reports.All(report => report?.Phase == "Member") && reports.Any(report => report?.Role == "Leader");
+                return reports.All(report => report?.Phase == "member") && reports.Any(report => report?.Role == "leader");
             },
             () => dev.Output);
         return dev;

@@ -69,8 +69,8 @@ public sealed class FormationAndFolders
             () => cluster.Process(3).Output.Contains("raftmq recover", StringComparison.Ordinal), cluster.Outputs);
 
         (await cluster[3].ReportAsync())!.Cluster.ShouldBe(old);
-        (await cluster[1].ReportAsync())!.Phase.ShouldBe("Uninitialised");
-        (await cluster[2].ReportAsync())!.Phase.ShouldBe("Uninitialised");
+        (await cluster[1].ReportAsync())!.Phase.ShouldBe("uninitialised");
+        (await cluster[2].ReportAsync())!.Phase.ShouldBe("uninitialised");
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class FormationAndFolders
             cluster.Outputs);
         Answer refused = await cluster[2].PopAsync("orders");
         refused.Reason.ShouldBe("no-leader");
-        (await cluster[3].ReportAsync())!.Phase.ShouldNotBe("Member");
+        (await cluster[3].ReportAsync())!.Phase.ShouldNotBe("member");
 
         cluster.Start(1);
         await cluster.UntilCaughtUpAsync(3);

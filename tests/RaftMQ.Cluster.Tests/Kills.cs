@@ -31,7 +31,7 @@ public sealed class Kills
             int target = killsLeader ? leader.Id : cluster.Nodes.First(node => node != leader).Id;
             cluster.Kill(target);
             cluster.Start(target);
-            await cluster.UntilPhaseAsync(target, "Member");
+            await cluster.UntilPhaseAsync(target, "member");
         }
 
         await stop.CancelAsync();
@@ -85,7 +85,7 @@ public sealed class Kills
             {
                 foreach (Node other in others)
                 {
-                    next = (await other.ReportAsync())?.Role == "Leader" ? other : next;
+                    next = (await other.ReportAsync())?.Role == "leader" ? other : next;
                 }
 
                 return next is not null;

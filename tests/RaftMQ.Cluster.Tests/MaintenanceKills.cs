@@ -135,7 +135,7 @@ public sealed class MaintenanceKills
     /// <returns>Whether the operation was seen.</returns>
     private async Task<bool> KillAsync(int target, string doing, int mostMicroseconds)
     {
-        bool led = (await _cluster[target].ReportAsync())?.Role == "Leader";
+        bool led = (await _cluster[target].ReportAsync())?.Role == "leader";
         TimeSpan wait = TimeSpan.FromMicroseconds(_random.Next(mostMicroseconds));
         Process process = _cluster.Process(target).Process;
         bool wasSeen = await WatchAsync(target, doing, () => KillAfter(wait, process));

@@ -21,7 +21,7 @@ public sealed class MembershipChanges
         {
             cluster.Start(id);
             await SucceedAsync(cluster, 1, ["add", $"{id}", .. cluster.AddressesOf(id)]);
-            await cluster.UntilPhaseAsync(id, "Member");
+            await cluster.UntilPhaseAsync(id, "member");
             if (id == 2)
             {
                 // A leader that is not part of the bootstrap configuration adds the other nodes.
@@ -65,7 +65,7 @@ public sealed class MembershipChanges
             cluster.Start(id);
         }
 
-        await cluster.UntilPhaseAsync(3, "Member");
+        await cluster.UntilPhaseAsync(3, "member");
         (await cluster[2].CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await cluster[2].PublishAsync("orders", "kept")).IsDone.ShouldBeTrue();
 
@@ -96,7 +96,7 @@ public sealed class MembershipChanges
         await File.WriteAllTextAsync(cluster.ConfigurationOf(4), configuration, TestContext.Current.CancellationToken);
         cluster.Start(4);
         var moved = new Node(4, ports[0]);
-        await Eventually.TrueAsync(async () => await moved.ReportAsync() is { Phase: "Member", CaughtUp: true }, cluster.Outputs);
+        await Eventually.TrueAsync(async () => await moved.ReportAsync() is { Phase: "member", CaughtUp: true }, cluster.Outputs);
         (await moved.PopAsync("orders")).Message.ShouldBe("kept");
         cluster.Outputs().ShouldNotContain("node 4 calls");
         cluster.Process(4).Output.ShouldNotContain("configured with");

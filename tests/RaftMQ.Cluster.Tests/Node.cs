@@ -31,7 +31,7 @@ internal sealed record Report(
 
     public bool AcceptsPublishes { get; init; }
 
-    public long RoomBytes { get; init; }
+    public long DiskFreeBytes { get; init; }
 
     public long LogSyncs { get; init; }
 

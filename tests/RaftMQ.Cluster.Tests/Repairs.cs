@@ -152,7 +152,7 @@ public sealed class Repairs
     {
         await Eventually.TrueAsync(
             async () =>
-                await damaged.ReportAsync() is { Phase: "Member" } report && report.Incarnation != before
+                await damaged.ReportAsync() is { Phase: "member" } report && report.Incarnation != before
                 && FilesOf(cluster, damaged.Id, "aside.*").Length == 0
                 && cluster.Process(damaged.Id).Output.Contains("this node has all data again", StringComparison.Ordinal),
             () => "not repaired\n" + cluster.Outputs());

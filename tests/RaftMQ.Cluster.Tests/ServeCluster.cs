@@ -90,11 +90,11 @@ internal sealed class ServeCluster : IDisposable
             async () =>
             {
                 Report?[] reports = await Task.WhenAll(Running.Select(node => node.ReportAsync()));
-                int found = Array.FindIndex(reports, report => report is { Role: "Leader" });
+                int found = Array.FindIndex(reports, report => report is { Role: "leader" });
                 leader = found >= 0 ? Running.ElementAt(found) : null;
                 return leader is not null
                     && (!allMembers
-                        || (reports.Length == Nodes.Count && Array.TrueForAll(reports, report => report is { Phase: "Member" })));
+                        || (reports.Length == Nodes.Count && Array.TrueForAll(reports, report => report is { Phase: "member" })));
             },
             () => "no leader\n" + Outputs());
         return leader!;

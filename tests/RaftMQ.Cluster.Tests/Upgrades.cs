@@ -99,7 +99,7 @@ public sealed class Upgrades
         Directory.Move(aside, cluster.DataOf(3));
 
         newer[3] = await NewerProgram.StartAsync(cluster, 3);
-        await cluster.UntilPhaseAsync(3, "Member");
+        await cluster.UntilPhaseAsync(3, "member");
     }
 
     /// <summary>Verifies that a new node with an older program is not added.</summary>
@@ -130,9 +130,9 @@ public sealed class Upgrades
         }
 
         await cluster.LeaderAsync();
-        await cluster.UntilPhaseAsync(3, "Member");
-        await cluster.UntilPhaseAsync(2, "Member");
-        await cluster.UntilPhaseAsync(1, "Member");
+        await cluster.UntilPhaseAsync(3, "member");
+        await cluster.UntilPhaseAsync(2, "member");
+        await cluster.UntilPhaseAsync(1, "member");
     }
 
     private static async Task UntilStatusAsync(ServeCluster cluster, int at, params string[] parts)

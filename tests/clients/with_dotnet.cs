@@ -43,7 +43,7 @@ async Task<int> FindLeaderAsync()
 {
     using var http = new HttpClient();
     int node = 0;
-    while (!(await http.GetStringAsync($"{urls[node]}/v1/node")).Contains("\"role\":\"Leader\""))
+    while (!(await http.GetStringAsync($"{urls[node]}/v1/node")).Contains("\"role\":\"leader\""))
     {
         node = (node + 1) % urls.Length;
     }

@@ -30,9 +30,9 @@ internal sealed record NodeView(
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    public bool IsMember => Phase == "Member";
+    public bool IsMember => Phase == "member";
 
-    public bool Leads => Role == "Leader";
+    public bool Leads => Role == "leader";
 
     /// <summary>Asks a node; null if it does not answer.</summary>
     public static NodeView? Ask(int port)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftMQ.Broker;
 using RaftMQ.Consensus;
@@ -65,7 +66,7 @@ internal sealed record NodeReport
     public required bool AcceptsPublishes { get; init; }
 
     /// <summary>The free space on the disk, or in the folder's budget.</summary>
-    public required long RoomBytes { get; init; }
+    public required long DiskFreeBytes { get; init; }
 
     /// <summary>How often entries were made durable since the process started.</summary>
     public required long LogSyncs { get; init; }
@@ -90,10 +91,10 @@ internal sealed record NodeReport
         ClusterVersion = status.ClusterVersion == 0 ? null : status.ClusterVersion,
         NewestClusterVersion = status.Understands.Newest,
         Incarnation = Hex(status.Server.Incarnation),
-        Phase = status.Phase.ToString(),
+        Phase = NameOf(status.Phase),
         Problem = status.OlderCopy is { } copy ? OlderCopyText.Describe(copy) : null,
         CaughtUp = status.IsCaughtUp,
-        Role = status.Role.ToString(),
+        Role = NameOf(status.Role),
         Term = status.Term.Value,
         Leader = status.Leader?.Value,
         LastLogIndex = status.LastLog.Index.Value,
@@ -103,7 +104,7 @@ internal sealed record NodeReport
         StateHash = Hex(status.StateHash),
         Messages = status.MessageCount,
         AcceptsPublishes = status.AcceptsPublishes,
-        RoomBytes = status.Gauges.RoomBytes,
+        DiskFreeBytes = status.Gauges.RoomBytes,
         LogSyncs = status.LogSyncs,
         Limits = limits,
         WaitingFor = [.. status.WaitingFor.Select(node => node.Value)],
@@ -111,6 +112,8 @@ internal sealed record NodeReport
     };
 
     internal static string Hex(ulong value) => value.ToString("x16", CultureInfo.InvariantCulture);
+
+    private static string NameOf(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 }
 
 /// <summary>Generated at build time: no reflection while starting or answering.</summary>

@@ -104,7 +104,7 @@ public sealed class BadLinks : IDisposable
         Report[] reports =
             [.. (await Task.WhenAll(cluster.Nodes.Take(Nodes).Select(node => node.ReportAsync()))).OfType<Report>()];
         return reports.MaxBy(report => report.Term) is { Term: ulong newest }
-            && Array.Exists(reports, report => report.Term == newest && report.Role == "Leader") ? newest : null;
+            && Array.Exists(reports, report => report.Term == newest && report.Role == "leader") ? newest : null;
     }
 
     private async Task<int> TimeoutAsync() =>

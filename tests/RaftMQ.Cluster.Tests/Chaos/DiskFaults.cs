@@ -50,7 +50,7 @@ internal static class DiskFaults
         fillers.ForEach(File.Delete);
         await Eventually.TrueAsync(
             async () =>
-                await testBed.Cluster[target].ReportAsync() is { Phase: "Member", AcceptsPublishes: true }, () =>
+                await testBed.Cluster[target].ReportAsync() is { Phase: "member", AcceptsPublishes: true }, () =>
                     $"node {target} has free space but still reports a full disk\n" + testBed.Cluster.Outputs());
         return "reported a full disk, then free space";
     }

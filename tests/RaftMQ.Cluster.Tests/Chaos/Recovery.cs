@@ -31,7 +31,7 @@ internal sealed record Recovery(int Leader, ulong Term, TimeSpan ElectionTimeout
                     .ShouldBeEmpty("no node ends unexpectedly\n" + testBed.Cluster.Outputs());
                 long looked = Stopwatch.GetTimestamp();
                 reports = await Task.WhenAll(nodes.Select(node => node.ReportAsync()));
-                int leader = Array.FindIndex(reports, report => report is { Role: "Leader" });
+                int leader = Array.FindIndex(reports, report => report is { Role: "leader" });
                 goal = goal == ulong.MaxValue && leader >= 0 ? reports[leader]!.LastLogIndex : goal;
                 if (!IsWell(reports, goal) || !testBed.RequestRate.HasGoneOnSince(from))
                 {
@@ -53,7 +53,7 @@ internal sealed record Recovery(int Leader, ulong Term, TimeSpan ElectionTimeout
     }
 
     private static bool IsWell(Report?[] reports, ulong goal) =>
-        Array.TrueForAll(reports, report => report is { Phase: "Member" } && report.AppliedIndex >= goal)
-        && reports.Count(report => report!.Role == "Leader") == 1
+        Array.TrueForAll(reports, report => report is { Phase: "member" } && report.AppliedIndex >= goal)
+        && reports.Count(report => report!.Role == "leader") == 1
         && reports.Select(report => report!.Term).Distinct().Count() == 1;
 }

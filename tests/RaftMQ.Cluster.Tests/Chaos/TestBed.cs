@@ -110,7 +110,7 @@ internal sealed class TestBed : IDisposable
         Node leader = await Cluster.LeaderAsync();
         for (int id = 1; id <= InitialMembers; id++)
         {
-            await Cluster.UntilPhaseAsync(id, "Member");
+            await Cluster.UntilPhaseAsync(id, "member");
         }
 
         (await leader.CreateAsync(Topic)).IsDone.ShouldBeTrue(Cluster.Outputs());
@@ -163,7 +163,7 @@ internal sealed class TestBed : IDisposable
     }
 
     /// <summary>Waits until a node is a member again.</summary>
-    public Task UntilMemberAsync(int id) => Cluster.UntilPhaseAsync(id, "Member");
+    public Task UntilMemberAsync(int id) => Cluster.UntilPhaseAsync(id, "member");
 
     public void Dispose()
     {

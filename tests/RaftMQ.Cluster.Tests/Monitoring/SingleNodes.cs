@@ -11,7 +11,7 @@ public sealed class SingleNodes
     {
         using var cluster = new ServeCluster(3);
         RaftMqProcess process = cluster.Start(1);
-        await cluster.UntilPhaseAsync(1, "Uninitialised");
+        await cluster.UntilPhaseAsync(1, "uninitialised");
 
         Answer metrics = await cluster[1].SendAsync(HttpMethod.Get, "/metrics", null, null);
 

@@ -47,7 +47,7 @@ public sealed class Diagnostics
                 "stateHash",
                 "messages",
                 "acceptsPublishes",
-                "roomBytes",
+                "diskFreeBytes",
                 "logSyncs",
                 "certificateDaysLeft",
                 "limits",
@@ -76,7 +76,7 @@ public sealed class Diagnostics
 
         using JsonDocument document = JsonDocument.Parse((await service.Get("/v1/node")).Body);
 
-        document.RootElement.GetProperty("roomBytes").GetInt64().ShouldBe(99);
+        document.RootElement.GetProperty("diskFreeBytes").GetInt64().ShouldBe(99);
         document
             .RootElement.GetProperty("limits")
             .EnumerateArray()
@@ -114,7 +114,7 @@ public sealed class Diagnostics
         using JsonDocument document = JsonDocument.Parse((await service.Get("/v1/node")).Body);
 
         document.RootElement.GetProperty("cluster").ValueKind.ShouldBe(JsonValueKind.Null);
-        document.RootElement.GetProperty("phase").GetString().ShouldBe("Uninitialised");
+        document.RootElement.GetProperty("phase").GetString().ShouldBe("uninitialised");
         document.RootElement.GetProperty("waitingFor")[0].GetInt32().ShouldBe(2);
     }
 }
