@@ -56,16 +56,16 @@ public static class StatusText
     /// </summary>
     public static string VersionDelay(ClusterReport report)
     {
-        int newest = report.Members.Max(member => member.NewestVersion) ?? 0;
+        int newest = report.Members.Max(member => member.NewestClusterVersion) ?? 0;
         string[] waitsFor =
         [
             .. from member in report.Members
-               where member.NewestVersion is not { } own || own < newest
-               select $"node {member.Node}, " + (member.NewestVersion is { } supported
+               where member.NewestClusterVersion is not { } own || own < newest
+               select $"node {member.Node}, " + (member.NewestClusterVersion is { } supported
                    ? $"whose program supports {supported}"
                    : $"which has no link with node {report.Node}"),
         ];
-        return report.Version is null || newest <= report.Version ? ""
+        return report.ClusterVersion is null || newest <= report.ClusterVersion ? ""
             : waitsFor.Length == 0 ? $"version {newest} will be activated soon: every member supports it"
             : $"version {newest} waits for {string.Join("; for ", waitsFor)}";
     }
@@ -87,7 +87,7 @@ public static class StatusText
     /// then.
     /// </summary>
     public static bool IsLinked(ClusterMember member, ClusterReport report) =>
-        member.Node == report.Node || member.NewestVersion is not null;
+        member.Node == report.Node || member.NewestClusterVersion is not null;
 
     /// <summary>Describes a member with a link that does not answer the leader.</summary>
     public static string Silence(long silentMs) =>

@@ -9,8 +9,8 @@ namespace RaftMQ.Contracts;
 /// none.</param>
 /// <param name="MatchIndex">The last entry that it has stored. Null unless the leader reports on
 /// another member that has answered.</param>
-/// <param name="NewestVersion">The newest cluster version that its program supports. Null if it has
-/// no link with the reporting node.</param>
+/// <param name="NewestClusterVersion">The newest cluster version that its program supports. Null if
+/// it has no link with the reporting node.</param>
 /// <param name="SnapshotBytes">How many bytes of a snapshot it has stored. Null unless the
 /// reporting leader is sending it one.</param>
 /// <param name="SilentMs">For how many milliseconds it has not answered the reporting leader. Null
@@ -20,7 +20,7 @@ namespace RaftMQ.Contracts;
 /// <param name="OlderCopy">Whether it takes no part because its data folder is an older copy. Null
 /// unless the leader reports on another member.</param>
 public sealed record ClusterMember(
-    uint Node, string Client, string Peer, string Suffrage, uint? Replaces, ulong? MatchIndex, int? NewestVersion,
+    uint Node, string Client, string Peer, string Suffrage, uint? Replaces, ulong? MatchIndex, int? NewestClusterVersion,
     long? SnapshotBytes, long? SilentMs, bool? AcceptsPublishes,
     bool? OlderCopy = null)
 {

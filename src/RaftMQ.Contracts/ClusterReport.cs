@@ -17,7 +17,7 @@ public sealed record ClusterReport
     /// <summary>
     /// The cluster version at this node's applied index; null before the first entry is applied.
     /// </summary>
-    public required int? Version { get; init; }
+    public required int? ClusterVersion { get; init; }
 
     /// <summary>The leader that this node knows; null for none.</summary>
     public required uint? Leader { get; init; }

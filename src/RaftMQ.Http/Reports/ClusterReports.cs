@@ -13,7 +13,7 @@ internal static class ClusterReports
     {
         Cluster = status.Cluster.IsSet ? status.Cluster.ToString() : null,
         Node = status.Server.Node.Value,
-        Version = status.ClusterVersion == 0 ? null : status.ClusterVersion,
+        ClusterVersion = status.ClusterVersion == 0 ? null : status.ClusterVersion,
         Leader = status.Leader?.Value,
         Term = status.Term.Value,
         CommitIndex = status.CommitIndex.Value,

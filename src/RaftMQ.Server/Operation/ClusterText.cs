@@ -19,8 +19,8 @@ internal static class ClusterText
         var text = new StringBuilder();
         text.Append(
             CultureInfo.InvariantCulture,
-            $"cluster {report.Cluster ?? "not created yet"}{(report.Version is { } version ? $", version {version}" : "")}, "
-            + $"term {report.Term}, ");
+            $"cluster {report.Cluster ?? "not created yet"}"
+            + $"{(report.ClusterVersion is { } version ? $", version {version}" : "")}, term {report.Term}, ");
         text.AppendLine(report.Leader is { } leader ? $"node {leader} leads" : "no leader");
         if (report.Leader != report.Node)
         {

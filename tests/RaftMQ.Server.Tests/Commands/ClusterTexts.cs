@@ -291,7 +291,7 @@ public sealed class ClusterTexts
     {
         Cluster = "c",
         Node = 1,
-        Version = version,
+        ClusterVersion = version,
         Leader = 1,
         Term = 3,
         CommitIndex = 9,

@@ -120,7 +120,7 @@ public sealed class Logins
     private static string[] Words(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     private static string ReportOfFollower(string leader) => $$"""
-        {"cluster":"1","node":1,"version":1,"leader":2,"term":1,"commitIndex":1,"electionTimeoutMs":20,"joint":false,
+        {"cluster":"1","node":1,"clusterVersion":1,"leader":2,"term":1,"commitIndex":1,"electionTimeoutMs":20,"joint":false,
          "members":[{"node":2,"client":"{{leader}}","peer":"127.0.0.1:1","suffrage":"voter"}]}
         """;
 }

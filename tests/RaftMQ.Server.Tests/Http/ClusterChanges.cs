@@ -172,7 +172,7 @@ public sealed class ClusterChanges
             report.GetProperty("joint").GetBoolean()).ShouldBe((1, 40, false));
         report.GetProperty("committed").GetBoolean().ShouldBeTrue();
         report.GetProperty("electionTimeoutMs").GetInt32().ShouldBe(350);
-        report.GetProperty("version").GetInt32().ShouldBe(3);
+        report.GetProperty("clusterVersion").GetInt32().ShouldBe(3);
         report.GetProperty("waitingFor").ValueKind.ShouldBe(JsonValueKind.Null);
         report
             .GetProperty("members")
@@ -180,13 +180,13 @@ public sealed class ClusterChanges
             .Select(member => member.ToString())
             .ShouldBe([
                 """{"node":1,"client":"127.0.0.1:8081","peer":"127.0.0.1:7001","suffrage":"voter","replaces":null"""
-                + ""","matchIndex":null,"newestVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":null"""
+                + ""","matchIndex":null,"newestClusterVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":null"""
                 + ""","olderCopy":null}""",
                 """{"node":2,"client":"127.0.0.1:8082","peer":"127.0.0.1:7002","suffrage":"voter","replaces":null"""
-                + ""","matchIndex":39,"newestVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true"""
+                + ""","matchIndex":39,"newestClusterVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true"""
                 + ""","olderCopy":true}""",
                 """{"node":4,"client":"10.0.0.4:8080","peer":"10.0.0.4:7001","suffrage":"learner","replaces":2,"matchIndex":17"""
-                + ""","newestVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false,"olderCopy":false}""",
+                + ""","newestClusterVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false,"olderCopy":false}""",
             ]);
     }
 }

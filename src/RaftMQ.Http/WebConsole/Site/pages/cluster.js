@@ -61,7 +61,7 @@ export function ClusterPage() {
                         ['Commit index', number(data.commitIndex)],
                         ['Election timeout', duration(data.electionTimeoutMs)],
                         ['Members', data.joint || data.committed === false ? 'being changed' : 'settled'],
-                        ['Cluster version', data.version],
+                        ['Cluster version', data.clusterVersion],
                         ['Cluster id', data.cluster],
                     ]} />`}
             <//>
