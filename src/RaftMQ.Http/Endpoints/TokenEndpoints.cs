@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using RaftMQ.Broker;
@@ -88,10 +87,9 @@ internal sealed class TokenEndpoints(HttpService service)
 
     private static void Write(Utf8JsonWriter writer, Token token)
     {
-        DateTimeOffset expiresAt = DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiresMs);
         writer.WriteString("id", token.Id);
         writer.WriteString("user", token.User);
         writer.WriteString("description", token.Description);
-        writer.WriteString("expiresAt", expiresAt.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture));
+        writer.WriteNumber("expiresMs", token.ExpiresMs);
     }
 }

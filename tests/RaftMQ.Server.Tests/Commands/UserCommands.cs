@@ -17,7 +17,7 @@ public sealed class UserCommands
         """;
 
     private const string Token = """
-        {"id":"3fa9","user":"shop","description":"web","expiresAt":"2027-03-25T10:00:00.000Z","token":"rmq_secret"}
+        {"id":"3fa9","user":"shop","description":"web","expiresMs":1805968800000,"token":"rmq_secret"}
         """;
 
     [Fact]

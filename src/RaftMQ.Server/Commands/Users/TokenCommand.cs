@@ -90,7 +90,8 @@ internal static class TokenCommand
             inVirtualHost: false);
     }
 
-    private static string EndOf(JsonElement token) => TimeText.Of(token.GetProperty("expiresAt").GetDateTimeOffset());
+    private static string EndOf(JsonElement token) =>
+        TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(token.GetProperty("expiresMs").GetInt64()));
 
     private static long? MillisecondsOf(ArgumentResult result)
     {

@@ -28,7 +28,7 @@ const TOKENS = [
     { title: 'User', cell: ({ user }) => user },
     { title: 'Id', cell: ({ id }) => html`<code>${id}</code>` },
     { title: 'Description', cell: ({ description }) => description },
-    { title: 'Expires', cell: ({ expiresAt }) => time(Date.parse(expiresAt)) },
+    { title: 'Expires', cell: ({ expiresMs }) => time(expiresMs) },
 ];
 
 const userButtons = user => html`
