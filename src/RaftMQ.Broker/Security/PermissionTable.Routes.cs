@@ -70,7 +70,7 @@ public static partial class PermissionTable
             "GET /api/definitions", "GET /api/connections", "GET /api/connections/{connection}",
             "GET /api/connections/{connection}/channels", "GET /api/vhosts/{vhost}/connections", "GET /api/channels"]),
         (_operator, [
-            "PUT /v1/cluster/limits", "PUT /v1/policies/{policy}", "DELETE /v1/policies/{policy}",
+            "PATCH /v1/cluster/limits", "PUT /v1/policies/{policy}", "DELETE /v1/policies/{policy}",
             "PUT /api/policies/{vhost}/{policy}", "DELETE /api/policies/{vhost}/{policy}"]),
         (_operator with { IsAudited = true }, [
             "PUT /v1/cluster/leader", "DELETE /v1/connections/{connection}", "DELETE /api/connections/{connection}",

@@ -43,7 +43,7 @@ internal sealed class ClusterEndpoints(HttpService service)
         cluster.MapRead("", context =>
             JsonAnswer.Write(context, ClusterReports.Of(service.Queues.Status), ClusterReportJson.Default.ClusterReport));
         cluster.MapRead("/limits", GetLimitsAsync);
-        cluster.MapPut("/limits", PutLimitsAsync);
+        cluster.MapPatch("/limits", ChangeLimitsAsync);
         cluster.MapPut("/leader", PutLeaderAsync);
         cluster.MapPut("/members/{node}", AddAsync);
         cluster.MapPatch("/members/{node}", MoveAsync);
@@ -66,7 +66,7 @@ internal sealed class ClusterEndpoints(HttpService service)
     /// The limits that the body names change, the others stay. The answer has all that are in force
     /// then.
     /// </summary>
-    private async Task PutLimitsAsync(HttpContext context)
+    private async Task ChangeLimitsAsync(HttpContext context)
     {
         LimitChanges changes = await ReadAsync(context, body => LimitFields.Read(body, service.Limits));
         OperationResult result = await context.SubmitAsync(QueueRequest.Of(new ChangeLimits(changes)));

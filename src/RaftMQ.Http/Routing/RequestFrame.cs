@@ -23,7 +23,7 @@ internal sealed partial class RequestFrame(ClientConnections connections, ILogge
         "PUT /topic, GET /topic, PUT /message, GET /message/{topic}, GET /status, GET /healthz/live, GET /healthz/ready, "
         + "PUT, PATCH or GET /v1/queues/{queue}, POST /v1/queues/{queue}/messages, /receive, /settle or /redrive, "
         + "GET /v1/node, GET /v1/backup, "
-        + "GET /v1/cluster, GET or PUT /v1/cluster/limits, PUT /v1/cluster/leader, PUT, PATCH or DELETE "
+        + "GET /v1/cluster, GET or PATCH /v1/cluster/limits, PUT /v1/cluster/leader, PUT, PATCH or DELETE "
         + "/v1/cluster/members/{node}";
 
     /// <summary>Answers a request.</summary>

@@ -114,7 +114,7 @@ internal sealed class ClusterClient : IDisposable
         string? body = changes.Count == 0 ? null
             : JsonSerializer.Serialize(changes, ChangeFieldsJson.Default.DictionaryStringInt64);
         string answer = await SendAsync(
-            body is null ? HttpMethod.Get : HttpMethod.Put, "limits", body, LongestAskingSeconds, isSo: null, cancellation);
+            body is null ? HttpMethod.Get : HttpMethod.Patch, "limits", body, LongestAskingSeconds, isSo: null, cancellation);
         return JsonSerializer.Deserialize(answer, ChangeFieldsJson.Default.DictionaryStringInt64)!;
     }
 

@@ -21,7 +21,7 @@ public sealed class ClusterLimits
         Reply refused = await service.Send(HttpMethod.Put, "/topic", """{"topic":"two"}""", cancellation: Cancelled);
         refused.Body.ShouldContain("raftmq cluster limits");
 
-        Reply changed = await service.Send(HttpMethod.Put, Path, """{"maxQueues":2}""", cancellation: Cancelled);
+        Reply changed = await service.Send(HttpMethod.Patch, Path, """{"maxQueues":2}""", cancellation: Cancelled);
 
         changed.Status.ShouldBe(200);
         JsonElement limits = JsonDocument.Parse(changed.Body).RootElement;
@@ -43,7 +43,7 @@ public sealed class ClusterLimits
     {
         await using Service service = await Service.StartAsync();
 
-        Reply reply = await service.Send(HttpMethod.Put, Path, body, cancellation: Cancelled);
+        Reply reply = await service.Send(HttpMethod.Patch, Path, body, cancellation: Cancelled);
 
         (reply.Status, reply.Reason).ShouldBe((400, reason));
         reply.Body.ShouldContain(detail);

@@ -135,7 +135,7 @@ internal static class ExpectedAccess
             GET /api/channels
             """),
         ($"operator {Admins}", """
-            PUT /v1/cluster/limits | {"maxQueues": 77}
+            PATCH /v1/cluster/limits | {"maxQueues": 77}
             PUT /v1/cluster/leader | {}
             PUT /v1/policies/{policy} | {"pattern": "new*", "settings": {}}
             DELETE /v1/policies/{policy}

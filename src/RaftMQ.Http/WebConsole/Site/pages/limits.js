@@ -39,7 +39,7 @@ const change = ({ name, limit }) => ({
     verb: 'Save',
     text: 'It applies on all nodes at once. A lower limit deletes nothing, but requests beyond it are refused.',
     fields: [{ id: name, label: MEANINGS[name] ?? name, kind: 'number', value: limit, isRequired: true, isWide: true }],
-    request: body => ({ method: 'PUT', path: '/v1/cluster/limits', body }),
+    request: body => ({ method: 'PATCH', path: '/v1/cluster/limits', body }),
     command: values => raftmq('cluster limits', [], { set: `${name}=${values[name] ?? ''}` }),
     done: () => `Changed ${name}.`,
 });
