@@ -36,18 +36,18 @@ public sealed record NodeOptions
     /// How many bytes of log are applied before the next snapshot. It is more if the last snapshot
     /// was larger. Default 64 MiB.
     /// </summary>
-    public long SnapshotLogBytes { get; init; } = 64L * 1024 * 1024;
+    public long SnapshotAfterBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
     /// Whether a damaged data folder is set aside, so that the other nodes send this one its data
     /// again. If not, the node ends. Default true.
     /// </summary>
-    public bool RepairsItself { get; init; } = true;
+    public bool AutomaticRepair { get; init; } = true;
 
     /// <summary>
-    /// The pause after all files were checked for damage, in seconds. Default 3,600.
+    /// The pause after all files were checked for damage, in milliseconds. Default one hour.
     /// </summary>
-    public int ScrubPauseSeconds { get; init; } = 3_600;
+    public int ScrubPauseMs { get; init; } = 3_600_000;
 
     /// <summary>The cluster versions that this program supports. Tests use others.</summary>
     public ClusterVersions Understands { get; init; } = ClusterVersions.OfThisProgram;
@@ -128,7 +128,7 @@ public sealed record NodeOptions
         MaxElectionTimeoutTicks = InTicks(MaxElectionTimeoutMilliseconds),
         HeartbeatTicks = InTicks(HeartbeatMilliseconds),
         MaxBatchBytes = Math.Min(BatchWriter.DefaultMaxBytes, Wal.MaxPayloadBytes),
-        SnapshotLogBytes = SnapshotLogBytes,
+        SnapshotLogBytes = SnapshotAfterBytes,
         MemoryBudgetBytes = MemoryBudgetBytes ?? long.MaxValue,
         Raft = new RaftOptions
         {

@@ -75,7 +75,7 @@ internal sealed class NodeRun : IReplicaPorts
 
         var log = new LogWorker(shared, _folder);
         _log = new DiskThread("raftmq-log", log, isUrgent: true, inbox, () => log.Syncs, OnDiskFailure);
-        int scrubRestMoments = (int)(options.ScrubPauseSeconds * 1_000L / DiskThread.MomentMs);
+        int scrubRestMoments = options.ScrubPauseMs / DiskThread.MomentMs;
         _diskWorker = new ReplicaDisk(shared, _folder) { ScrubRestMoments = scrubRestMoments };
         _disk = new DiskThread("raftmq-disk", _diskWorker, isUrgent: false, inbox, () => files.UsedBytes, OnDiskFailure);
         _progress.OnRecovered(_folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero, _folder.Recovered.LastIndex);

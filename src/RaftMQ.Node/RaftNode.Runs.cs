@@ -80,7 +80,7 @@ public sealed partial class RaftNode
             };
         }
 
-        string? refusal = !_options.RepairsItself ? "repair.automatic is off"
+        string? refusal = !_options.AutomaticRepair ? "repair.automatic is off"
             : _repairs > MaxRepairsInARow ? $"it has been set aside {MaxRepairsInARow} times in a row, so the disk may be faulty"
             : DamagedFolder.SetAside(_files, _options.Node, _options.ForReplica(), _options.Wal, damage.Message);
         if (refusal is not null)

@@ -13,7 +13,7 @@ public sealed class FullDisk
     public async Task A_publisher_is_told_when_the_disk_is_full_and_when_it_has_space_again()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotLogBytes = 1024 * 1024 });
+            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
         await using IConnection connection = await cluster.ConnectAsync();
         await using IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         await channel.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
@@ -49,7 +49,7 @@ public sealed class FullDisk
     public async Task A_consumer_can_declare_bind_and_consume_while_the_disk_is_full()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotLogBytes = 1024 * 1024 });
+            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
         await using IConnection publisher = await cluster.ConnectAsync();
         await using IChannel publishing = await publisher.CreateChannelAsync(new CreateChannelOptions(true, true));
         await publishing.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);

@@ -90,7 +90,7 @@ public sealed class Repairs
     [Fact(Explicit = true)]
     public async Task A_leader_that_finds_damage_resigns_and_is_restored_without_message_loss()
     {
-        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, repair: new { scrubPauseSeconds = 0 });
+        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, repair: new { scrubPauseMs = 0 });
         Node leader = await cluster.StartAllAsync();
         await FillAsync(leader);
         string before = (await leader.ReportAsync())!.Incarnation;

@@ -13,7 +13,7 @@ public sealed class Budgets
     public async Task A_data_folder_never_exceeds_its_limit_and_consuming_allows_publishes_again()
     {
         await using var cluster = new TestCluster(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotLogBytes = 1024 * 1024 });
+            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("orders"), Never);
         QueueRequest publish = Ask.Publish("orders", new byte[50_000]);

@@ -37,7 +37,7 @@ public sealed class Repairs
         (uint id, _) = await DamageAsync(cluster);
         IReadOnlyList<string> files = cluster.Disk(id).List();
 
-        NodeEnd end = await cluster.Start(id, repairsItself: false).Completion.WaitAsync(TestCluster.Patience, Never);
+        NodeEnd end = await cluster.Start(id, automaticRepair: false).Completion.WaitAsync(TestCluster.Patience, Never);
 
         end.Reason.ShouldBe(NodeEndReason.DataRefused);
         end.Message.ShouldContain(Segment + " at offset");
@@ -61,7 +61,7 @@ public sealed class Repairs
     [Fact]
     public async Task A_backup_ends_with_an_error_if_the_node_sets_its_data_folder_aside()
     {
-        await using var cluster = new TestCluster(3, options => options with { ScrubPauseSeconds = 0 });
+        await using var cluster = new TestCluster(3, options => options with { ScrubPauseMs = 0 });
         uint leader = await cluster.StartAllAsync();
         uint id = cluster.Ids.First(each => each != leader);
         await cluster.StopAsync(id, handOver: false);

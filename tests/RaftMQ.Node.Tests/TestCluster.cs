@@ -42,7 +42,7 @@ internal sealed class TestCluster : IAsyncDisposable
         return disk;
     }
 
-    public RaftNode Start(uint id, uint? nodeId = null, bool repairsItself = true, ClusterVersions? believed = null,
+    public RaftNode Start(uint id, uint? nodeId = null, bool automaticRepair = true, ClusterVersions? believed = null,
         IFileSystem? files = null)
     {
         var network = new LoopNetwork(_links) { Believed = believed };
@@ -51,7 +51,7 @@ internal sealed class TestCluster : IAsyncDisposable
             Node = new NodeId(nodeId ?? id),
             Members = _members,
             Wal = new WalOptions { SegmentBytes = 1024 * 1024, MaxPayloadBytes = 64 * 1024 },
-            RepairsItself = repairsItself,
+            AutomaticRepair = automaticRepair,
             LeaderWaitMilliseconds = 20_000,
             RequestTimeoutMilliseconds = 20_000,
         };

@@ -97,22 +97,22 @@ internal sealed record ServeConfiguration
     /// How much log is written between two snapshots, in bytes. The default is that of
     /// <see cref="Node.NodeOptions"/>.
     /// </summary>
-    public long SnapshotLogBytes { get; init; } = 64L * 1024 * 1024;
+    public long SnapshotAfterBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
     /// Whether a damaged folder is set aside, so that the other nodes send this node its data
     /// again.
     /// </summary>
-    public bool RepairsItself { get; init; } = true;
+    public bool AutomaticRepair { get; init; } = true;
 
     /// <summary>
-    /// How long the check of the disk pauses after it has read everything, in seconds without other
-    /// disk work. The default is that of <see cref="Node.NodeOptions"/>.
+    /// How long the check of the disk pauses after it has read everything, in milliseconds without
+    /// other disk work. The default is that of <see cref="Node.NodeOptions"/>.
     /// </summary>
-    public int ScrubPauseSeconds { get; init; } = 3_600;
+    public int ScrubPauseMs { get; init; } = 3_600_000;
 
     /// <summary>Whether the node records metrics.</summary>
-    public bool HasMetrics { get; init; } = true;
+    public bool MetricsEnabled { get; init; } = true;
 
     /// <summary>This node's own entry in <see cref="Members"/>.</summary>
     public MemberAddresses Self => Members.First(member => member.Id == NodeId);

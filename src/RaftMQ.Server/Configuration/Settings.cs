@@ -47,11 +47,9 @@ internal static class Settings
         .. HttpSettings(),
         .. TimeoutSettings(),
         .. WalSettings(),
-        new SwitchSetting("repair.automatic", (c, v) => c with { RepairsItself = v }),
-        new NumberSetting(
-            "repair.scrubPauseSeconds", 0, Week / 1_000, c =>
-                c.ScrubPauseSeconds, (c, v) => c with { ScrubPauseSeconds = (int)v }),
-        new SwitchSetting("metrics.enabled", (c, v) => c with { HasMetrics = v }),
+        new SwitchSetting("repair.automatic", (c, v) => c with { AutomaticRepair = v }),
+        new NumberSetting("repair.scrubPauseMs", 0, Week, c => c.ScrubPauseMs, (c, v) => c with { ScrubPauseMs = (int)v }),
+        new SwitchSetting("metrics.enabled", (c, v) => c with { MetricsEnabled = v }),
     ];
 
     /// <summary>The prefix of the keys for the limits of the cluster.</summary>
@@ -136,7 +134,7 @@ internal static class Settings
         Wal("spareSegments", 1, 16, w => w.SpareSegments, (w, v) => w with { SpareSegments = (int)v }),
         Wal("tailBytes", 64 * Kilobyte, 1024 * Megabyte, w => w.TailBytes, (w, v) => w with { TailBytes = v }),
         new NumberSetting(
-            "wal.snapshotAfterBytes", Megabyte, Terabyte, c => c.SnapshotLogBytes, (c, v) => c with { SnapshotLogBytes = v }),
+            "wal.snapshotAfterBytes", Megabyte, Terabyte, c => c.SnapshotAfterBytes, (c, v) => c with { SnapshotAfterBytes = v }),
     ];
 
     private static NumberSetting Budget(

@@ -75,7 +75,7 @@ internal sealed record NodePlan
     public required string DataFolder { get; init; }
 
     /// <summary>Whether the node records metrics.</summary>
-    public bool HasMetrics { get; init; } = true;
+    public bool MetricsEnabled { get; init; } = true;
 
     /// <summary>What the node sends to a collector; null for nothing.</summary>
     public OtlpSettings? Otlp { get; init; }

@@ -66,7 +66,7 @@ internal static partial class NodeProcess
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
         };
         using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;
-        using IDisposable? metrics = plan.HasMetrics ? service.StartMetrics() : null;
+        using IDisposable? metrics = plan.MetricsEnabled ? service.StartMetrics() : null;
         var ports = new PortSecurity(plan, logger);
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(

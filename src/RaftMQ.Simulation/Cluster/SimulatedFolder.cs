@@ -87,7 +87,7 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
 
     private string? SetAside(StorageDamagedException damage)
     {
-        string? refusal = _plan.Settings.RepairsItself
+        string? refusal = _plan.Settings.AutomaticRepair
             ? DamagedFolder.SetAside(node.Disk, new NodeId((uint)node.Id), _plan.Replica, _plan.Wal, damage.Message)
             : "it is told not to";
         if (refusal is null)

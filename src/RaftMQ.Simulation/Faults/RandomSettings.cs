@@ -70,7 +70,7 @@ internal sealed class RandomSettings
         };
         (SnapshotChunkBytes, SnapshotStepBytes) = (Vary(64 * 1024, 1, 100), Vary(256 * 1024, 1, 300));
         (ScrubStepBytes, ScrubRestMoments) = (Vary(192 * 1024, 300, 2_000), Vary(500, 0, 20));
-        RepairsItself = _random.Fork(2).Percent(80);
+        AutomaticRepair = _random.Fork(2).Percent(80);
     }
 
     public WalOptions Wal { get; }
@@ -119,7 +119,7 @@ internal sealed class RandomSettings
     /// <summary>
     /// Whether a damaged folder is set aside. If not, the node waits for an empty disk.
     /// </summary>
-    public bool RepairsItself { get; }
+    public bool AutomaticRepair { get; }
 
     /// <summary>Whether request keys expire during a run.</summary>
     public bool HasShortKeyWindow { get; }
