@@ -53,7 +53,7 @@ public sealed partial class AuditLog
 
     /// <summary>Records that the node has created the first administrator.</summary>
     internal void RecordFirstAdmin() => LogChange(
-        _logger, CertificateLogin.NodeName, IPAddress.Loopback, "admin.hash", "SetUser", "admin, role admin", "", "done");
+        _logger, CertificateLogin.NodeName, IPAddress.Loopback, "admin.hash", "set-user", "admin, role admin", "", "done");
 
     /// <summary>Records an operation that has changed something, or may have.</summary>
     internal void Record(Caller caller, IOperation operation, in OperationResult result)
@@ -77,7 +77,7 @@ public sealed partial class AuditLog
 
     private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
     {
-        string login = caller.Login.TokenId is { } id ? $"Token {id}" : caller.Login.Method.ToString();
+        string login = caller.Login.TokenId is { } id ? $"token {id}" : ChangeText.NameOf(caller.Login.Method);
         target = OneLine(target);
         LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
     }
@@ -88,10 +88,9 @@ public sealed partial class AuditLog
 
     [LoggerMessage(
         Level = LogLevel.Information, EventName = "Change",
-        Message = "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{VirtualHost}\"; {Outcome}")]
+        Message = "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{Vhost}\"; {Outcome}")]
     private static partial void LogChange(
-        ILogger logger, string user, IPAddress address, string login, string action, string target, string virtualHost,
-        string outcome);
+        ILogger logger, string user, IPAddress address, string login, string action, string target, string vhost, string outcome);
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "Refusal",

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -47,5 +48,8 @@ internal static class ChangeText
     };
 
     public static string ActionOf(IOperation operation) =>
-        operation is Bind { Removes: true } ? "Unbind" : operation.Kind.ToString();
+        operation is Bind { Removes: true } ? "unbind" : NameOf(operation.Kind);
+
+    /// <summary>For example <c>declare-queue</c>.</summary>
+    public static string NameOf(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 }

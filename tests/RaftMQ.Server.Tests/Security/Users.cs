@@ -101,15 +101,15 @@ public sealed class Users : IAsyncLifetime
         await _node.As("shop", "a wrong password").Get("/v1/users");
         await _node.As("a password\nas the name").Get("/v1/users");
 
-        const string Change = "audit: admin from 127.0.0.1 (Password):";
+        const string Change = "audit: admin from 127.0.0.1 (password):";
         const string Wrong = "is refused: not-authenticated: the user or the password is wrong (0 earlier refusals not logged)";
         _node.Audit.ShouldBe(
         [
-            "audit: raftmq-node from 127.0.0.1 (admin.hash): SetUser admin, role admin; vhost \"\"; done",
-            $"{Change} SetUser shop, role none, new password; vhost \"\"; done",
-            $"{Change} AddToken {id} for shop; vhost \"\"; done",
-            $"{Change} CreateVirtualHost test; vhost \"\"; done",
-            $"{Change} DeclareQueue jobs; vhost \"test\"; done",
+            "audit: raftmq-node from 127.0.0.1 (admin.hash): set-user admin, role admin; vhost \"\"; done",
+            $"{Change} set-user shop, role none, new password; vhost \"\"; done",
+            $"{Change} add-token {id} for shop; vhost \"\"; done",
+            $"{Change} create-virtual-host test; vhost \"\"; done",
+            $"{Change} declare-queue jobs; vhost \"test\"; done",
             $"{Change} DELETE /v1/cluster/members/2; vhost \"\"; done",
             "audit: shop from 127.0.0.1 is refused: not-permitted: \"shop\" needs the role admin (0 earlier refusals not logged)",
             $"audit: shop from 127.0.0.1 {Wrong}",
