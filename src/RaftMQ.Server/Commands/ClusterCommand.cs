@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Operation;
 
@@ -33,15 +32,12 @@ internal static class ClusterCommand
     private static CommandWithExample Status()
     {
         Option<Uri> url = SharedOptions.Url();
-        var json = new Option<bool>("--json") { Description = "Print one JSON document." };
         var command = new CommandWithExample(
-            "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081") { url, json };
+            "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081") { url };
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             ClusterSearch.Found found = await cluster.FindAsync(cancellation);
-            await Console.Out.WriteLineAsync(
-                arguments.GetValue(json) ? Json(found.Report, ClusterReportJson.Default.ClusterReport)
-                : ClusterText.Table(found.Report, found.Unreached));
+            await cluster.PrintAsync(found.Report, ClusterText.Table(found.Report, found.Unreached));
         });
     }
 
@@ -125,9 +121,10 @@ internal static class ClusterCommand
             await cluster.SendAsync(
                 HttpMethod.Patch, $"members/{moves}", FieldsOf(arguments, client, peer), ClusterClient.LongestAskingSeconds,
                 cancellation);
-            await Console.Out.WriteLineAsync(
-                $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
-                + $"{arguments.GetValue(peer)}");
+            string done = $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
+                + $"{arguments.GetValue(peer)}";
+            await (cluster.PrintsJson ? cluster.PrintAsync(await cluster.ReportAsync(cancellation), done)
+                : Console.Out.WriteLineAsync(done));
         });
     }
 
@@ -143,7 +140,7 @@ internal static class ClusterCommand
             await cluster.TransferAsync(
                 arguments.GetResult(node) is { Tokens.Count: > 0 } ? arguments.GetValue(node) : null, cancellation);
             ClusterReport report = await cluster.ReportAsync(cancellation);
-            await Console.Out.WriteLineAsync(report.Leader is { } leader ? $"node {leader} leads" : "another node leads");
+            await cluster.PrintAsync(report, report.Leader is { } leader ? $"node {leader} leads" : "another node leads");
         });
     }
 
@@ -151,27 +148,31 @@ internal static class ClusterCommand
     {
         Option<Uri> url = SharedOptions.Url();
         Option<Dictionary<string, long>> set = LimitOption.Build();
-        var json = new Option<bool>("--json") { Description = "Print one JSON document." };
         var command = new CommandWithExample(
             "limits", "Show or change the limits of the cluster.",
-            "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set, url, json };
+            "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set, url };
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             Dictionary<string, long> limits = await cluster.LimitsAsync(arguments.GetValue(set) ?? [], cancellation);
             await Console.Out.WriteLineAsync(
-                arguments.GetValue(json) ? Json(limits, ChangeFieldsJson.Default.DictionaryStringInt64)
+                cluster.PrintsJson ? JsonSerializer.Serialize(limits, ChangeFieldsJson.Default.DictionaryStringInt64)
                 : ClusterText.Limits(limits));
         });
     }
 
-    /// <summary>Adds the options for the login, and says what the command does.</summary>
+    /// <summary>Adds <c>--json</c> and the options for the login, and says what the command does.</summary>
     private static CommandWithExample Runs(
         CommandWithExample command, Option<Uri> url, Func<ClusterClient, ParseResult, CancellationToken, Task> act)
     {
+        Option<bool> json = SharedOptions.Json();
+        command.Add(json);
         var login = new LoginOptions(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            using var cluster = new ClusterClient(arguments.GetRequiredValue(url), login.Read(arguments));
+            using var cluster = new ClusterClient(arguments.GetRequiredValue(url), login.Read(arguments))
+            {
+                PrintsJson = arguments.GetValue(json),
+            };
             await act(cluster, arguments, cancellation);
             return ExitCode.Ok.Value;
         });
@@ -184,8 +185,6 @@ internal static class ClusterCommand
         SharedOptions.RequireAddresses(fields.Client, fields.Peer);
         return fields;
     }
-
-    private static string Json<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.Serialize(value, type);
 
     private static Option<string> Client()
     {

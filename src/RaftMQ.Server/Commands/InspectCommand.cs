@@ -19,7 +19,7 @@ internal static class InspectCommand
     public static Command Build()
     {
         var folder = new Argument<string>("DIR") { Description = "Data folder of a stopped node. It is not changed." };
-        var json = new Option<bool>("--json") { Description = "Print one JSON document." };
+        Option<bool> json = SharedOptions.Json();
         var entries = new Option<string>("--entries")
         {
             Description = "Also list log entries: all, one (7), or a range (5..9, 5.., ..9).",

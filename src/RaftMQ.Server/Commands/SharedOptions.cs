@@ -44,6 +44,9 @@ internal static class SharedOptions
         Description = "Allow clear text on addresses that other machines can reach.",
     };
 
+    /// <summary><c>--json</c></summary>
+    public static Option<bool> Json() => new("--json") { Description = "Print JSON instead of text." };
+
     /// <summary><c>--wait SECONDS</c></summary>
     public static Option<int> Wait() => new("--wait")
     {

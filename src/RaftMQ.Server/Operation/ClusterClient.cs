@@ -55,6 +55,13 @@ internal sealed class ClusterClient : IDisposable
         _search = new ClusterSearch(urls, advice, _print, credentials ?? ClientCredentials.None);
     }
 
+    /// <summary>Whether results are printed as JSON.</summary>
+    public bool PrintsJson { get; init; }
+
+    /// <summary>Prints a result: the text, or the members as JSON.</summary>
+    public Task PrintAsync(ClusterReport report, string text) =>
+        Console.Out.WriteLineAsync(PrintsJson ? JsonSerializer.Serialize(report, ClusterReportJson.Default.ClusterReport) : text);
+
     /// <summary>
     /// Returns the report of the leader, or of another node if there is no leader or it cannot be
     /// reached.
@@ -210,7 +217,7 @@ internal sealed class ClusterClient : IDisposable
                 report = await TryReportAsync(limit.Token) ?? report;
             }
 
-            await Console.Out.WriteLineAsync($"{done}; {ClusterText.Members(report)}");
+            await PrintAsync(report, $"{done}; {ClusterText.Members(report)}");
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

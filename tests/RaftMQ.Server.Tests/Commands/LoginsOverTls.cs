@@ -42,6 +42,8 @@ public sealed class LoginsOverTls : NodeProcessTests
         int leader = JsonElement.Parse(await OutputAsync(admin, "cluster status --json")).GetProperty("leader").GetInt32();
         int follower = 3 - leader;
         (await OutputAsync(admin, $"cluster transfer {follower}", follower)).ShouldBe($"node {follower} leads");
+        JsonElement.Parse(await OutputAsync(admin, $"cluster transfer {follower} --json", follower))
+            .GetProperty("leader").GetInt32().ShouldBe(follower);
         (int code, _, string error) = await Shell.RunWithAsync([NodeCertificate], "backup", "--from", UrlOf(1), $"{_secrets}/b");
         code.ShouldBe(0, error);
     }

@@ -23,7 +23,7 @@ internal static class ApiCommand
     public static Command Runs(this Command command, Func<ApiCall, Task<int>> act, bool inVirtualHost = true)
     {
         Option<Uri> url = SharedOptions.Url();
-        var json = new Option<bool>("--json") { Description = "Print JSON." };
+        Option<bool> json = SharedOptions.Json();
         var host = new Option<string>("--vhost") { Description = "Virtual host. [default: /]", HelpName = "NAME" };
         command.Add(url);
         command.Add(json);

@@ -28,7 +28,7 @@ internal static class InitCommand
         };
         Option<string> secrets = SecureCommand.Secrets();
         Option<int?> days = SecureCommand.Days();
-        var json = new Option<bool>("--json") { Description = "Print JSON instead of text." };
+        Option<bool> json = SharedOptions.Json();
         var passwordFile = new Option<string>("--password-file")
         {
             Description = "Write the password of admin to this new file, and do not show it. Required without a terminal.",

@@ -16,7 +16,7 @@ internal static class TopCommand
     {
         Option<Uri[]> urls = SharedOptions.Urls();
         var once = new Option<bool>("--once") { Description = "Print it once. This is the default without a terminal." };
-        var json = new Option<bool>("--json") { Description = "Print one JSON document." };
+        Option<bool> json = SharedOptions.Json();
         var command = new CommandWithExample(
             "top", "Show what is wrong, the nodes, and the messages, each second. Ctrl-C ends it.",
             "raftmq top --url http://127.0.0.1:8080 --url http://127.0.0.1:8081") { urls, once, json };
