@@ -37,7 +37,7 @@ public sealed class LoginsOverTls : NodeProcessTests
 
         await OutputAsync(admin, $"token revoke {(await OutputAsync(admin, "token list")).Split('\t')[0]}");
         await RefusedAsync(token, "queue list", "refuses the token");
-        await OutputAsync(admin, "user remove shop");
+        await OutputAsync(admin, "user remove shop --yes");
 
         int leader = JsonElement.Parse(await OutputAsync(admin, "cluster status --json")).GetProperty("leader").GetInt32();
         int follower = 3 - leader;

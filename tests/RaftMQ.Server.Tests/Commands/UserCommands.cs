@@ -134,12 +134,22 @@ public sealed class UserCommands
     }
 
     [Fact]
+    public async Task A_script_must_confirm_the_removal_of_a_user()
+    {
+        using var api = new FakeApi();
+
+        (await api.RunAsync("user", "remove", "shop")).ShouldBe(
+            (2, "", "raftmq: the user shop will be removed with all permissions and tokens; add --yes to confirm it\n"));
+        api.Requests.ShouldBeEmpty();
+    }
+
+    [Fact]
     public async Task A_missing_user_counts_as_removed_only_after_an_unanswered_request()
     {
         using FakeApi api = new FakeApi().On($"DELETE {Path}", Unknown, 504).On($"DELETE {Path}", Missing, 404);
 
-        (await api.RunAsync("user", "remove", "shop")).Output.ShouldBe("removed\n");
-        (await api.RunAsync("user", "remove", "shop")).ShouldBe((6, "", "raftmq: no such user\n"));
+        (await api.RunAsync("user", "remove", "shop", "--yes")).Output.ShouldBe("removed\n");
+        (await api.RunAsync("user", "remove", "shop", "--yes")).ShouldBe((6, "", "raftmq: no such user\n"));
         api.Keys.ShouldAllBe(key => key == null);
     }
 

@@ -101,10 +101,19 @@ internal static class UserCommand
     private static Command Remove()
     {
         var command = new CommandWithExample(
-            "remove", "Remove a user with all permissions and tokens.", "raftmq user remove shop");
+            "remove", "Remove a user with all permissions and tokens.", "raftmq user remove shop --yes");
         Argument<string> name = AddName(command);
+        Option<bool> yes = Confirmation.Yes();
+        command.Add(yes);
         return Runs(command, async (call, accounts) =>
-            call.Print(await accounts.DeleteAsync(AccountClient.PathOf(call.Get(name))), "removed"));
+        {
+            if (!call.Get(yes))
+            {
+                Confirmation.OfProcess().Require($"the user {call.Get(name)} will be removed with all permissions and tokens");
+            }
+
+            call.Print(await accounts.DeleteAsync(AccountClient.PathOf(call.Get(name))), "removed");
+        });
     }
 
     private static async Task<JsonElement> PermitAsync(
