@@ -29,7 +29,7 @@ internal sealed class LoginOptions
     {
         Description = $"Log in with tls.crt and tls.key in this folder (or {ClientVariables.Certificate}). Its ca.crt is the "
             + "default of --ca.",
-        HelpName = "FOLDER",
+        HelpName = "DIR",
     };
 
     private readonly Option<bool> _allowInsecure = new("--allow-insecure")

@@ -30,7 +30,7 @@ internal static class RecoverCommand
         {
             Description = "The data folder to create. It must be empty or missing.",
             Required = true,
-            HelpName = "NEW",
+            HelpName = "DIR",
         };
         Option<string> client = SharedOptions.Client("New address of the node for clients. [default: as before]");
         Option<string> peer = SharedOptions.Peer("New address of the node for other nodes. [default: as before]");

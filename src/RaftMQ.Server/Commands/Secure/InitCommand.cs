@@ -137,7 +137,7 @@ internal static class InitCommand
             The password of the user admin is {(passwordFile is null ? $"shown only now: {password}" : $"in {passwordFile}")}
 
             1. Copy each of these folders to its node: {string.Join(", ", folders)}
-            2. Start each node with its folder: raftmq serve --config FILE --tls-folder FOLDER
+            2. Start each node with its folder: raftmq serve --config FILE --tls-folder DIR
             3. Give {authority} to the clients. They connect with https:// and amqps://.
             4. Keep {secrets.AuthorityFolder} in a safe place, not on a node. You need it to renew certificates.
             """);

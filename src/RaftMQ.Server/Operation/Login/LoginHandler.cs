@@ -106,6 +106,6 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         { Certificate.TargetCertificate: { } own } when scheme == Uri.UriSchemeHttps =>
             $"refuses the client certificate of \"{own.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}\", which is valid "
             + $"until {TimeText.Of(own.NotAfter)}; use one from the authority of this cluster, for a user that exists",
-        _ => "needs a login; give --user NAME, set RAFTMQ_TOKEN, or give --certificate FOLDER with an https:// address",
+        _ => "needs a login; give --user NAME, set RAFTMQ_TOKEN, or give --certificate DIR with an https:// address",
     };
 }
