@@ -28,14 +28,6 @@ internal sealed class ClientCredentials
     /// <summary>Whether a password or a token may go to other machines in clear text.</summary>
     public bool AllowsInsecure { get; init; }
 
-    /// <summary>Logs in with the certificate in a folder, and trusts its <c>ca.crt</c>.</summary>
-    /// <exception cref="CommandFailedException">A file cannot be used.</exception>
-    public static ClientCredentials OfTlsFolder(string folder) => new()
-    {
-        Certificate = ClientFiles.ReadCertificate(folder),
-        Authorities = ClientFiles.FindAuthorities(folder),
-    };
-
     /// <summary>The header for a user with a password (RFC 7617).</summary>
     public static AuthenticationHeaderValue Basic(string user, string password) =>
         new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}")));

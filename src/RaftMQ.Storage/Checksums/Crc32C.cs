@@ -5,9 +5,9 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Storage.Checksums;
 
 /// <summary>
-/// CRC-32C (Castagnoli). Every value is a valid checksum; none means "not checked".
+/// CRC-32C (Castagnoli, RFC 3720). Every value is a valid checksum; none means "not checked".
 /// </summary>
-internal static class Crc32C
+public static class Crc32C
 {
     /// <summary>
     /// Returns the checksum of <paramref name="bytes"/>, starting with <paramref name="seed"/>.

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using RaftMQ.Consensus;
+using RaftMQ.Storage.Checksums;
 
 namespace RaftMQ.Transport.Codec;
 
@@ -35,7 +36,7 @@ internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, Clust
 
     /// <summary>Writes the checksum of a complete frame.</summary>
     public static void Seal(Span<byte> frame) =>
-        BinaryPrimitives.WriteUInt32LittleEndian(frame, Crc32C.Of(frame[ChecksumBytes..]));
+        BinaryPrimitives.WriteUInt32LittleEndian(frame, Crc32C.Compute(0, frame[ChecksumBytes..]));
 
     /// <summary>Writes the checksums of consecutive frames.</summary>
     public static void SealAll(Span<byte> frames)
@@ -73,7 +74,7 @@ internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, Clust
     public static void Verify(ReadOnlySpan<byte> frame)
     {
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(frame);
-        uint actual = Crc32C.Of(frame[ChecksumBytes..]);
+        uint actual = Crc32C.Compute(0, frame[ChecksumBytes..]);
         if (stored != actual)
         {
             throw new PeerProtocolException($"a frame with the checksum {stored:x8} instead of {actual:x8}");

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -76,7 +77,7 @@ public sealed class TrustedNodes : IDisposable
         X509Certificate2 own = Issue(Authority, isServer: false);
         WriteFolder(own, own);
 
-        (ApiReply reply, string heard) = await AskAsync(Issue(Authority), ClientCredentials.OfTlsFolder(_folder), answer);
+        (ApiReply reply, string heard) = await AskAsync(Issue(Authority), LoginWithFolder(), answer);
 
         heard.ShouldStartWith("CN=anna");
         reply.Problem.ShouldContain(words);
@@ -87,14 +88,19 @@ public sealed class TrustedNodes : IDisposable
     {
         WriteFolder(Issue(Authority), Issue(Authority));
 
-        Should.Throw<CommandFailedException>(() => ClientCredentials.OfTlsFolder(_folder))
-            .Message.ShouldContain("tls.key is not the key of ");
+        Should.Throw<CommandFailedException>(LoginWithFolder).Message.ShouldContain("tls.key is not the key of ");
     }
 
     public void Dispose()
     {
         _listener.Dispose();
         Directory.Delete(_folder, recursive: true);
+    }
+
+    private ClientCredentials LoginWithFolder()
+    {
+        var command = new Command("any");
+        return new LoginOptions(command).Read(command.Parse(["--certificate", _folder]));
     }
 
     private static CertificateRequest RequestOf(string name, ECDsa key) => new($"CN={name}", key, HashAlgorithmName.SHA256);

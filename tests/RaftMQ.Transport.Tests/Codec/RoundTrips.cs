@@ -2,6 +2,7 @@ using CsCheck;
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Replica.Peers;
+using RaftMQ.Storage.Checksums;
 using RaftMQ.Transport.Codec;
 using RaftMQ.Transport.Tests.Support;
 
@@ -88,7 +89,7 @@ public sealed class RoundTrips
     [InlineData("ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff ff", 0x62A8AB43)]
     [InlineData("00 01 02 03 04 05 06 07 08 09 0a 0b 0c 0d 0e 0f 10 11 12 13 14 15 16 17 18 19 1a 1b 1c 1d 1e 1f", 0x46DD794E)]
     public void The_checksum_matches_RFC_3720(string hex, uint checksum) =>
-        Crc32C.Of(Convert.FromHexString(hex.Replace(" ", ""))).ShouldBe(checksum);
+        Crc32C.Compute(0, Convert.FromHexString(hex.Replace(" ", ""))).ShouldBe(checksum);
 
     private static RaftPeerMessage Piece(byte[] data, long offset = 0) =>
         new(new InstallSnapshot(
