@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Reports;
@@ -38,7 +39,7 @@ internal sealed record InspectionReport(
         [.. folder.Segments.Select(SegmentReport.Of)],
         [.. folder.Snapshots.Select(SnapshotReport.Of)],
         [.. folder.BodyFiles.Select(BodyFileReport.Of)],
-        [.. folder.OtherFiles.Select(file => new OtherFileReport(file.Name, file.Bytes, file.Use.ToString().ToLowerInvariant()))],
+        [.. folder.OtherFiles.Select(OtherFileReport.Of)],
         [.. folder.Findings.Select(FindingReport.Of)]);
 
     internal static string Hex(ulong value) => value.ToString("x16", CultureInfo.InvariantCulture);
@@ -53,7 +54,7 @@ internal sealed record LogReport(
     ulong BeginsAfter,
     PositionReport? First,
     PositionReport? Last,
-    long LastTime,
+    long LastTimeMs,
     ulong Term,
     VoteReport? Vote,
     IReadOnlyList<MemberReport>? Members,
@@ -137,12 +138,16 @@ internal sealed record BodyFileReport(
         file.Within);
 }
 
-/// <summary>Any other file: <c>spare</c>, <c>temporary</c> or <c>unknown</c>.</summary>
-internal sealed record OtherFileReport(string File, long Bytes, string Use);
+/// <summary>Any other file, with its <see cref="FileUse"/>.</summary>
+internal sealed record OtherFileReport(string File, long Bytes, string Use)
+{
+    public static OtherFileReport Of(InspectedFile file) =>
+        new(file.Name, file.Bytes, JsonNamingPolicy.KebabCaseLower.ConvertName(file.Use.ToString()));
+}
 
 /// <summary>
-/// A problem: <c>damage</c>; a <c>torn-tail</c>, which is harmless; or <c>passed-over</c>, which
-/// the node does not need to start.
+/// A problem: <c>damage</c>; a <c>torn-tail</c>, which is harmless; or <c>ignored-damage</c>,
+/// which the node does not need to start.
 /// </summary>
 internal sealed record FindingReport(string Kind, string File, long Offset, string What)
 {
@@ -152,7 +157,7 @@ internal sealed record FindingReport(string Kind, string File, long Offset, stri
     private static string KindOf(FindingKind kind) => kind switch
     {
         FindingKind.Damage => "damage",
-        FindingKind.PassedOver => "passed-over",
+        FindingKind.IgnoredDamage => "ignored-damage",
         _ => "torn-tail",
     };
 }
@@ -166,7 +171,7 @@ internal sealed record ListedReport
 
     public string? Kind { get; init; }
 
-    public long? Time { get; init; }
+    public long? TimeMs { get; init; }
 
     public int? PayloadBytes { get; init; }
 
@@ -192,7 +197,7 @@ internal sealed record ListedReport
             Index = entry.Index.Value,
             Term = entry.Term.Value,
             Kind = EntryText.KindOf(entry.Kind),
-            Time = entry.Time.Milliseconds,
+            TimeMs = entry.Time.Milliseconds,
             PayloadBytes = entry.Payload.Length,
             Batch = isKnown && batch.Run != 0 ? new BatchReport(batch.Run, batch.Number) : null,
             Requests = isKnown ? RequestReport.AllOf(batch) : null,

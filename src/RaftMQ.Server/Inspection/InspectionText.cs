@@ -52,7 +52,7 @@ internal sealed class InspectionText(TextWriter output)
     private static string TextFor(FindingKind kind) => kind switch
     {
         FindingKind.Damage => "damage",
-        FindingKind.PassedOver => "ignored damage",
+        FindingKind.IgnoredDamage => "ignored damage",
         _ => "torn tail",
     };
 
@@ -66,7 +66,7 @@ internal sealed class InspectionText(TextWriter output)
             return problem is null ? "sound: a node starts with this folder" : $"sound, but not for this program: {problem}";
         }
 
-        string what = folder.Starts ? "a node starts with this folder, and ends when it needs a body that is damaged"
+        string what = folder.Starts ? "a node starts with this folder, and needs a repair when it reads a damaged body"
             : "a node does not start with this folder";
         return $"damaged in {(damaged == 1 ? "one place" : $"{damaged} places")}: {what}";
     }
@@ -189,7 +189,8 @@ internal sealed class InspectionText(TextWriter output)
     private static string Describe(FileUse use) => use switch
     {
         FileUse.Spare => "spare segment; the next start creates it again",
-        FileUse.Temporary => "unfinished; nobody's",
+        FileUse.Reserve => "reserve file; the next start creates it again",
+        FileUse.Temporary => "unfinished; the next start deletes it",
         FileUse.SetAside => "of a damaged folder that was set aside",
         _ => "not RaftMQ's; left alone",
     };

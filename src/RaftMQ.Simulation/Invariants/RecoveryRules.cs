@@ -124,7 +124,7 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
     {
         if (folder.Damage.Count > 0)
         {
-            cluster.Situations.Count(Situation.DamagedSnapshotPassedOver);
+            cluster.Situations.Count(Situation.DamagedSnapshotIgnoredDamage);
         }
 
         if (folder.Restored is not { } restored)

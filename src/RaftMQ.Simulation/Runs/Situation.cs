@@ -75,7 +75,7 @@ public enum Situation
     RestoredFromSnapshot,
 
     /// <summary>A damaged snapshot was skipped. An older one or the log was used.</summary>
-    DamagedSnapshotPassedOver,
+    DamagedSnapshotIgnoredDamage,
 
     /// <summary>The leader changed while a node received a snapshot.</summary>
     InstallDuringElection,

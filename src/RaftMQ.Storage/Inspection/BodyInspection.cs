@@ -183,7 +183,7 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
         string what = named.Within is null
             ? flaw.What
             : $"{flaw.What}; the next start deletes the file, because {named.Within} replaced it";
-        FindingKind kind = named.Within is null ? FindingKind.Damage : FindingKind.PassedOver;
+        FindingKind kind = named.Within is null ? FindingKind.Damage : FindingKind.IgnoredDamage;
         _findings.Add(new Finding(kind, named.Name, flaw.Offset, what));
     }
 

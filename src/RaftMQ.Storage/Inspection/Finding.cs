@@ -9,11 +9,11 @@ public enum FindingKind
     TornTail,
 
     /// <summary>Damage in a file that a start ignores, because it does not need it.</summary>
-    PassedOver,
+    IgnoredDamage,
 
     /// <summary>
-    /// Durable data is missing or damaged. A node does not start with it, or ends when it needs the
-    /// data.
+    /// Durable data is missing or damaged. A node does not start with it, or needs a repair when
+    /// it reads the data.
     /// </summary>
     Damage,
 }

@@ -158,7 +158,8 @@ public sealed record FolderInspection
             || name.StartsWith(InstallFiles.Prefix, StringComparison.Ordinal);
         FileUse use =
             DataFolder.IsAside(name) ? FileUse.SetAside
-            : SpareSegments.IsSpare(name) ? FileUse.Spare
+            : name == ReserveFile.Name ? FileUse.Reserve
+                : SpareSegments.IsSpare(name) ? FileUse.Spare
             : isUnfinished ? FileUse.Temporary
             : FileUse.Unknown;
         return new InspectedFile(name, file.Length, use);

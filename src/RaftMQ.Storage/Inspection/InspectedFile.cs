@@ -6,6 +6,9 @@ public enum FileUse
     /// <summary>A spare segment. The next start deletes it.</summary>
     Spare,
 
+    /// <summary>The file that reserves space for a full disk. The next start deletes it.</summary>
+    Reserve,
+
     /// <summary>An incomplete file. The next start deletes it.</summary>
     Temporary,
 

@@ -90,7 +90,7 @@ internal sealed class SnapshotInspection(IFileSystem files)
         catch (Exception error) when (error is StorageDamagedException or IOException)
         {
             Report(
-                FindingKind.PassedOver, name,
+                FindingKind.IgnoredDamage, name,
                 $"the snapshot is damaged ({error.Message}); "
                 + "a start uses another one, or only the log if that begins with the first entry");
             _snapshots.Insert(0, new InspectedSnapshot(name, bytes, null, 0));

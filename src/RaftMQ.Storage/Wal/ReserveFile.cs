@@ -9,7 +9,7 @@ namespace RaftMQ.Storage.Wal;
 internal sealed class ReserveFile(IFileSystem files, long bytes)
 {
     /// <summary>A start deletes it together with the spare segments.</summary>
-    private const string Name = "reserve.spare";
+    public const string Name = "reserve.spare";
 
     /// <summary>Whether the space is reserved.</summary>
     public bool Exists { get; private set; }

@@ -78,7 +78,7 @@ public sealed class InspectCommands : IDisposable
         using JsonDocument document = JsonDocument.Parse(output);
         JsonElement root = document.RootElement;
         root.GetProperty("entries")[2].GetRawText().ShouldBe(
-            """{"index":3,"term":1,"kind":"command","time":1700000000003,"payloadBytes":35"""
+            """{"index":3,"term":1,"kind":"command","timeMs":1700000000003,"payloadBytes":35"""
             + ""","batch":{"run":1,"number":2},"requests":[{"kind":"publish","queue":"orders","hasIdempotencyKey":true}]}""");
         root.GetProperty("entries")[4].GetRawText().ShouldBe("""{"truncatedFrom":4}""");
         root.GetProperty("identity").GetRawText().ShouldBe(
@@ -204,7 +204,7 @@ public sealed class InspectCommands : IDisposable
         code.ShouldBe(3);
         output.ShouldContain($"\n  damage in {NodeFolder.FormerSegment} at offset ");
         output.ShouldEndWith(
-            "\ndamaged in one place: a node starts with this folder, and ends when it needs a body that is damaged\n");
+            "\ndamaged in one place: a node starts with this folder, and needs a repair when it reads a damaged body\n");
         error.ShouldStartWith($"raftmq: {_folder.Path} is damaged in {NodeFolder.FormerSegment} at offset ");
     }
 

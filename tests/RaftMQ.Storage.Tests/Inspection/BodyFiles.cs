@@ -203,7 +203,7 @@ public sealed class BodyFiles
 
         found.BodyFiles.Select(file => file.Within).ShouldBe([null, larger, larger]);
         found.BodyFiles.Select(file => file.IsSound).ShouldBe([true, true, false]);
-        (found.Findings.ShouldHaveSingleItem().Kind, found.IsSound).ShouldBe((FindingKind.PassedOver, true));
+        (found.Findings.ShouldHaveSingleItem().Kind, found.IsSound).ShouldBe((FindingKind.IgnoredDamage, true));
         BodyStore.Open(folder.Disk, folder.Log.Options).FileCount.ShouldBe(1);
         folder.Inspect().BodyFiles.ShouldHaveSingleItem().Name.ShouldBe(larger);
     }

@@ -153,7 +153,7 @@ public sealed class FolderInspections
         found.IsSound.ShouldBeTrue();
         found.Snapshots.Select(snapshot => snapshot.Last?.Index.Value).ShouldBe([20UL, null]);
         Finding finding = found.Findings.ShouldHaveSingleItem();
-        (finding.Kind, finding.File).ShouldBe((FindingKind.PassedOver, "00000000000000000040.snapshot"));
+        (finding.Kind, finding.File).ShouldBe((FindingKind.IgnoredDamage, "00000000000000000040.snapshot"));
     }
 
     [Fact]
