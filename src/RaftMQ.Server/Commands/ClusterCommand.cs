@@ -160,7 +160,7 @@ internal static class ClusterCommand
         });
     }
 
-    /// <summary>Adds <c>--json</c> and the options for the login, and says what the command does.</summary>
+    /// <summary>Adds the shared options, and says what the command does.</summary>
     private static CommandWithExample Runs(
         CommandWithExample command, Option<Uri> url, Func<ClusterClient, ParseResult, CancellationToken, Task> act)
     {

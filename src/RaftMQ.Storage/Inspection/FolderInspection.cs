@@ -159,7 +159,7 @@ public sealed record FolderInspection
         FileUse use =
             DataFolder.IsAside(name) ? FileUse.SetAside
             : name == ReserveFile.Name ? FileUse.Reserve
-                : SpareSegments.IsSpare(name) ? FileUse.Spare
+            : SpareSegments.IsSpare(name) ? FileUse.Spare
             : isUnfinished ? FileUse.Temporary
             : FileUse.Unknown;
         return new InspectedFile(name, file.Length, use);

@@ -186,7 +186,8 @@ public sealed class ClusterChanges
                 + ""","matchIndex":39,"newestClusterVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true"""
                 + ""","olderCopy":true}""",
                 """{"node":4,"client":"10.0.0.4:8080","peer":"10.0.0.4:7001","suffrage":"learner","replaces":2,"matchIndex":17"""
-                + ""","newestClusterVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false,"olderCopy":false}""",
+                + ""","newestClusterVersion":null,"snapshotBytes":5000,"silentMs":null,"acceptsPublishes":false"""
+                + ""","olderCopy":false}""",
             ]);
     }
 }

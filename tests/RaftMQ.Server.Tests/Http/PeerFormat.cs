@@ -17,7 +17,8 @@ public sealed class PeerFormat
 
     private const string Answer = """
         {"facts":{
-           "cluster":{"cluster":"0123456789abcdef0123456789abcdef","node":1,"clusterVersion":1,"leader":1,"term":3,"commitIndex":50,
+           "cluster":{"cluster":"0123456789abcdef0123456789abcdef","node":1,"clusterVersion":1,"leader":1,"term":3,
+           "commitIndex":50,
              "electionTimeoutMs":300,"joint":false,"committed":true,"waitingFor":null,"problem":null,"lostFolders":null,
              "members":[{"node":2,"client":"b:1","peer":"b:2","suffrage":"voter","replaces":null,"matchIndex":47,
                "newestClusterVersion":1,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":true,"olderCopy":false}]},
