@@ -9,12 +9,12 @@ data:
       "dataFolder": "/data/node",
       "tls": { "folder": "/tls" },
       "clientListen": "[::]:8080",
-      "peerListen": "[::]:7000",
+      "peerListen": "[::]:7001",
       "amqpListen": "[::]:5671",
       "members": [
-        { "id": 1, "client": "raftmq-1.raftmq:8080", "peer": "raftmq-1.raftmq:7000" },
-        { "id": 2, "client": "raftmq-2.raftmq:8080", "peer": "raftmq-2.raftmq:7000" },
-        { "id": 3, "client": "raftmq-3.raftmq:8080", "peer": "raftmq-3.raftmq:7000" }
+        { "id": 1, "client": "raftmq-1.raftmq:8080", "peer": "raftmq-1.raftmq:7001" },
+        { "id": 2, "client": "raftmq-2.raftmq:8080", "peer": "raftmq-2.raftmq:7001" },
+        { "id": 3, "client": "raftmq-3.raftmq:8080", "peer": "raftmq-3.raftmq:7001" }
       ]
     }
 ---
@@ -30,7 +30,7 @@ spec:
     app: raftmq
   ports:
     - name: peers
-      port: 7000
+      port: 7001
 ---
 # For clients: only nodes that are ready.
 apiVersion: v1
@@ -110,7 +110,7 @@ spec:
           ports:
             - containerPort: 8080
             - containerPort: 5671
-            - containerPort: 7000
+            - containerPort: 7001
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
