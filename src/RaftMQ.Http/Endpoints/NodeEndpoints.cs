@@ -7,7 +7,7 @@ using RaftMQ.Node;
 namespace RaftMQ.Http.Endpoints;
 
 /// <summary>
-/// What the node knows about itself (<c>docs/reference/course-api.md</c>). It answers immediately.
+/// What the node knows about itself (<c>docs/reference/node.md</c>). It answers immediately.
 /// </summary>
 /// <param name="service">The node.</param>
 internal sealed class NodeEndpoints(HttpService service)
