@@ -118,8 +118,8 @@ public sealed class Users : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("purge", "PurgeQueue jobs")]
-    [InlineData("redrive", "RedriveQueue jobs")]
+    [InlineData("purge", "purge-queue jobs")]
+    [InlineData("redrive", "redrive-queue jobs")]
     public async Task A_purge_or_redrive_is_logged_only_if_it_finds_a_message(string action, string line)
     {
         await Admin.Put("/v1/queues/jobs");
