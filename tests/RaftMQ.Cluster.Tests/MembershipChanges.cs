@@ -79,7 +79,7 @@ public sealed class MembershipChanges
         cluster.Kill(3);
         await SucceedAsync(cluster, 1, ["replace", "3", "4", .. cluster.AddressesOf(4)]);
         (int _, string status) = await cluster.OperateAsync(2, "status");
-        status.ShouldContain("node  part");
+        status.ShouldContain("node  role");
         status.ShouldNotContain("127.0.0.1:" + cluster[3].Address.Port);
 
         // The members know the new address before the node starts there.
