@@ -63,7 +63,8 @@ public sealed class Budgets
         await cluster[1].SubmitAsync(Ask.Declare("orders", "key one"), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[1_000]), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[500]), Never);
-        await cluster[1].SubmitAsync(Ask.Take("orders", "key two"), Never);
+        OperationResult taken = await cluster[1].SubmitAsync(Ask.Take("orders", "key two"), Never);
+        await TestCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= taken.Index);
         await TestCluster.EventuallyAsync(() => cluster[1].Status.Gauges.FolderBytes == cluster.Disk(1).UsedBytes);
 
         NodeGauges gauges = cluster[1].Status.Gauges;
