@@ -90,7 +90,7 @@ public sealed class Repairs
     [Fact(Explicit = true)]
     public async Task A_leader_that_finds_damage_resigns_and_is_restored_without_message_loss()
     {
-        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, repair: new { scrubPauseSeconds = 0 });
+        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, repair: new { scrubPauseMs = 0 });
         Node leader = await cluster.StartAllAsync();
         await FillAsync(leader);
         string before = (await leader.ReportAsync())!.Incarnation;
@@ -152,7 +152,7 @@ public sealed class Repairs
     {
         await Eventually.TrueAsync(
             async () =>
-                await damaged.ReportAsync() is { Phase: "Member" } report && report.Incarnation != before
+                await damaged.ReportAsync() is { Phase: "member" } report && report.Incarnation != before
                 && FilesOf(cluster, damaged.Id, "aside.*").Length == 0
                 && cluster.Process(damaged.Id).Output.Contains("this node has all data again", StringComparison.Ordinal),
             () => "not repaired\n" + cluster.Outputs());

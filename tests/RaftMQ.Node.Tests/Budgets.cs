@@ -13,7 +13,7 @@ public sealed class Budgets
     public async Task A_data_folder_never_exceeds_its_limit_and_consuming_allows_publishes_again()
     {
         await using var cluster = new TestCluster(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotLogBytes = 1024 * 1024 });
+            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("orders"), Never);
         QueueRequest publish = Ask.Publish("orders", new byte[50_000]);
@@ -63,7 +63,8 @@ public sealed class Budgets
         await cluster[1].SubmitAsync(Ask.Declare("orders", "key one"), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[1_000]), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[500]), Never);
-        await cluster[1].SubmitAsync(Ask.Take("orders", "key two"), Never);
+        OperationResult taken = await cluster[1].SubmitAsync(Ask.Take("orders", "key two"), Never);
+        await TestCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= taken.Index);
         await TestCluster.EventuallyAsync(() => cluster[1].Status.Gauges.FolderBytes == cluster.Disk(1).UsedBytes);
 
         NodeGauges gauges = cluster[1].Status.Gauges;

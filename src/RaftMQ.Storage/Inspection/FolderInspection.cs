@@ -158,6 +158,7 @@ public sealed record FolderInspection
             || name.StartsWith(InstallFiles.Prefix, StringComparison.Ordinal);
         FileUse use =
             DataFolder.IsAside(name) ? FileUse.SetAside
+            : name == ReserveFile.Name ? FileUse.Reserve
             : SpareSegments.IsSpare(name) ? FileUse.Spare
             : isUnfinished ? FileUse.Temporary
             : FileUse.Unknown;

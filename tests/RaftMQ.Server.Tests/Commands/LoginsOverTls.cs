@@ -37,11 +37,13 @@ public sealed class LoginsOverTls : NodeProcessTests
 
         await OutputAsync(admin, $"token revoke {(await OutputAsync(admin, "token list")).Split('\t')[0]}");
         await RefusedAsync(token, "queue list", "refuses the token");
-        await OutputAsync(admin, "user remove shop");
+        await OutputAsync(admin, "user remove shop --yes");
 
         int leader = JsonElement.Parse(await OutputAsync(admin, "cluster status --json")).GetProperty("leader").GetInt32();
         int follower = 3 - leader;
         (await OutputAsync(admin, $"cluster transfer {follower}", follower)).ShouldBe($"node {follower} leads");
+        JsonElement.Parse(await OutputAsync(admin, $"cluster transfer {follower} --json", follower))
+            .GetProperty("leader").GetInt32().ShouldBe(follower);
         (int code, _, string error) = await Shell.RunWithAsync([NodeCertificate], "backup", "--from", UrlOf(1), $"{_secrets}/b");
         code.ShouldBe(0, error);
     }

@@ -51,7 +51,7 @@ public sealed class QueueRequests
         Reply reply = await service.Get("/v1/queues/say%20%22hi%22");
 
         (reply.Status, reply.Body).ShouldBe((200, """{"queue":"say \"hi\"","ready":1,"held":0,"delayed":0,"parked":0"""
-            + ""","bytes":17,"consumers":0,"published":1,"accepted":0,"expired":0,"dropped":0,"deadLettered":0,"policy":null"""
+            + ""","bytes":17,"consumers":0,"published":1,"accepted":0,"expired":0,"dropped":0,"moved":0,"policy":null"""
             + ""","settings":{"maxFailures":10,"retryDelayMs":1000"""
             + ""","retryFactor":2,"maxRetryDelayMs":600000,"timeToLiveMs":null,"maxPriority":0,"expiresUnusedMs":0"""
             + ""","deduplicationWindowMs":0,"maxMessages":null,"maxBytes":null"""
@@ -191,7 +191,7 @@ public sealed class QueueRequests
         again.Json.GetProperty("messages")[0].GetProperty("duplicate").GetBoolean().ShouldBeTrue();
         again.Json.GetProperty("messages")[0].GetProperty("id").GetString()
             .ShouldBe(first.Json.GetProperty("messages")[0].GetProperty("id").GetString());
-        (other.Status, other.Reason).ShouldBe((422, "request-key-reused"));
+        (other.Status, other.Reason).ShouldBe((422, "idempotency-key-reused"));
         received.Json.GetProperty("messages").GetArrayLength().ShouldBe(1);
         repeated.Body.ShouldBe(received.Body, "the same message with the same receipt");
     }
@@ -199,12 +199,13 @@ public sealed class QueueRequests
     [Fact]
     public async Task A_full_table_of_keys_says_when_it_has_space_again()
     {
-        await using Service service = await Service.StartAsync(new EngineLimits { MaxKeys = 1, RequestKeyWindowMs = 100_000 });
+        await using Service service =
+            await Service.StartAsync(new EngineLimits { MaxKeys = 1, IdempotencyKeyWindowMs = 100_000 });
         await service.Put(Jobs, key: "first");
 
         Reply full = await service.Post(Jobs + "/messages", """{"body":"m"}""", "second");
 
-        (full.Status, full.Reason).ShouldBe((429, "request-keys-full"));
+        (full.Status, full.Reason).ShouldBe((429, "idempotency-keys-full"));
         full.Detail.ShouldContain("1 keys (limits.maxKeys)");
         int seconds = int.Parse(full.Header("Retry-After")!, null);
         seconds.ShouldBeGreaterThanOrEqualTo(100, "the first key is remembered as long as the limits say");

@@ -28,7 +28,7 @@ internal static class InitCommand
         };
         Option<string> secrets = SecureCommand.Secrets();
         Option<int?> days = SecureCommand.Days();
-        var json = new Option<bool>("--json") { Description = "Print JSON instead of text." };
+        Option<bool> json = SharedOptions.Json();
         var passwordFile = new Option<string>("--password-file")
         {
             Description = "Write the password of admin to this new file, and do not show it. Required without a terminal.",
@@ -137,7 +137,7 @@ internal static class InitCommand
             The password of the user admin is {(passwordFile is null ? $"shown only now: {password}" : $"in {passwordFile}")}
 
             1. Copy each of these folders to its node: {string.Join(", ", folders)}
-            2. Start each node with its folder: raftmq serve --config FILE --tls-folder FOLDER
+            2. Start each node with its folder: raftmq serve --config FILE --tls-folder DIR
             3. Give {authority} to the clients. They connect with https:// and amqps://.
             4. Keep {secrets.AuthorityFolder} in a safe place, not on a node. You need it to renew certificates.
             """);
