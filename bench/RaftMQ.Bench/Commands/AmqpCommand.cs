@@ -70,7 +70,7 @@ internal static class AmqpCommand
             if (arguments.GetValue(tls))
             {
                 await new TlsComparison(arguments.GetRequiredValue(server), 3, folder.Path)
-                    .RunAsync(report, (loaded, password) => PublishWithManyAsync(loaded, password, duration));
+                    .RunAsync(report, warmUp: TimeSpan.FromSeconds(20), duration, PublishWithManyAsync);
                 report.Save(arguments.GetValue(json));
                 return;
             }
@@ -154,16 +154,14 @@ internal static class AmqpCommand
                     port, "bench", password is null ? null : (TlsComparison.User, password)));
             }
 
-            await PublishAsync();
-            return (await PublishAsync()).Sum(load => load.Messages / load.Elapsed.TotalSeconds);
+            (long Messages, TimeSpan Elapsed)[] loads =
+                await Task.WhenAll(clients.Select(client => client.PublishAsync(100, InFlight / TlsConnections, duration)));
+            return loads.Sum(load => load.Messages / load.Elapsed.TotalSeconds);
         }
         finally
         {
             await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));
         }
-
-        Task<(long Messages, TimeSpan Elapsed)[]> PublishAsync() =>
-            Task.WhenAll(clients.Select(client => client.PublishAsync(100, InFlight / TlsConnections, duration)));
     }
 
     private static async Task CompareLatenciesAsync(Report report, Cluster cluster, int? other, TimeSpan duration)

@@ -27,6 +27,9 @@ internal static class HttpCommand
         Any,
     }
 
+    /// <summary>New connections need this time before their requests count.</summary>
+    private static readonly TimeSpan HandshakeTime = TimeSpan.FromSeconds(0.5);
+
     public static Command Build()
     {
         Option<int> connections = SharedOptions.Bounded(
@@ -65,7 +68,10 @@ internal static class HttpCommand
             if (arguments.GetValue(tls))
             {
                 await new TlsComparison(arguments.GetRequiredValue(server), arguments.GetValue(nodes), folder.Path)
-                    .RunAsync(report, (loaded, password) => Task.FromResult(Load(loaded, password).PerSecond));
+                    .RunAsync(
+                        report, TimeSpan.FromSeconds(arguments.GetValue(warmUp)),
+                        TimeSpan.FromSeconds(arguments.GetValue(seconds)),
+                        (loaded, password, time) => Task.FromResult(Load(loaded, password, time).PerSecond));
                 report.Save(arguments.GetValue(json));
                 return;
             }
@@ -79,14 +85,13 @@ internal static class HttpCommand
                 TimeSpan.FromSeconds(arguments.GetValue(warmUp)), TimeSpan.FromSeconds(arguments.GetValue(seconds)), floor);
             report.Save(arguments.GetValue(json));
 
-            LoadResult Load(Cluster loaded, string? password)
+            LoadResult Load(Cluster loaded, string? password, TimeSpan time)
             {
                 string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{TlsComparison.User}:{password}"));
                 string headerLines = password is null ? "" : $"Authorization: Basic {login}\r\n";
-                loaded.CreateTopic(Topic);
                 return ClosedLoop.Run(
                     PortsOf(loaded, arguments.GetValue(target)), Put(headerLines), 200, arguments.GetValue(connections),
-                    TimeSpan.FromSeconds(arguments.GetValue(warmUp)), TimeSpan.FromSeconds(arguments.GetValue(seconds)));
+                    HandshakeTime, time);
             }
         });
         return command;

@@ -17,28 +17,45 @@ internal sealed class TlsComparison(string server, int nodes, string folder)
     public const string User = "admin";
 
     private const double Aim = 0.8;
+    private const int Pairs = 11;
 
-    /// <summary>Measures both clusters, one after the other.</summary>
+    /// <summary>
+    /// Measures the two clusters in turn, and reports the medians. One long run of each would
+    /// mostly show how the speed of a shared machine has changed in between.
+    /// </summary>
     /// <param name="report">Gets the figures.</param>
-    /// <param name="measure">Puts load on a cluster, and returns its messages per second. It gets
-    /// the password of <see cref="User"/>, or null for clear text.</param>
-    public async Task RunAsync(Report report, Func<Cluster, string?, Task<double>> measure)
+    /// <param name="warmUp">The time of load on each cluster before the pairs.</param>
+    /// <param name="duration">The length of each run.</param>
+    /// <param name="measure">Puts load on a cluster for a time, and returns its messages per
+    /// second. It gets the password of <see cref="User"/>, or null for clear text.</param>
+    public async Task RunAsync(
+        Report report, TimeSpan warmUp, TimeSpan duration, Func<Cluster, string?, TimeSpan, Task<double>> measure)
     {
-        double plain;
-        using (var set = NodeSet.Start(server, nodes, Path.Combine(folder, "plain"), hasAmqp: true))
-        {
-            plain = await measure(set.Cluster, null);
-            report.Add("clear text", "plain", plain, "messages/s", "#,0");
-        }
-
         string secrets = Path.Combine(folder, "secrets");
         string password = CreateSecrets(secrets);
+        using var clear = NodeSet.Start(server, nodes, Path.Combine(folder, "plain"), hasAmqp: true);
         using var secure = NodeSet.Start(
             server, nodes, Path.Combine(folder, "tls"), Path.Combine(secrets, "localhost"), hasAmqp: true);
-        double tls = await measure(secure.Cluster, password);
-        report.Add("TLS and a password", "tls", tls, "messages/s", "#,0");
-        report.Record("tlsRatio", tls / plain);
-        report.Aim("tls", $"{Aim:P0} of clear text", tls / plain >= Aim, $"{tls / plain:P0}");
+        Array.ForEach([clear, secure], set => set.Cluster.CreateTopic(NodeLoad.Topic));
+        await MeasurePairAsync(warmUp);
+        var pairs = new List<(double Plain, double Tls)>();
+        while (pairs.Count < Pairs)
+        {
+            (double plain, double tls) = await MeasurePairAsync(duration);
+            pairs.Add((plain, tls));
+            report.Row($"pair {pairs.Count}", $"{plain:#,0} and {tls:#,0} messages/s: {tls / plain:P0}");
+        }
+
+        double ratio = Median(pair => pair.Tls / pair.Plain);
+        report.Add("clear text", "plain", Median(pair => pair.Plain), "messages/s", "#,0");
+        report.Add("TLS and a password", "tls", Median(pair => pair.Tls), "messages/s", "#,0");
+        report.Record("tlsRatio", ratio);
+        report.Aim("tls", $"{Aim:P0} of clear text", ratio >= Aim, $"{ratio:P0}");
+
+        async Task<(double, double)> MeasurePairAsync(TimeSpan time) =>
+            (await measure(clear.Cluster, null, time), await measure(secure.Cluster, password, time));
+
+        double Median(Func<(double Plain, double Tls), double> value) => pairs.Select(value).Order().ElementAt(Pairs / 2);
     }
 
     /// <returns>The password of the administrator.</returns>
