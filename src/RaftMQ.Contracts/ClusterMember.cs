@@ -15,8 +15,8 @@ namespace RaftMQ.Contracts;
 /// reporting leader is sending it one.</param>
 /// <param name="SilentMs">For how many milliseconds it has not answered the reporting leader. Null
 /// if that is less than an election timeout, or on another node.</param>
-/// <param name="AcceptsPublishes">Whether it last reported space for publishes. Null unless the
-/// leader reports on another member.</param>
+/// <param name="AcceptsPublishes">Whether it last reported space for publishes. Only the leader
+/// knows it of other members; otherwise null.</param>
 /// <param name="OlderCopy">Whether it takes no part because its data folder is an older copy. Null
 /// unless the leader reports on another member.</param>
 public sealed record ClusterMember(

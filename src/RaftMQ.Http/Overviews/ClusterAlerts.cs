@@ -16,7 +16,12 @@ internal static class ClusterAlerts
     private const int CertificateWarningDays = 30;
     private const int CertificateCriticalDays = 7;
 
-    private const string FreeSpace = "consume or purge messages, or give the node more disk or memory (docs/reference/limits.md)";
+    private const string FreeSpace =
+        "consume or purge messages, or give the node more disk or memory (docs/guides/full-disks.md)";
+
+    private const string SpaceForSnapshot =
+        "the snapshot needs space beside the data of this node: free space, consume most messages, or stop the node and empty "
+        + "its data folder (docs/guides/full-disks.md)";
 
     /// <summary>Why this node refuses requests. Every user may know that.</summary>
     public static IEnumerable<Alert> OfService(ClusterReport own, NodeStatus status, bool isHanging)
@@ -106,7 +111,7 @@ internal static class ClusterAlerts
         }
 
         return (facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false
-            ? ("member-full", "its disk or its memory budget is full", FreeSpace)
+            ? ("member-full", "its disk or its memory budget is full", member.SnapshotBytes is null ? FreeSpace : SpaceForSnapshot)
             : facts is { IsCurrent: false } && all.Report.Leader is not null
                 ? ("member-behind", "is not caught up", "wait, and stop no other node meanwhile; if it lasts, check its disk")
             : null;

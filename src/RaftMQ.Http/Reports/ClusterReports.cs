@@ -42,7 +42,8 @@ internal static class ClusterReports
             NewestOf(member.Node, status),
             progress.SnapshotBytes,
             progress.SilentMs,
-            progress.Node == member.Node ? progress.AcceptsPublishes : null,
+            member.Node.Value == status.Server.Node.Value ? status.AcceptsPublishes
+                : progress.Node == member.Node ? progress.AcceptsPublishes : null,
             progress.Node == member.Node ? progress.HasOlderCopy : null);
     }
 

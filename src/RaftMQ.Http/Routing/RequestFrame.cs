@@ -16,15 +16,8 @@ namespace RaftMQ.Http.Routing;
 /// <param name="logger">Gets internal errors.</param>
 internal sealed partial class RequestFrame(ClientConnections connections, ILogger logger)
 {
-    /// <summary>
-    /// For paths that do not exist. Clients of the course API get the text that they always got.
-    /// </summary>
-    private const string Known =
-        "PUT /topic, GET /topic, PUT /message, GET /message/{topic}, GET /status, GET /healthz/live, GET /healthz/ready, "
-        + "PUT, PATCH or GET /v1/queues/{queue}, POST /v1/queues/{queue}/messages, /receive, /settle or /redrive, "
-        + "GET /v1/node, GET /v1/backup, "
-        + "GET /v1/cluster, GET or PATCH /v1/cluster/limits, PUT /v1/cluster/leader, PUT, PATCH or DELETE "
-        + "/v1/cluster/members/{node}";
+    /// <summary>The routes of the course API, for a path that does not exist.</summary>
+    private const string Known = "PUT /topic, GET /topic, PUT /message, GET /message/{topic}, GET /status";
 
     /// <summary>Answers a request.</summary>
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
@@ -84,7 +77,10 @@ internal sealed partial class RequestFrame(ClientConnections connections, ILogge
     {
         ProblemAnswer.Write(context, context.Request.Path.StartsWithSegments("/v1")
             ? new Problem(Reason.NotFound, TargetOf(context)) { Advice = "GET /v1/openapi.json describes all paths" }
-            : new Problem(Reason.NotFound, $"{TargetOf(context)} is none of {Known}"));
+            : new Problem(Reason.NotFound, $"{TargetOf(context)} is none of {Known}")
+            {
+                Advice = "the web console is at /console, and GET /v1/openapi.json describes all paths",
+            });
         return Task.CompletedTask;
     }
 

@@ -77,6 +77,7 @@ internal static class ClusterCommand
             await cluster.SendAsync(HttpMethod.Delete, $"members/{leaves}", null, arguments.GetValue(wait), cancellation);
             await cluster.UntilAsync(
                 report => ClusterText.Departure(report, leaves), arguments.GetValue(wait), cancellation, done);
+            await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
         });
     }
 
@@ -103,6 +104,7 @@ internal static class ClusterCommand
                     ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
                     arguments.GetValue(wait), cancellation, done,
                 undo: $"raftmq cluster remove {newcomer}");
+            await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
         });
     }
 
@@ -178,6 +180,11 @@ internal static class ClusterCommand
         });
         return command;
     }
+
+    private static Task WarnOfCertificateAsync(Uri url, uint removed) => url.Scheme != Uri.UriSchemeHttps ? Task.CompletedTask
+        : Console.Error.WriteLineAsync(
+            $"the certificate of node {removed} still gives full control; if others can get its key, replace the authority "
+            + "(docs/guides/secure-a-cluster.md)");
 
     private static ChangeFields FieldsOf(ParseResult arguments, Option<string> client, Option<string> peer)
     {

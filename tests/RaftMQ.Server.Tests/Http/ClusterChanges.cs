@@ -180,7 +180,7 @@ public sealed class ClusterChanges
             .Select(member => member.ToString())
             .ShouldBe([
                 """{"node":1,"client":"127.0.0.1:8081","peer":"127.0.0.1:7001","suffrage":"voter","replaces":null"""
-                + ""","matchIndex":null,"newestClusterVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":null"""
+                + ""","matchIndex":null,"newestClusterVersion":4,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":true"""
                 + ""","olderCopy":null}""",
                 """{"node":2,"client":"127.0.0.1:8082","peer":"127.0.0.1:7002","suffrage":"voter","replaces":null"""
                 + ""","matchIndex":39,"newestClusterVersion":3,"snapshotBytes":null,"silentMs":45200,"acceptsPublishes":true"""
