@@ -7,8 +7,8 @@ namespace RaftMQ.Bench.Clusters;
 /// <summary>A node as it reports itself (GET /v1/node).</summary>
 /// <param name="Port">Its client port.</param>
 /// <param name="Pid">Its process.</param>
-/// <param name="Phase">Its phase; Member once it is a voter.</param>
-/// <param name="Role">Leader, Candidate or Follower.</param>
+/// <param name="Phase">Its phase; "member" once it is a voter.</param>
+/// <param name="Role">"leader", "candidate" or "follower".</param>
 /// <param name="Term">Its term.</param>
 /// <param name="CommitIndex">What it knows to be committed.</param>
 /// <param name="AppliedIndex">What it has applied.</param>

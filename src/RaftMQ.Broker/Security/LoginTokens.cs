@@ -1,5 +1,4 @@
 using System.Threading.RateLimiting;
-using RaftMQ.Contracts;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;

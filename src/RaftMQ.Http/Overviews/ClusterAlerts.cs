@@ -110,8 +110,9 @@ internal static class ClusterAlerts
                 $"see that it runs, and that peers reach it at {member.Peer}; if it is lost: raftmq cluster replace");
         }
 
+        string remedy = member.SnapshotBytes is null ? FreeSpace : SpaceForSnapshot;
         return (facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false
-            ? ("member-full", "its disk or its memory budget is full", member.SnapshotBytes is null ? FreeSpace : SpaceForSnapshot)
+            ? ("member-full", "its disk or its memory budget is full", remedy)
             : facts is { IsCurrent: false } && all.Report.Leader is not null
                 ? ("member-behind", "is not caught up", "wait, and stop no other node meanwhile; if it lasts, check its disk")
             : null;

@@ -113,7 +113,16 @@ public sealed class PlaygroundControls(Chromium chromium, PlaygroundServer serve
 
         await Expect(tab.Page.Locator("#story.failed #sentence")).ToContainTextAsync("Invariant I14 is broken: “No message");
         await Expect(tab.Page.Locator("#finding")).ToContainTextAsync("cluster");
+        await Expect(tab.Page.Locator("#trace")).Not.ToBeEmptyAsync();
         await tab.SaveStillAsync("failure");
+
+        // This finding names no node. FailedRuns checks which nodes a finding names.
+        await tab.Page.AddInitScriptAsync("""
+            const parse = JSON.parse;
+            JSON.parse = text => parse(text, (key, value) => key === 'failure' && value ? { ...value, nodes: [2] } : value);
+            """);
+        await tab.Page.ReloadAsync();
+        await Expect(tab.Page.Locator(".node.failed .id, #logs tr.failed th b")).ToHaveTextAsync(["2", "2"]);
     }
 
     [BrowserFact]

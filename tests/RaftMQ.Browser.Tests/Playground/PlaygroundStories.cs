@@ -32,6 +32,41 @@ public sealed class PlaygroundStories(Chromium chromium, PlaygroundServer server
     }
 
     [BrowserFact]
+    public async Task An_entry_is_drawn_as_open_and_then_as_committed()
+    {
+        await using Tab tab = await server.OpenAsync(chromium, "story=replication&step=2");
+        ILocator Entries(string state) => tab.Page.Locator($"#logs .entry.{state}", new() { HasText = "m1" });
+
+        await Expect(Entries("open")).ToHaveCountAsync(5);
+        await Expect(tab.Page.Locator("#story[data-ended]")).ToBeVisibleAsync();
+        await tab.Page.Locator("#next").ClickAsync();
+
+        await Expect(Entries("committed")).ToHaveCountAsync(1);
+        await Expect(tab.Page.Locator("#notes li").First).ToContainTextAsync("Node 1 commits");
+    }
+
+    [BrowserFact]
+    public async Task The_election_timers_run_down_without_a_leader()
+    {
+        await using Tab tab = await server.OpenAsync(chromium, "nodes=3&do=0.pause.1&at=0");
+        async Task<double> LeftAsync() => await tab.Page.Locator(".node[data-node='2'] .timer")
+            .EvaluateAsync<double>("timer => parseFloat(timer.getAttribute('stroke-dasharray'))");
+        async Task StepAsync()
+        {
+            string before = await tab.Page.Locator("#clock").InnerTextAsync();
+            await tab.Page.Locator("#forward").ClickAsync();
+            await Expect(tab.Page.Locator("#clock")).Not.ToHaveTextAsync(before);
+        }
+
+        // The last heartbeat arrives in the first step.
+        await StepAsync();
+        double first = await LeftAsync();
+        await StepAsync();
+
+        (await LeftAsync()).ShouldBeInRange(1, first - 5);
+    }
+
+    [BrowserFact]
     public async Task A_step_is_left_and_resumed()
     {
         await using Tab tab = await server.OpenAsync(chromium, "story=replication&step=2");

@@ -1,5 +1,8 @@
 using System.Diagnostics;
 using System.Text.Json;
+using System.Text.RegularExpressions;
+using RabbitMQ.Client;
+using RaftMQ.Cluster.Tests;
 using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
@@ -35,6 +38,29 @@ public sealed class CommandLines(Chromium chromium, SharedCluster shared)
         await RunAsync($"Unbind {Queue} from amq.topic");
         (await cluster.NumberAsync($"/v1/bindings?{host}", "total")).ShouldBe(0);
 
+        await cluster.SendAsync($"PATCH {path}?{host}", new { deadLetterQueue = (string?)null });
+        JsonElement taken = (await cluster.SendAsync($"POST {path}/receive?{host}")).GetProperty("messages")[0];
+        await cluster.SendAsync(
+            $"POST {path}/settle?{host}", new { outcome = "reject", receipts = new[] { taken.GetProperty("receipt") } });
+        await tab.Button("Parked 1").ClickAsync();
+        await RunAsync("Redrive parked");
+        (await cluster.NumberAsync($"{path}?{host}", "ready")).ShouldBe(1);
+        await RunAsync("Purge");
+        (await cluster.NumberAsync($"{path}?{host}", "ready")).ShouldBe(0);
+        await RunAsync("Delete");
+        (await cluster.NumberAsync($"/v1/queues?{host}", "total")).ShouldBe(0);
+
+        await tab.GoAsync($"exchanges?search=news&{host}");
+        await RunAsync("Create exchange", ("Name", "news"));
+        await tab.Page.ReloadAsync();
+        await RunAsync("Delete news");
+        (await cluster.SendAsync($"GET /v1/exchanges?{host}")).GetRawText().ShouldNotContain("news");
+
+        await using IConnection client = await cluster.ConnectAsync($"client-of-{program}");
+        await tab.GoAsync("connections");
+        await RunAsync($"Close client-of-{program}");
+        await Eventually.TrueAsync(() => !client.IsOpen, () => "the connection is still open");
+
         await tab.GoAsync("limits");
         await RunAsync("Change maxBindings", ("Bindings", $"{1_000 + program.Length}"));
         (await cluster.NumberAsync("/v1/cluster/limits", "maxBindings")).ShouldBe(1_000 + program.Length);
@@ -43,15 +69,20 @@ public sealed class CommandLines(Chromium chromium, SharedCluster shared)
         await RunAsync("Add user", ("Name", program), ("Role", "monitor"));
         await RunAsync($"Permit {program}", ("Write", "^a|b$"));
         (await cluster.SendAsync($"GET /v1/users/{program}")).GetRawText().ShouldMatch(@"monitor.*""write"":""\^a\|b\$""");
+        await RunAsync($"Remove {program}");
+        (await cluster.SendAsync("GET /v1/users")).GetRawText().ShouldNotContain($"\"{program}\"");
 
         async Task RunAsync(string button, params (string Label, string Value)[] inputs)
         {
             await tab.BeginAsync(button, inputs);
             await tab.Dialog().GetByRole(AriaRole.Button, new() { Name = program, Exact = true }).ClickAsync();
             string line = (await tab.Dialog().Locator(".command code").TextContentAsync())!;
+
+            // Like the dialog, the command asks before it destroys data. Here it has no terminal.
+            bool asks = program == "raftmq" && await tab.Dialog().GetByLabel("to confirm").CountAsync() > 0;
             await tab.Button("Cancel").ClickAsync();
             line.ShouldStartWith(program);
-            await RunInShellAsync(line);
+            await RunInShellAsync(asks ? Regex.Replace(line, @"^raftmq \w+ \w+", "$0 --yes") : line);
         }
     }
 

@@ -131,7 +131,7 @@ public sealed class ConsoleCluster : IDisposable
         },
         () => _processes[node].Output);
 
-    private static int[] FreePorts(int count)
+    internal static int[] FreePorts(int count)
     {
         TcpListener[] open = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
         Array.ForEach(open, listener => listener.Start());

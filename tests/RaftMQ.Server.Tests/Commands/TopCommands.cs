@@ -1,4 +1,6 @@
 using RaftMQ.Server.Commands.Watching;
+using RaftMQ.Server.Operation;
+using RaftMQ.Server.Operation.Api;
 
 namespace RaftMQ.Server.Tests.Commands;
 
@@ -39,6 +41,37 @@ public sealed class TopCommands
     }
 
     [Fact]
+    public async Task In_a_terminal_it_replaces_the_screen_until_it_is_stopped_and_says_when_no_node_answers()
+    {
+        string first = Answer.Replace("RATES", "null", StringComparison.Ordinal);
+        using FakeApi api = new FakeApi()
+            .On("GET /v1/overview", first)
+            .On("GET /v1/overview", first.Replace("\"term\":3", "\"term\":4", StringComparison.Ordinal));
+        using var source = new OverviewSource([new Uri(api.Url)], new ClientCredentials());
+        using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var terminal = new Terminal(text =>
+        {
+            if (text.Contains("NO NODE ANSWERS", StringComparison.Ordinal))
+            {
+                stop.Cancel();
+            }
+            else if (text.Contains("term 4", StringComparison.Ordinal))
+            {
+                api.Dispose();
+            }
+        });
+
+        await TopCommand.FollowAsync(await source.ReadAsync(stop.Token), source, terminal, stop.Token);
+
+        string[] screens = terminal.ToString().Split("\e[H")[1..];
+        screens.Length.ShouldBe(3);
+        screens[0].ShouldStartWith("node 1 leads, term 3");
+        screens[1].ShouldStartWith("node 1 leads, term 4");
+        screens[2].ShouldStartWith("NO NODE ANSWERS");
+        screens[2].ShouldEndWith("\e[?1049l");
+    }
+
+    [Fact]
     public async Task A_user_without_a_role_is_told_that_problems_of_nodes_are_hidden()
     {
         using FakeApi api = new FakeApi().On("GET /v1/overview", """
@@ -72,5 +105,14 @@ public sealed class TopCommands
         }
 
         terminal.ToString().ShouldBe("\e[?1049h\e[?25l\e[Hone two\e[K\nthree\e[K\nabcdefgh\e[K\nijkl\e[J\e[?25h\e[?1049l");
+    }
+
+    private sealed class Terminal(Action<string> onWritten) : StringWriter
+    {
+        public override void Write(string? value)
+        {
+            base.Write(value);
+            onWritten(value ?? "");
+        }
     }
 }

@@ -22,12 +22,18 @@ public sealed class EventStreams
         JsonElement overview = await events.NextAsync("overview", HasOneReady);
         overview.GetProperty("rates").GetProperty("published").GetDouble().ShouldBeInRange(0.1, 2);
         await events.NextAsync("queue", HasOneReady);
+        Reply received = await service.Post("/v1/queues/jobs/receive", "{}");
+        RateOf(await events.NextAsync("overview", data => RateOf(data, "delivered") > 0), "accepted").ShouldBe(0);
+        string receipt = JsonElement.Parse(received.Body).GetProperty("messages")[0].GetProperty("receipt").GetRawText();
+        await service.Post("/v1/queues/jobs/settle", $$"""{"outcome":"accept","receipts":[{{receipt}}]}""");
+        RateOf(await events.NextAsync("overview", data => RateOf(data, "accepted") > 0), "delivered").ShouldBe(0);
         await service.Delete("/v1/queues/jobs");
         await events.NextAsync("queue", queue => queue.GetProperty("totals").ValueKind == JsonValueKind.Null);
         service.Connections.BeginDraining();
         await events.ShouldEndAsync("stopping");
 
         static bool HasOneReady(JsonElement data) => data.GetProperty("totals").GetProperty("ready").GetInt32() == 1;
+        static double RateOf(JsonElement data, string name) => data.GetProperty("rates").GetProperty(name).GetDouble();
     }
 
     [Fact]

@@ -33,7 +33,8 @@ internal static class TopCommand
             }
             else
             {
-                await FollowAsync(overview, source);
+                using var interruption = new Interruption();
+                await FollowAsync(overview, source, Console.Out, interruption.Token);
             }
         });
         return command;
@@ -51,18 +52,18 @@ internal static class TopCommand
         return await source.ReadAsync(cancellation);
     }
 
-    private static async Task FollowAsync(Overview overview, OverviewSource source)
+    /// <summary>Shows a new overview in place of the last one, until it is cancelled.</summary>
+    internal static async Task FollowAsync(Overview overview, OverviewSource source, TextWriter terminal, CancellationToken stop)
     {
-        using var interruption = new Interruption();
-        using var screen = new Screen(Console.Out);
+        using var screen = new Screen(terminal);
         string failure = "";
-        while (!interruption.Token.IsCancellationRequested)
+        while (!stop.IsCancellationRequested)
         {
             screen.Show(failure + OverviewText.Of(overview), Console.WindowWidth, Console.WindowHeight);
             try
             {
-                await Task.Delay(Interval, interruption.Token);
-                (overview, failure) = (await source.ReadAsync(interruption.Token), "");
+                await Task.Delay(Interval, stop);
+                (overview, failure) = (await source.ReadAsync(stop), "");
             }
             catch (CommandFailedException failed) when (failed.ExitCode == ExitCode.ClusterRefused)
             {
