@@ -16,11 +16,13 @@ string[] ports = Environment.GetEnvironmentVariable("RAFTMQ_AMQP_PORTS")!.Split(
 string leader = $"127.0.0.1:{ports[await FindLeaderAsync()]}";
 string[] others = [.. ports.Select(port => $"127.0.0.1:{port}").Where(node => node != leader)];
 var received = new ConcurrentDictionary<(string Client, int Number), bool>();
+var failures = new ConcurrentDictionary<int, string>();
+using var watchdog = new Timer(_ => GiveUp(), null, TimeSpan.FromSeconds(90), Timeout.InfiniteTimeSpan);
 Func<int, Task>[] publishers = [await StartClientAsync(), await StartMassTransitAsync(), await StartEasyNetQAsync()];
 
 for (int number = 0; number < Count; number++)
 {
-    Task confirms = Task.WhenAll(publishers.Select(publish => RepeatAsync(publish, number)));
+    Task confirms = Task.WhenAll(publishers.Select((publish, client) => RepeatAsync(publish, client, number)));
     if (number == Count / 2)
     {
         using Process kill = Process.Start(killLeader);
@@ -51,14 +53,32 @@ async Task<int> FindLeaderAsync()
     return node;
 }
 
-// A publish fails while its client has no connection.
-static async Task RepeatAsync(Func<int, Task> publish, int number)
+// A publish fails while its client has no connection. One of MassTransit that begins just when the
+// connection breaks can also wait for ever.
+async Task RepeatAsync(Func<int, Task> publish, int client, int number)
 {
     using var retry = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-    while (!(await Task.WhenAny(publish(number))).IsCompletedSuccessfully)
+    failures[client] = $"message {number}: no answer";
+    while (await Task.WhenAny(publish(number).WaitAsync(TimeSpan.FromSeconds(15))) is { IsCompletedSuccessfully: false } failed)
     {
+        failures[client] = $"message {number}: {failed.Exception?.InnerException?.Message}";
         await retry.WaitForNextTickAsync();
     }
+
+    failures.TryRemove(client, out _);
+}
+
+void GiveUp()
+{
+    foreach ((string name, int client) in ((string[])["RabbitMQ.Client", "MassTransit", "EasyNetQ"]).Select((n, i) => (n, i)))
+    {
+        int[] missing = [.. Enumerable.Range(0, Count).Where(number => !received.ContainsKey((name, number)))];
+        Console.Error.WriteLine(
+            $"{name}: {missing.Length} messages have not come ({string.Join(", ", missing.Take(5))}); "
+            + $"publishes: {failures.GetValueOrDefault(client, "all confirmed")}");
+    }
+
+    Environment.Exit(1);
 }
 
 // It goes on at another node, and declares its server-named queue and the binding again.
