@@ -66,7 +66,7 @@ internal static class MetricsCommand
         // The nodes inherit the variable.
         Environment.SetEnvironmentVariable(Switch, hasMetrics ? "true" : "false");
         var nodes = NodeSet.Start(server, 3, Path.Combine(folder.Path, hasMetrics ? "on" : "off"));
-        nodes.Cluster.CreateTopic(NodeLoad.Topic);
+        PairedCpu.CreateQueue(nodes, NodeLoad.Topic);
         return nodes;
     }
 

@@ -10,13 +10,14 @@ namespace RaftMQ.Bench.Commands;
 internal static class StreamsCommand
 {
     private const int Streams = 10;
+    private const int WarmUpRounds = 15;
     private const double AimPercent = 2;
 
     public static Command Build()
     {
         Option<int> pairs = SharedOptions.Bounded("--pairs", "How many pairs of runs.", 10, 1, 100);
         Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each run is.", 4, 1, 60);
-        Option<int> warmUp = SharedOptions.Bounded("--warm-up", "Seconds of load before the pairs.", 40, 1, 600);
+        Option<int> warmUp = SharedOptions.Bounded("--warm-up", "Seconds of load before the pairs.", 60, 1, 600);
         Option<int> queues = SharedOptions.Bounded("--queues", "How many queues the cluster has.", 1, 1, 100_000);
         Option<int> connections = SharedOptions.Bounded("--connections", "Requests under way at a time.", 64, 1, 256);
         Option<string> server = SharedOptions.Server();
@@ -34,10 +35,14 @@ internal static class StreamsCommand
             using NodeSet first = Start(program, Path.Combine(folder.Path, "first"), arguments.GetValue(queues));
             using NodeSet second = Start(program, Path.Combine(folder.Path, "second"), arguments.GetValue(queues));
 
-            // The runtime needs many seconds under load until it has optimised the code.
-            var halfOfWarmUp = TimeSpan.FromSeconds(arguments.GetValue(warmUp) / 2.0);
-            var warm = new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), halfOfWarmUp);
-            _ = (MeasureWithStreams(warm, first, second), MeasureWithStreams(warm, second, first));
+            // The runtime optimises a method after 30 calls, and a node takes one sample a second.
+            // So both clusters have streams during the whole warm-up.
+            var round = TimeSpan.FromSeconds((double)arguments.GetValue(warmUp) / WarmUpRounds);
+            for (int i = 0; i < WarmUpRounds; i++)
+            {
+                using var listeners = new EventListeners(first.Cluster.Ports, Streams, NodeLoad.Topic);
+                MeasureWithStreams(new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), round), first, second);
+            }
 
             // The streams go to each cluster in turn, so a difference between the two cancels out.
             var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
@@ -55,7 +60,7 @@ internal static class StreamsCommand
     private static NodeSet Start(string server, string folder, int queues)
     {
         var nodes = NodeSet.Start(server, 3, folder);
-        nodes.Cluster.CreateTopic(NodeLoad.Topic);
+        PairedCpu.CreateQueue(nodes, NodeLoad.Topic);
         using var client = new QueueClient(nodes.Cluster.Leader().Port);
         for (int number = 1; number < queues; number++)
         {

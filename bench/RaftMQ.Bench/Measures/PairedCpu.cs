@@ -8,7 +8,8 @@ namespace RaftMQ.Bench.Measures;
 /// <summary>
 /// Measures how much processor time a feature adds to a publish. A pair is two clusters, one with
 /// the feature and one without. They get the same requests in turn, a few milliseconds each. So
-/// both see the same speed of the machine, and have the same backlog and snapshots.
+/// both see the same speed of the machine. Each has load only half of the time, so a cost that
+/// arises once a second counts twice.
 /// </summary>
 /// <param name="topic">The topic that gets the messages.</param>
 /// <param name="connections">The requests of one turn.</param>
@@ -20,6 +21,16 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
 
     private readonly byte[] _publish = HttpConnection.Request(
         "PUT", "/message", $$"""{"topic":"{{topic}}","message":"{{new string('m', MessageBytes)}}"}""");
+
+    /// <summary>
+    /// Creates a queue that keeps only its newest messages. A growing backlog causes large
+    /// snapshots and garbage collections, which would fall into single pairs.
+    /// </summary>
+    public static void CreateQueue(NodeSet nodes, string topic)
+    {
+        using var client = new QueueClient(nodes.Cluster.Leader().Port);
+        client.Send(HttpConnection.Request("PUT", $"/v1/queues/{topic}", """{"maxMessages":1000,"overflow":"drop-oldest"}"""));
+    }
 
     /// <summary>Runs one pair.</summary>
     /// <returns>The processor time of all nodes for one message, in microseconds.</returns>
