@@ -37,7 +37,7 @@ internal sealed class RequestReader(long maxLargeBytes)
         PipeReader reader = request.BodyReader;
         while (true)
         {
-            ReadResult read = await reader.ReadAsync();
+            ReadResult read = await ReadNextAsync(reader);
 
             // A client that waited for "100 Continue" has been told to send.
             request.Headers.Expect = default;
@@ -88,7 +88,7 @@ internal sealed class RequestReader(long maxLargeBytes)
                     return new RequestBody(body);
                 }
 
-                read = await reader.ReadAsync();
+                read = await ReadNextAsync(reader);
             }
         }
         finally
@@ -97,6 +97,20 @@ internal sealed class RequestReader(long maxLargeBytes)
             {
                 body.Dispose();
             }
+        }
+    }
+
+    /// <summary>Kestrel reports a trailer that is not UTF-8 as an invalid operation.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private static async ValueTask<ReadResult> ReadNextAsync(PipeReader reader)
+    {
+        try
+        {
+            return await reader.ReadAsync();
+        }
+        catch (InvalidOperationException wrong) when (wrong is not ObjectDisposedException)
+        {
+            throw new BadHttpRequestException("a trailer of the body is not UTF-8", wrong);
         }
     }
 

@@ -53,6 +53,12 @@ internal static class UnreadBody
         {
             // The client has closed the connection, or takes too long.
         }
+        catch (InvalidOperationException)
+        {
+            // A trailer is not UTF-8. Kestrel would log an error if it read the body again.
+            await context.Response.CompleteAsync();
+            context.Abort();
+        }
     }
 
     private static bool IsReceived(PipeReader body)

@@ -79,6 +79,21 @@ public sealed partial class ChangedRequests
         answer[..Math.Min(answer.Length, 12)].ShouldBe(begins);
     }
 
+    [Theory]
+    [InlineData("PUT /topic")]
+    [InlineData("GET /status")]
+    public async Task A_trailer_that_is_no_text_ends_the_connection_without_an_internal_error(string line)
+    {
+        await using MemoryPort port = await MemoryPort.StartAsync(Access);
+
+        string answer = await port.ExchangeAsync(Encoding.Latin1.GetBytes(
+            $"{line} HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{{}}\r\n0\r\nname: \u0085\r\n\r\n"));
+        await port.ExchangeAsync("GET /status HTTP/1.1\r\nHost: test\r\n\r\n"u8.ToArray());
+
+        port.Errors.ShouldBeEmpty();
+        answer.ShouldNotStartWith("HTTP/1.1 500");
+    }
+
     private async Task SendAsync(int inputs, int seed)
     {
         var random = new Random(seed);
