@@ -1,7 +1,7 @@
 // Runs the .NET runtime with the simulated cluster, so that a long replay never blocks the page.
 import { dotnet } from './_framework/dotnet.js';
 
-const playBudgetMs = 5;
+const playBudgetMs = 10;
 const progressMs = 100;
 const waiting = [];
 let isWorking = false;
