@@ -62,14 +62,14 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
         {
             (double off, double on) = measure(pair);
             added.Add(((on / off) - 1) * 100);
-            report.Row($"pair {pair}", $"{off:0.00} µs without, {on:0.00} µs with: {added[^1]:+0.0;-0.0} %");
+            report.Row($"pair {pair}", $"{off:0.00} µs without, {on:0.00} µs with: {added[^1]:+0.0;-0.0;0.0} %");
             report.Record($"pair{pair}Percent", added[^1]);
         }
 
         added.Sort();
         double median = (added[(pairs - 1) / 2] + added[pairs / 2]) / 2;
-        report.Add("added processor time, median", "medianPercent", median, "%", "+0.0;-0.0");
-        report.Aim("median", $"under {aimPercent} %", median < aimPercent, $"{median:+0.0;-0.0} %");
+        report.Add("added processor time, median", "medianPercent", median, "%", "+0.0;-0.0;0.0");
+        report.Aim("median", $"under {aimPercent} %", median < aimPercent, $"{median:+0.0;-0.0;0.0} %");
     }
 
     private HttpConnection[] Connect(NodeSet nodes)

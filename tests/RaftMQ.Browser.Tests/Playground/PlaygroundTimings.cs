@@ -15,6 +15,7 @@ public sealed class PlaygroundTimings(Chromium chromium, PlaygroundServer server
             spent.page += performance.now() - began;
             after(argument);
         };
+        window.times = () => [parseFloat(document.getElementById('clock').textContent) * 1000, performance.now()];
         const request = requestAnimationFrame;
         window.requestAnimationFrame = callback => request(timed(callback, () => {
             window.shownAt ??= document.querySelector('.node') ? performance.now() : undefined;
@@ -49,11 +50,13 @@ public sealed class PlaygroundTimings(Chromium chromium, PlaygroundServer server
             await tab.Page.GetByLabel("Speed").FillAsync(speed);
 
             await tab.Page.WaitForFunctionAsync("spent.frames.length >= 20", null, new() { PollingInterval = 100 });
-            await tab.Page.EvaluateAsync("spent.frames = []");
+            await tab.Page.EvaluateAsync("spent.frames = []; window.first = times()");
             await tab.Page.WaitForFunctionAsync("spent.frames.length >= 200", null, new() { PollingInterval = 100 });
 
             output.WriteLine($"load with an empty cache: {await tab.Page.EvaluateAsync<double>("shownAt"):F0} ms");
             output.WriteLine($"{name}, ms per frame, mean (95th percentile): {await tab.Page.EvaluateAsync<string>(Report)}");
+            double reached = await tab.Page.EvaluateAsync<double>("(times()[0] - first[0]) / (times()[1] - first[1])");
+            output.WriteLine($"simulated time per real time: {reached:F3}");
         }
     }
 }
