@@ -62,7 +62,7 @@ public sealed class Compaction
         cluster.Wipe(wiped.Id);
 
         cluster.Start(wiped.Id);
-        await cluster.UntilPhaseAsync(wiped.Id, "member");
+        await cluster.UntilCaughtUpAsync(wiped.Id);
         await cluster.UntilEqualAsync();
 
         cluster.Process(wiped.Id).Output.ShouldContain("installed a snapshot");
