@@ -97,6 +97,9 @@ internal sealed class ReplicaContext(
         }
     }
 
+    /// <summary>The ticks since the start. There are none while the process is suspended.</summary>
+    public long Ticks { get; private set; }
+
     /// <summary>When the disk got the oldest batch that is not durable yet, if any.</summary>
     public long? WritingSinceMs { get; set; }
 
@@ -127,6 +130,7 @@ internal sealed class ReplicaContext(
 
     public void UpdateTime(TickInput tick)
     {
+        Ticks++;
         NowMs = tick.MonotonicMs;
         WallMs = tick.WallMs;
         Clock.Advance(tick.MonotonicMs, tick.WallMs);

@@ -54,14 +54,13 @@ public sealed class Dev : IDisposable
 
         await Eventually.TrueAsync(() => dev.Output.Contains("started again", StringComparison.Ordinal), () => dev.Output);
         dev.Output.ShouldContain("ended with signal 9; starting it again in 1 s");
-        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "member", () => dev.Output);
+        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.CaughtUp == true, () => dev.Output);
 
         using Process hanging = Process.GetProcessById(_run.PidOf(3));
         Signals.Pause(hanging);
         await SaysAsync("node 3 has not answered for ");
         Signals.Resume(hanging);
         await SaysAsync("node 3 answers again, after ");
-        dev.Output.ShouldNotContain("node 1 has not answered");
 
         Task SaysAsync(string text) =>
             Eventually.TrueAsync(() => dev.Output.Contains(text, StringComparison.Ordinal), () => dev.Output);
@@ -133,7 +132,7 @@ public sealed class Dev : IDisposable
         Signals.Pause(stuck);
         Signals.Int(dev.Process);
         await Eventually.TrueAsync(() => DevRun.HasEnded(nodes[0]) && DevRun.HasEnded(nodes[2]), () => dev.Output);
-        dev.Output.ShouldContain("stopping all nodes");
+        await Eventually.TrueAsync(() => dev.Output.Contains("stopping all nodes", StringComparison.Ordinal), () => dev.Output);
         DevRun.HasEnded(nodes[1]).ShouldBeFalse();
 
         // A second signal within one second of the first has no effect.

@@ -65,6 +65,22 @@ public sealed class Silences
         leader.Reports.Where(report => report is PeerUnreachable or PeerReachable).ShouldBeEmpty();
     }
 
+    [Fact]
+    public void A_leader_that_was_suspended_does_not_report_a_member_that_had_just_restarted()
+    {
+        var cluster = new TestCluster(seed: 74, nodes: 3);
+        TestNode leader = cluster.StartAndElect();
+        TestNode back = cluster.Nodes.First(node => node != leader);
+        back.Kill();
+        cluster.Pass(1_000);
+        back.Start();
+        leader.UpdateLinks();
+
+        leader.Handle(leader.Clocks with { MonotonicMs = cluster.NowMs + 5_000 });
+
+        leader.Reports.OfType<PeerUnreachable>().ShouldBeEmpty();
+    }
+
     private static long? SilentMs(TestNode leader, TestNode of) =>
         leader.Replica.SilentMsOf(leader.Replica.Core.Peers.Single(peer => peer.Server.Node.Value == of.Id));
 }

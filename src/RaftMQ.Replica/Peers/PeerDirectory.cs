@@ -116,7 +116,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
     public void OnLinkUp(ServerId server, ClusterVersions understands)
     {
         PeerRecord peer = FindOrAdd(server.Node);
-        (peer.Link, peer.HasEnded) = (new PeerLink(server, context.NowMs, understands), false);
+        (peer.Link, peer.HasEnded) = (new PeerLink(server, context.Ticks, understands), false);
         OnLinksChanged();
     }
 

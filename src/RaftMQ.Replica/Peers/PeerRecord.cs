@@ -25,9 +25,9 @@ internal sealed class PeerRecord(NodeId node)
 
 /// <summary>A link with another server.</summary>
 /// <param name="Server">The server.</param>
-/// <param name="SinceMs">When the link came up.</param>
+/// <param name="SinceTick">When the link came up, in <see cref="ReplicaContext.Ticks"/>.</param>
 /// <param name="Understands">The cluster versions that its program understands.</param>
-internal readonly record struct PeerLink(ServerId Server, long SinceMs, ClusterVersions Understands);
+internal readonly record struct PeerLink(ServerId Server, long SinceTick, ClusterVersions Understands);
 
 /// <summary>A node of the same cluster that wants a link and is not known as a member.</summary>
 /// <param name="Address">Where it can be reached.</param>

@@ -74,10 +74,11 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
 
     /// <summary>
     /// For how long a follower has not answered while there was a link. A node that was down could
-    /// not answer, and that does not mean that it hangs.
+    /// not answer, and that does not mean that it hangs. Ticks are counted, because this node
+    /// could not hear an answer while it was suspended itself.
     /// </summary>
     private long? SilentMsOnLinkOf(PeerProgress peer) =>
         peers.LinkWith(peer.Server.Node) is { } link && SilentMsOf(peer) is { } silentMs
-            ? Math.Min(silentMs, context.NowMs - link.SinceMs)
+            ? Math.Min(silentMs, (context.Ticks - link.SinceTick) * context.Options.TickMilliseconds)
             : null;
 }
