@@ -213,7 +213,7 @@ public sealed partial class QueueReplica
 
         _contents.LoadNext();
         _relay.WritePieces(awaitsBodies: _contents.IsBusy);
-        _snapshots.Update(isWanted: _backups.WantsSnapshot);
+        _snapshots.Update(isWanted: _backups.WantsSnapshot, isTruncating: _persister.IsTruncatingUpTo(AppliedIndex));
         _requests.ServeReads();
         HasWork |= _monitor.Update() || _entries.Own.HasWork;
         _version.Report();

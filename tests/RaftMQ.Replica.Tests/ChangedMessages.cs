@@ -14,19 +14,25 @@ public sealed class ChangedMessages
     private const int Steps = 80;
     private const uint Newcomer = 4;
 
+    /// <summary>In this cluster a snapshot once changed the time of its configuration.</summary>
+    private const int FailedSeed = 5618;
+
     [Fact]
-    public void No_changed_message_ends_a_node() => Run(seeds: 40);
+    public void No_changed_message_ends_a_node() => Run([.. Enumerable.Range(1, 40), FailedSeed]);
 
     [Fact(Explicit = true)]
-    public void No_changed_message_ends_a_node_in_many_clusters() =>
-        Run(int.Parse(Environment.GetEnvironmentVariable("RAFTMQ_SEEDS") ?? "20000", CultureInfo.InvariantCulture));
+    public void No_changed_message_ends_a_node_in_many_clusters()
+    {
+        int count = int.Parse(Environment.GetEnvironmentVariable("RAFTMQ_SEEDS") ?? "20000", CultureInfo.InvariantCulture);
+        Run([.. Enumerable.Range(1, count)]);
+    }
 
-    private static void Run(int seeds)
+    private static void Run(int[] seeds)
     {
         HashSet<(Type Kind, Role? Receiver)> changed = [];
         Dictionary<string, string> failures = [];
         long count = 0;
-        for (int seed = 1; seed <= seeds; seed++)
+        foreach (int seed in seeds)
         {
             TestCluster cluster = ClusterOf(seed);
             var network = new LyingNetwork(cluster, oneIn: 2 << (seed % 5));
@@ -43,7 +49,7 @@ public sealed class ChangedMessages
             count += network.Count;
         }
 
-        TestContext.Current.TestOutputHelper?.WriteLine($"{count} changed messages in {seeds} clusters");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{count} changed messages in {seeds.Length} clusters");
         Assert.True(failures.Count == 0, string.Join("\n\n", failures.Values.Take(10)));
         changed.Select(pair => pair.Kind).Distinct().Count().ShouldBe(15, "every kind of message was changed");
         changed.Select(pair => pair.Receiver).Distinct().Count().ShouldBe(4, "three roles and uninitialised nodes got them");

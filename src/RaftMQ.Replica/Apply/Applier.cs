@@ -32,24 +32,23 @@ internal sealed class Applier(ReplicaContext context)
     public bool HasWork => context.Applied.Index < context.Core.CommitIndex && (!_isLoading || _loaded.Length > 0);
 
     /// <summary>Applies the next committed entry.</summary>
-    /// <param name="entry">The entry.</param>
+    /// <param name="stored">The entry as it is in the log, even if its time is wrong.</param>
     /// <param name="hasResults">Whether <see cref="Results"/> belongs to it.</param>
     /// <returns>False if there is none, or if it must be read from disk first.</returns>
-    public bool TryApplyNext(out LogEntry entry, out bool hasResults)
+    public bool TryApplyNext(out LogEntry stored, out bool hasResults)
     {
         hasResults = false;
-        if (!TryGetNext(out entry))
+        if (!TryGetNext(out stored))
         {
             return false;
         }
 
+        LogEntry entry = stored with { Time = AppliedEntry.TimeFor(context.Machine, stored.Time) };
         Invariant.Require(entry.Index == context.Applied.Index.Next, "entries are applied once, in order");
         Invariant.Require(context.Core.Log.TermAt(entry.Index) == entry.Term, "what is applied is what is committed");
-        LogTime time = AppliedEntry.TimeFor(context.Machine, entry.Time);
-        if (time != entry.Time)
+        if (entry.Time != stored.Time)
         {
             context.WrongMessages.OnApplied(entry.Index, "its time is earlier than that of an entry before it");
-            entry = entry with { Time = time };
         }
 
         context.Applied = entry.Position;

@@ -30,6 +30,9 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     private ulong _lastBatch;
     private LogIndex _releasedUpTo;
 
+    /// <summary>The lowest truncation that is not durable, and the last batch with one.</summary>
+    private (LogIndex From, ulong Batch)? _truncation;
+
     private Batch? Oldest => _batches.TryPeek(out Batch oldest) ? oldest : null;
 
     /// <summary>Stores the output of a turn, and sends the messages that wait for it.</summary>
@@ -44,6 +47,11 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
             }
 
             _lastBatch++;
+            if (output.TruncateFrom is { } from)
+            {
+                _truncation = (LogIndex.Min(from, _truncation?.From ?? from), _lastBatch);
+            }
+
             _batches.Enqueue(new Batch(_lastBatch, context.Core.CurrentTerm, context.Core.Log.Last, context.NowMs));
             context.WritingSinceMs ??= context.NowMs;
             var records = new WalBatch(output.HardState, output.TruncateFrom, entries);
@@ -73,6 +81,9 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
         }
     }
 
+    /// <summary>Whether the disk has yet to replace an entry up to this index.</summary>
+    public bool IsTruncatingUpTo(LogIndex index) => _truncation?.From <= index;
+
     /// <summary>Drops the messages that wait for the disk.</summary>
     public void DropMessages() => _messages.Clear();
 
@@ -90,6 +101,7 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
 
         Invariant.Require(last is not null, "the disk completes batches in order, and each once");
         context.WritingSinceMs = Oldest?.GivenMs;
+        _truncation = _truncation?.Batch > batch ? _truncation : null;
         while (_messages.TryPeek(out (ulong Batch, Message Message) waiting) && waiting.Batch <= batch)
         {
             _messages.Dequeue();

@@ -162,7 +162,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     public void OnApplied(in LogEntry entry)
     {
         _loggedBytes += WriteAheadLog.RecordOverheadBytes + entry.Payload.Length;
-        _appliedTime = entry.Time;
+        _appliedTime = AppliedEntry.TimeFor(context.Machine, entry.Time);
         if (entry.Kind is EntryKind.Bootstrap or EntryKind.Membership)
         {
             Configurations = Configurations.Count == 0 ? [entry] : [Configurations[0], entry];
@@ -171,7 +171,10 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     /// <summary>Takes a snapshot if one is due.</summary>
     /// <param name="isWanted">Whether a backup waits for a new snapshot.</param>
-    public void Update(bool isWanted)
+    /// <param name="isTruncating">Whether the disk has yet to replace an applied entry. It may have
+    /// the right entry now, lose it with the next batch, and get it back with a later one (Figure
+    /// 8). After a crash in between, a snapshot with that entry would not fit the log.</param>
+    public void Update(bool isWanted, bool isTruncating = false)
     {
         if (_saving is not null || context.Core.IsInstallingSnapshot || (!isWanted && KeepsLogForFollower()))
         {
@@ -180,7 +183,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
         bool isDue = isWanted || MustFreeSpace || _loggedBytes - _newest.LoggedBytes >= DueBytes
             || _newest.HoldsBack(Now, PaddingShare) >= MostHeldBackBytes;
-        bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs;
+        bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
         // Once it is saved, the disk deletes what only the snapshot before the newest refers to.
         if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index))
@@ -191,6 +194,11 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         {
             // After many messages were consumed at once, perhaps nothing follows that would bring
             // the next snapshot. Half of this lies between two snapshots in any case.
+            DropOlderSnapshot();
+        }
+        else if (isTruncating && capacity.IsFull)
+        {
+            // The truncation itself may wait for space.
             DropOlderSnapshot();
         }
         else if (MayFreeFollower)
