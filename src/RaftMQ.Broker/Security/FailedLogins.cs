@@ -64,13 +64,12 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
             Task ended;
             lock (_gate)
             {
-                RequireNotBlocked(address, user);
-                if (_guessEnded is null || ReachedLimit(RemoteNetwork.Of(address), user, countsOpen: true) is null)
+                if (MayGuess(address, user))
                 {
                     return;
                 }
 
-                ended = _guessEnded.Task;
+                ended = _guessEnded!.Task;
             }
 
             await ended.WaitAsync(cancellation);
@@ -78,12 +77,21 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     }
 
     /// <summary>The node begins to verify a password.</summary>
-    public void BeginGuess(IPAddress address, string user)
+    /// <returns>False if other guesses have begun since the wait, and this one must wait
+    /// again.</returns>
+    /// <exception cref="ProblemException">There were too many failures.</exception>
+    public bool TryBeginGuess(IPAddress address, string user)
     {
         lock (_gate)
         {
+            if (!MayGuess(address, user))
+            {
+                return false;
+            }
+
             ChangeOpen(address, user, 1);
             _guessEnded ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            return true;
         }
     }
 
@@ -121,6 +129,12 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     {
         IPAddress network = RemoteNetwork.Of(address);
         return user is null ? [(network, null)] : [(network, null), (null, user), (network, user)];
+    }
+
+    private bool MayGuess(IPAddress address, string user)
+    {
+        RequireNotBlocked(address, user);
+        return _guessEnded is null || ReachedLimit(RemoteNetwork.Of(address), user, countsOpen: true) is null;
     }
 
     private void ChangeOpen(IPAddress address, string user, int change)

@@ -68,7 +68,11 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     /// </summary>
     private async Task<User> VerifyGuessAsync(Credentials shown, string name, string password, bool isKnownAsWrong)
     {
-        _failures.BeginGuess(shown.Address, name);
+        while (!_failures.TryBeginGuess(shown.Address, name))
+        {
+            await _failures.WaitForOpenGuessesAsync(shown.Address, name, CancellationToken.None);
+        }
+
         bool isWrong = isKnownAsWrong;
         try
         {
