@@ -1,3 +1,5 @@
+using RaftMQ.Server.Tests.Commands;
+
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
@@ -47,7 +49,7 @@ public sealed class Advice
         cluster.Start(4);
         string[] before = cluster.AddressesOf(4);
         (await cluster.OperateAsync(1, ["add", "4", .. before])).ExitCode.ShouldBe(0, cluster.Outputs());
-        int[] ports = ServeCluster.FreePorts(2);
+        int[] ports = FreePorts.Take(2);
         string[] after = ["--client", $"127.0.0.1:{ports[0]}", "--peer", $"127.0.0.1:{ports[1]}"];
         (await cluster.OperateAsync(1, ["move", "4", .. after])).ExitCode.ShouldBe(0, cluster.Outputs());
         await cluster.StopAsync(4);

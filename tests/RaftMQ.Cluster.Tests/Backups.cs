@@ -13,7 +13,8 @@ public sealed class Backups : IDisposable
     [Fact]
     public async Task A_backup_under_load_restores_every_waiting_message()
     {
-        using var cluster = new ServeCluster(3, wal: new { snapshotAfterBytes = 1024 * 1024 });
+        using var cluster = new ServeCluster(
+            3, wal: new { snapshotAfterBytes = 1024 * 1024 }, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         string mixed = await MixedState.CreateAsync(leader);
         await leader.CreateAsync("orders");

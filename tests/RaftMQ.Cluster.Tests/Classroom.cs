@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -132,12 +133,13 @@ public sealed class Classroom : IDisposable
             Start(i);
         }
 
+        await Task.WhenAll(Enumerable.Range(0, count).Select(UntilListeningAsync));
         await LeaderAsync();
     }
 
     private void Configure(int count, bool ownPeerPorts)
     {
-        int[] ports = ServeCluster.FreePorts(2 * count);
+        int[] ports = FreePorts.Take(2 * count);
         _nodes = [.. Enumerable.Range(0, count).Select(i => new Node(i, ports[i]))];
         object[] addresses = [.. Enumerable.Range(0, count).Select(i => ownPeerPorts
             ? (object)new

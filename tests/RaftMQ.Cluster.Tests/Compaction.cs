@@ -53,7 +53,7 @@ public sealed class Compaction
     [Fact]
     public async Task A_node_that_lost_its_disk_receives_a_snapshot_and_is_promoted()
     {
-        using var cluster = new ServeCluster(3, wal: FrequentSnapshots);
+        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         await PublishAsync(leader, 0, 150);

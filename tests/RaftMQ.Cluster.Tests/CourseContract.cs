@@ -13,7 +13,7 @@ public sealed class CourseContract
     [Fact]
     public async Task Every_node_fulfils_the_course_contract()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         Node follower = cluster.Nodes.First(node => node != leader);
 
@@ -45,7 +45,7 @@ public sealed class CourseContract
     [Fact]
     public async Task Messages_keep_their_order_and_invalid_requests_change_nothing()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         for (int i = 0; i < 30; i++)
@@ -67,7 +67,8 @@ public sealed class CourseContract
     [Fact]
     public async Task Leader_and_follower_refuse_every_invalid_request_without_a_log_entry()
     {
-        using var cluster = new ServeCluster(3, limits: new { maxMessageBytes = BadRequestTable.MaxMessageBytes });
+        using var cluster = new ServeCluster(
+            3, limits: new { maxMessageBytes = BadRequestTable.MaxMessageBytes }, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         Node follower = cluster.Nodes.First(node => node != leader);
         await cluster.UntilEqualAsync();

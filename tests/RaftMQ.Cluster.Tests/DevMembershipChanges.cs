@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -72,7 +73,7 @@ public sealed class DevMembershipChanges : IDisposable
         RaftMqProcess dev = await _run.StartAsync();
 
         // The state after an interrupted `dev add`.
-        int peer = ServeCluster.FreePorts(1)[0];
+        int peer = FreePorts.Take();
         string[] add =
             ["cluster", "add", "4", "--client", $"127.0.0.1:{_run.Port + 3}", "--peer", $"127.0.0.1:{peer}", "--wait", "0",
             "--url", _run[1].Url.ToString()];

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -94,7 +95,7 @@ internal sealed class DevRun : IDisposable
     {
         for (int attempt = 0; attempt < 100; attempt++)
         {
-            int first = ServeCluster.FreePorts(1)[0];
+            int first = FreePorts.Take();
             if (Enumerable.Range(first, count).All(IsFree))
             {
                 return first;

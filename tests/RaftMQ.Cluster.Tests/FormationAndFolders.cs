@@ -91,6 +91,7 @@ public sealed class FormationAndFolders
         await Eventually.TrueAsync(
             () => cluster.Process(3).Output.Contains("waiting for the leader of that cluster", StringComparison.Ordinal),
             cluster.Outputs);
+        await Eventually.TrueAsync(async () => await cluster[2].ReportAsync() is { Role: not "leader" }, cluster.Outputs);
         Answer refused = await cluster[2].PopAsync("orders");
         refused.Reason.ShouldBe("no-leader");
         (await cluster[3].ReportAsync())!.Phase.ShouldNotBe("member");

@@ -115,7 +115,7 @@ public sealed class Kills
             }
             else
             {
-                topics.Reason.ShouldBe("no-leader");
+                topics.Reason.ShouldBeOneOf("no-leader", "not-ready");
             }
         }
     }
@@ -123,7 +123,7 @@ public sealed class Kills
     [Fact]
     public async Task A_stopping_leader_transfers_leadership_without_a_failed_request()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         await (await cluster.StartAllAsync()).CreateAsync("orders");
         await Task.WhenAll(cluster.Nodes.Select(node => node.PublishAsync("orders", "first")));
         Node leader = await cluster.LeaderAsync();

@@ -1,5 +1,6 @@
 using System.Net;
 using RaftMQ.Cluster.Tests.Chaos;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -37,7 +38,7 @@ internal sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     /// <summary>Creates machines on the loopback interface, with free ports.</summary>
     public static IReadOnlyList<Machine> OnLoopback(int count)
     {
-        int[] ports = ServeCluster.FreePorts(2 * count);
+        int[] ports = FreePorts.Take(2 * count);
         return [.. Enumerable.Range(0, count)
             .Select(i => new Machine(
                 new IPEndPoint(IPAddress.Loopback, ports[i]), new IPEndPoint(IPAddress.Loopback, ports[count + i])))];

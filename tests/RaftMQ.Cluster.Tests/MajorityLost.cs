@@ -10,7 +10,8 @@ public sealed class MajorityLost
     [Fact]
     public async Task A_single_remaining_folder_becomes_a_new_cluster_with_all_its_messages()
     {
-        using var cluster = new ServeCluster(3, wal: new { snapshotAfterBytes = 1024 * 1024 });
+        using var cluster = new ServeCluster(
+            3, wal: new { snapshotAfterBytes = 1024 * 1024 }, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         string mixed = await MixedState.CreateAsync(leader);
         await leader.CreateAsync("orders");

@@ -1,3 +1,5 @@
+using RaftMQ.Server.Tests.Commands;
+
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
@@ -9,7 +11,7 @@ public sealed class MembershipChanges
     [Fact(Explicit = true)]
     public async Task A_cluster_grows_to_five_nodes_and_shrinks_to_one_under_load_without_message_loss()
     {
-        using var cluster = new ServeCluster(5, initialMembers: 1);
+        using var cluster = new ServeCluster(5, initialMembers: 1, timeouts: ServeCluster.LongTimeouts);
         cluster.Start(1);
         await cluster.LeaderAsync();
         (await cluster[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
@@ -40,8 +42,8 @@ public sealed class MembershipChanges
             // A node can also handle its own removal.
             await SucceedAsync(cluster, id == 5 ? 5 : 1, "remove", $"{id}");
             await Eventually.TrueAsync(
-                () => Task.FromResult(cluster.Process(id).Output.Contains("no longer a member", StringComparison.Ordinal)),
-                cluster.Outputs);
+                () => cluster.Process(id).Output.Contains("this node was removed", StringComparison.Ordinal), cluster.Outputs);
+            await cluster.UntilPhaseAsync(id, "removed");
             (await cluster[id].TopicsAsync()).Body.ShouldContain("removed");
             await cluster.StopAsync(id);
         }
@@ -59,7 +61,7 @@ public sealed class MembershipChanges
     [Fact]
     public async Task A_node_is_replaced_and_another_node_moves()
     {
-        using var cluster = new ServeCluster(4, initialMembers: 3);
+        using var cluster = new ServeCluster(4, initialMembers: 3, timeouts: ServeCluster.LongTimeouts);
         foreach (int id in new[] { 1, 2, 3 })
         {
             cluster.Start(id);
@@ -83,7 +85,7 @@ public sealed class MembershipChanges
         status.ShouldNotContain("127.0.0.1:" + cluster[3].Address.Port);
 
         // The members know the new address before the node starts there.
-        int[] ports = ServeCluster.FreePorts(2);
+        int[] ports = FreePorts.Take(2);
         await SucceedAsync(cluster, 1, "move", "4", "--client", $"127.0.0.1:{ports[0]}", "--peer", $"127.0.0.1:{ports[1]}");
         (await cluster.OperateAsync(1, "status")).Output.ShouldContain($"127.0.0.1:{ports[0]}");
 
@@ -98,11 +100,11 @@ public sealed class MembershipChanges
         var moved = new Node(4, ports[0]);
         await Eventually.TrueAsync(async () => await moved.ReportAsync() is { Phase: "member", CaughtUp: true }, cluster.Outputs);
         (await moved.PopAsync("orders")).Message.ShouldBe("kept");
-        cluster.Outputs().ShouldNotContain("node 4 calls");
+        cluster.Outputs().ShouldNotContain("node 4 connects to this node");
         cluster.Process(4).Output.ShouldNotContain("configured with");
 
         // The other two nodes have a majority only with it.
-        cluster.Kill((await cluster.LeaderAsync()).Id == 1 ? 1 : 2);
+        cluster.Kill((await moved.MembersAsync())!.Leader == 1 ? 1 : 2);
         await Eventually.TrueAsync(async () => (await moved.PublishAsync("orders", "more")).IsDone, cluster.Outputs);
     }
 
@@ -138,7 +140,7 @@ public sealed class MembershipChanges
 
         (int unreachable, string said) = (0, "");
         using (RaftMqProcess process = RaftMqProcess.Start(
-            "cluster", "status", "--url", $"http://127.0.0.1:{ServeCluster.FreePorts(1)[0]}"))
+            "cluster", "status", "--url", $"http://127.0.0.1:{FreePorts.Take()}"))
         {
             unreachable = await process.ExitAsync();
             process.Process.WaitForExit();

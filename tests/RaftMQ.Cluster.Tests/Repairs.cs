@@ -22,7 +22,7 @@ public sealed class Repairs
     [InlineData("*.snapshot", Explicit = true)]
     public async Task A_follower_with_a_damaged_folder_is_restored_by_the_others(string pattern)
     {
-        using var cluster = new ServeCluster(3, wal: FrequentSnapshots);
+        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         await FillAsync(leader);
         Node damaged = cluster.Nodes.First(node => node != leader);
@@ -46,7 +46,7 @@ public sealed class Repairs
     [Fact(Explicit = true)]
     public async Task A_joined_node_with_a_damaged_folder_is_restored_by_the_others()
     {
-        using var cluster = new ServeCluster(4, initialMembers: 3, wal: FrequentSnapshots);
+        using var cluster = new ServeCluster(4, initialMembers: 3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
         for (int id = 1; id <= 3; id++)
         {
             cluster.Start(id);
@@ -71,7 +71,7 @@ public sealed class Repairs
     [Fact(Explicit = true)]
     public async Task A_damaged_message_body_of_a_follower_is_found_by_the_scrub()
     {
-        using var cluster = new ServeCluster(3, wal: FrequentSnapshots);
+        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         await FillAsync(leader);
         Node damaged = cluster.Nodes.First(node => node != leader);
@@ -90,7 +90,8 @@ public sealed class Repairs
     [Fact(Explicit = true)]
     public async Task A_leader_that_finds_damage_resigns_and_is_restored_without_message_loss()
     {
-        using var cluster = new ServeCluster(3, wal: FrequentSnapshots, repair: new { scrubPauseMs = 0 });
+        using var cluster = new ServeCluster(
+            3, wal: FrequentSnapshots, repair: new { scrubPauseMs = 0 }, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         await FillAsync(leader);
         string before = (await leader.ReportAsync())!.Incarnation;

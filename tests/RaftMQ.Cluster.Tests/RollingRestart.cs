@@ -18,7 +18,7 @@ public sealed class RollingRestart
     [Fact]
     public async Task A_rolling_restart_fails_no_request()
     {
-        using var cluster = new ServeCluster(3);
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
         using var stop = new CancellationTokenSource();

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Server.Tests.Commands;
 using RaftMQ.Server.Tests.Security;
 
 namespace RaftMQ.Cluster.Tests;
@@ -19,7 +20,7 @@ internal sealed class SecureCluster : IDisposable
 
     private SecureCluster(int nodes, int initialMembers, IEnumerable<(string Name, string Value)> environment)
     {
-        _ports = ServeCluster.FreePorts(5 * nodes);
+        _ports = FreePorts.Take(5 * nodes);
         _http = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectAsync }) { Timeout = TimeSpan.FromSeconds(30) };
         _http.DefaultRequestHeaders.ConnectionClose = true;
         Machine[] machines = [.. Enumerable.Range(1, nodes).Select(id => new Machine(Port(id, 0), Port(id, 1))
@@ -35,7 +36,7 @@ internal sealed class SecureCluster : IDisposable
                 ("RAFTMQ_PLAIN_AMQP_LISTEN", PlainAmqpOf(id).ToString()),
             ]).ToDictionary(),
         })];
-        Serve = new ServeCluster(nodes, initialMembers: initialMembers, machines: machines);
+        Serve = new ServeCluster(nodes, initialMembers: initialMembers, machines: machines, timeouts: ServeCluster.LongTimeouts);
     }
 
     public ServeCluster Serve { get; }
@@ -99,7 +100,10 @@ internal sealed class SecureCluster : IDisposable
         Directory.CreateDirectory(TlsFolderOf(id));
         foreach (string file in Directory.GetFiles(Path.Combine(Secrets, $"n{id}")))
         {
-            File.Copy(file, Path.Combine(TlsFolderOf(id), Path.GetFileName(file)), overwrite: true);
+            // File.Copy fails if the node reads its target at that moment.
+            string target = Path.Combine(TlsFolderOf(id), Path.GetFileName(file));
+            File.Copy(file, target + ".new");
+            File.Move(target + ".new", target, overwrite: true);
         }
     }
 

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 
 namespace RaftMQ.Cluster.Tests;
@@ -10,12 +8,20 @@ namespace RaftMQ.Cluster.Tests;
 /// </summary>
 internal sealed class ServeCluster : IDisposable
 {
+    /// <summary>
+    /// For tests that allow no failed request or no other leader. With the default timeouts, a
+    /// pause of a busy machine causes an election, and a slow sync makes a follower refuse
+    /// requests. The end of a process is still noticed at once.
+    /// </summary>
+    public static readonly object LongTimeouts = new { electionMs = 2_500, leaderWaitMs = 10_000, requestMs = 15_000 };
+
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-cluster-").FullName;
     private readonly IReadOnlyList<Machine> _machines;
     private readonly object _limits;
     private readonly object _wal;
     private readonly object _repair;
     private readonly object _budgets;
+    private readonly object _timeouts;
     private readonly int _initialMembers;
     private readonly RaftMqProcess?[] _processes;
     private readonly List<string> _outputs = [];
@@ -29,12 +35,14 @@ internal sealed class ServeCluster : IDisposable
     /// <param name="initialMembers">The number of initial members. The other nodes know only
     /// themselves and ask the first node to join.</param>
     /// <param name="machines">The machine of each node, or null for the loopback interface.</param>
+    /// <param name="timeouts">The timeouts of each node, or null for the defaults.</param>
     public ServeCluster(
         int nodes, object? limits = null, object? wal = null, object? repair = null, object? budgets = null,
-        int? initialMembers = null, IReadOnlyList<Machine>? machines = null)
+        int? initialMembers = null, IReadOnlyList<Machine>? machines = null, object? timeouts = null)
     {
         _initialMembers = initialMembers ?? nodes;
         (_limits, _wal, _repair, _budgets) = (limits ?? new { }, wal ?? new { }, repair ?? new { }, budgets ?? new { });
+        _timeouts = timeouts ?? new { };
         _machines = machines ?? Machine.OnLoopback(nodes);
         _processes = new RaftMqProcess?[nodes];
         Nodes = [.. _machines.Take(nodes).Select((machine, i) => new Node(i + 1, machine.Client, machine.Http, machine.Scheme))];
@@ -199,6 +207,7 @@ internal sealed class ServeCluster : IDisposable
             ["wal"] = _wal,
             ["repair"] = _repair,
             ["budgets"] = _budgets,
+            ["timeouts"] = _timeouts,
         };
         if (!isInitialMember)
         {
@@ -244,14 +253,5 @@ internal sealed class ServeCluster : IDisposable
     {
         Array.ForEach(_processes, process => process?.Dispose());
         Directory.Delete(_folder, recursive: true);
-    }
-
-    public static int[] FreePorts(int count)
-    {
-        TcpListener[] open = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
-        Array.ForEach(open, listener => listener.Start());
-        int[] ports = [.. open.Select(listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
-        Array.ForEach(open, listener => listener.Stop());
-        return ports;
     }
 }

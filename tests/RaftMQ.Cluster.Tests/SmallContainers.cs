@@ -62,12 +62,13 @@ public sealed class SmallContainers
         statuses.ShouldContain(200);
         using var client = new HttpClient { BaseAddress = new Uri($"http://{node.Address}") };
 
-        string topic = await client.GetStringAsync("/v1/queues/orders", TestContext.Current.CancellationToken);
-
-        // Messages that a client has not read to the end may have returned already.
+        // A refused pop returns its message with a later entry. Messages that a client has not read
+        // to the end may have returned too.
         int refused = statuses.Count(status => status == 429);
-        JsonElement.Parse(topic).GetProperty("ready").GetInt32()
-            .ShouldBeGreaterThanOrEqualTo(refused, "what was refused has taken nothing");
+        await Eventually.TrueAsync(
+            async () => JsonElement.Parse(await client.GetStringAsync("/v1/queues/orders")).GetProperty("ready").GetInt32()
+                >= refused,
+            () => "a refused pop has kept its message");
         await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsDone, cluster.Outputs);
     }
 

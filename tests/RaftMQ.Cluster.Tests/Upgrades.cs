@@ -20,7 +20,7 @@ public sealed class Upgrades
     [Fact(Explicit = true)]
     public async Task A_rolling_upgrade_raises_the_cluster_version_without_a_failed_request()
     {
-        using var cluster = new ServeCluster(4, initialMembers: 3);
+        using var cluster = new ServeCluster(4, initialMembers: 3, timeouts: ServeCluster.LongTimeouts);
         var newer = new NewerProgram?[4];
         try
         {
@@ -106,7 +106,7 @@ public sealed class Upgrades
     private static async Task VerifyJoinFailsAsync(ServeCluster cluster)
     {
         RaftMqProcess newcomer = cluster.Start(4);
-        int leader = (await cluster[1].MembersAsync())!.Leader!.Value;
+        int leader = (await cluster.LeaderAsync()).Id;
         await Eventually.TrueAsync(
             () => newcomer.Output.Contains("does not accept this node: the cluster is at version", StringComparison.Ordinal)
                 && newcomer.Output.Split('\n')

@@ -3,6 +3,7 @@ using System.Text.Json;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -15,12 +16,12 @@ public sealed class Watching
     [Fact]
     public async Task One_node_shows_the_whole_cluster_also_when_the_others_die()
     {
-        int[] ports = ServeCluster.FreePorts(9);
+        int[] ports = FreePorts.Take(9);
         Machine[] machines = [.. ports.Chunk(3).Select(own => new Machine(At(own[0]), At(own[1]))
         {
             Environment = new Dictionary<string, string> { ["RAFTMQ_AMQP_LISTEN"] = At(own[2]).ToString() },
         })];
-        using var cluster = new ServeCluster(3, machines: machines);
+        using var cluster = new ServeCluster(3, machines: machines, timeouts: ServeCluster.LongTimeouts);
         Node leader = await cluster.StartAllAsync();
         Node[] followers = [.. cluster.Nodes.Where(node => node.Id != leader.Id)];
         (Node asked, Node other) = (followers[0], followers[1]);

@@ -1,5 +1,5 @@
-using RaftMQ.Browser.Tests.WebConsole;
 using RaftMQ.Cluster.Tests;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Browser.Tests.Playground;
 
@@ -12,7 +12,7 @@ public sealed class PlaygroundOfDev(Chromium chromium)
         Assert.SkipWhen(
             Environment.GetEnvironmentVariable("PUBLISHED_RAFTMQ") is null,
             "a Debug build has no playground; set PUBLISHED_RAFTMQ to the folder of a published program");
-        int[] ports = ConsoleCluster.FreePorts(3);
+        int[] ports = FreePorts.Take(3);
         DirectoryInfo data = Directory.CreateTempSubdirectory("raftmq-playground-");
         using RaftMqProcess dev = RaftMqProcess.Start(
             "dev", "--nodes", "1", "--data", data.FullName, "--port", $"{ports[0]}", "--amqp-port", $"{ports[1]}",

@@ -1,9 +1,8 @@
-using System.Net;
 using System.Net.Http.Json;
-using System.Net.Sockets;
 using System.Text.Json;
 using RabbitMQ.Client;
 using RaftMQ.Cluster.Tests;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -18,7 +17,7 @@ public sealed class ConsoleCluster : IDisposable
     private const int MostNodes = 5;
 
     private readonly HttpClient _http = new();
-    private readonly int[] _ports = FreePorts(3 * MostNodes);
+    private readonly int[] _ports = FreePorts.Take(3 * MostNodes);
     private readonly Dictionary<int, RaftMqProcess> _processes = [];
 
     /// <summary>A temporary folder.</summary>
@@ -48,6 +47,9 @@ public sealed class ConsoleCluster : IDisposable
             ["amqpListen"] = $"127.0.0.1:{AmqpPort(node)}",
             ["limits"] = new { maxQueues = 20_000 },
             ["security"] = new { guest = node == 1 ? "loopback" : "off" },
+
+            // A browser on a busy machine must not cause an election.
+            ["timeouts"] = new { electionMs = 2_500, leaderWaitMs = 10_000, requestMs = 15_000 },
         };
         if (node > 3)
         {
@@ -130,13 +132,4 @@ public sealed class ConsoleCluster : IDisposable
             }
         },
         () => _processes[node].Output);
-
-    internal static int[] FreePorts(int count)
-    {
-        TcpListener[] open = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
-        Array.ForEach(open, listener => listener.Start());
-        int[] ports = [.. open.Select(listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
-        Array.ForEach(open, listener => listener.Stop());
-        return ports;
-    }
 }

@@ -21,7 +21,7 @@ public sealed class Failures(Chromium chromium) : IDisposable
 
         _cluster.Kill(3);
         await Expect(tab.Page.Locator(".problems")).ToContainTextAsync("node 3");
-        await Expect(tab.Row("unreachable")).ToContainTextAsync("Node 3");
+        await Expect(tab.Row("unreachable")).ToHaveTextAsync([new Regex("Node 3")]);
         await Expect(tab.Page.Locator("tbody .badge", new() { HasText = "leader" })).ToHaveCountAsync(1);
         await tab.ShouldLookRightAsync("degraded-overview", withAxe: false);
         await tab.GoAsync("queues/jobs");

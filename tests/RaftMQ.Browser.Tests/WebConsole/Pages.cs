@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using RaftMQ.Cluster.Tests;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -34,8 +35,16 @@ public sealed class Pages(Chromium chromium, SharedCluster shared)
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1));
-        JsonElement problem = (await cluster.SendAsync("GET /v1/overview")).GetProperty("problems").EnumerateArray()
-            .Single(each => each.GetProperty("queue").GetString() == "mails");
+        JsonElement[] problems = [];
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                JsonElement all = (await cluster.SendAsync("GET /v1/overview")).GetProperty("problems");
+                problems = [.. all.EnumerateArray().Where(each => each.GetProperty("queue").GetString() == "mails")];
+                return problems.Length > 0;
+            },
+            () => "the queue has no problem");
+        JsonElement problem = problems.ShouldHaveSingleItem();
 
         ILocator first = tab.Page.Locator("main section").First;
         await Expect(first).ToContainTextAsync(problem.GetProperty("text").GetString()!);

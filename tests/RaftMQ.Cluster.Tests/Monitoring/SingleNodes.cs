@@ -1,4 +1,5 @@
 using System.Net;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
@@ -40,7 +41,7 @@ public sealed class SingleNodes
     public async Task A_node_reports_a_missing_collector_and_stops_in_order()
     {
         using ServeCluster cluster = OneNode(
-            ("OTEL_EXPORTER_OTLP_ENDPOINT", $"http://127.0.0.1:{ServeCluster.FreePorts(1)[0]}"),
+            ("OTEL_EXPORTER_OTLP_ENDPOINT", $"http://127.0.0.1:{FreePorts.Take()}"),
             ("OTEL_METRIC_EXPORT_INTERVAL", "200"));
         await cluster.StartAllAsync();
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 
 namespace RaftMQ.Server.Tests.Commands;
@@ -14,10 +13,7 @@ internal sealed class FakeApi : IDisposable
 
     public FakeApi()
     {
-        using var free = new TcpListener(IPAddress.Loopback, 0);
-        free.Start();
-        Url = $"http://127.0.0.1:{((IPEndPoint)free.LocalEndpoint).Port}/";
-        free.Stop();
+        Url = $"http://127.0.0.1:{FreePorts.Take()}/";
         _listener.Prefixes.Add(Url);
         _listener.Start();
         _ = AnswerAllAsync();

@@ -20,7 +20,8 @@ public sealed class FileModes : NodeProcessTests
         string root = Directory.CreateDirectory(Path.Combine(classroom.Folder, "root")).FullName;
         string url = $"http://127.0.0.1:{ClientPort}";
 
-        Process dev = StartIn(root, $"dev --nodes 1 --port {ClientPort} --amqp-port {FreePort()} --management-port {FreePort()}");
+        Process dev = StartIn(
+            root, $"dev --nodes 1 --port {ClientPort} --amqp-port {FreePorts.Take()} --management-port {FreePorts.Take()}");
         await UntilLeader();
         await Put("/topic", """{"topic":"orders"}""");
         string cluster = (await Client.GetFromJsonAsync<JsonElement>("/v1/cluster", Cancelled)).GetProperty("cluster").ToString();

@@ -7,7 +7,8 @@ namespace RaftMQ.Server.Tests.Commands;
 /// <summary>The commands at a real cluster with TLS, with each kind of login.</summary>
 public sealed class LoginsOverTls : NodeProcessTests
 {
-    private readonly (int Client, int Peer)[] _ports = [(FreePort(), FreePort()), (FreePort(), FreePort())];
+    private readonly (int Client, int Peer)[] _ports =
+        [(FreePorts.Take(), FreePorts.Take()), (FreePorts.Take(), FreePorts.Take())];
     private string _secrets = "";
 
     private string Authority => $"RAFTMQ_CA={_secrets}/authority/ca.crt";
@@ -58,7 +59,9 @@ public sealed class LoginsOverTls : NodeProcessTests
             $$"""{"id": {{index + 1}}, "client": "127.0.0.1:{{ports.Client}}", "peer": "127.0.0.1:{{ports.Peer}}"}"""));
         for (int node = 1; node <= _ports.Length; node++)
         {
-            ConfigurationFile file = FileOf($$"""{"nodeId": {{node}}, "dataFolder": "data", "members": [{{members}}]}""");
+            ConfigurationFile file = FileOf($$"""
+                {"nodeId": {{node}}, "dataFolder": "data", "timeouts": {"electionMs": 2500}, "members": [{{members}}]}
+                """);
             Start("serve", "--config", file.Path, "--tls-folder", $"{_secrets}/localhost");
         }
 

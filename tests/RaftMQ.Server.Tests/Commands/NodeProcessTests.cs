@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using System.Net;
 using System.Net.Http.Json;
-using System.Net.Sockets;
 using System.Text.Json;
 using RaftMQ.Server.Tests.Configuration;
 
@@ -22,9 +20,9 @@ public abstract class NodeProcessTests : IAsyncLifetime
 
     private protected static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    private protected int ClientPort { get; } = FreePort();
+    private protected int ClientPort { get; } = FreePorts.Take();
 
-    private protected int PeerPort { get; } = FreePort();
+    private protected int PeerPort { get; } = FreePorts.Take();
 
     private protected HttpClient Client => field ??= new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ClientPort}") };
 
@@ -128,12 +126,5 @@ public abstract class NodeProcessTests : IAsyncLifetime
     {
         await process.WaitForExitAsync(Cancelled).WaitAsync(Limit, Cancelled);
         return process.ExitCode;
-    }
-
-    private protected static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 }

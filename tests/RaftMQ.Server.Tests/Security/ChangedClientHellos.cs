@@ -22,7 +22,7 @@ public sealed class ChangedClientHellos : NodeProcessTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private readonly TestAuthority _authority = new();
-    private readonly int _amqpPort = FreePort();
+    private readonly int _amqpPort = FreePorts.Take();
 
     private int[] Ports => [ClientPort, _amqpPort, PeerPort];
 

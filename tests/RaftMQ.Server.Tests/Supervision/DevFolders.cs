@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands;
 using RaftMQ.Server.Supervision;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Server.Tests.Supervision;
 
@@ -52,7 +53,7 @@ public sealed class DevFolders : IDisposable
     [Fact]
     public void An_added_node_gets_its_own_number_port_and_folder()
     {
-        int first = FreePorts(1)[0];
+        int first = FreePorts.Take();
         var plan = new DevPlan(first, [new DevNode(2, 7002, Joins: false)]);
 
         plan.FreeNumber(_ => false).ShouldBe(1);
@@ -146,7 +147,7 @@ public sealed class DevFolders : IDisposable
         failure.ExitCode.ShouldBe(ExitCode.AddressUnavailable);
         failure.Message.ShouldStartWith($"port {port} is in use by another process");
 
-        int free = FreePorts(1)[0];
+        int free = FreePorts.Take();
         Should.Throw<CommandFailedException>(
             () => new DevPlan(free, [new DevNode(1, port, Joins: false)]).RequireFreePorts("")).Message.ShouldStartWith(
                 $"port {port} ");
@@ -182,14 +183,6 @@ public sealed class DevFolders : IDisposable
     }
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
-
-    private static int[] FreePorts(int count)
-    {
-        Socket[] open = [.. Enumerable.Range(0, count).Select(_ => Listen(0))];
-        int[] ports = [.. open.Select(socket => ((IPEndPoint)socket.LocalEndPoint!).Port)];
-        Array.ForEach(open, socket => socket.Dispose());
-        return ports;
-    }
 
     private static Socket Listen(int port)
     {

@@ -1,13 +1,13 @@
 import { Brand, Failure } from '../components/parts.js';
 import { logIn, login } from '../lib/login.js';
-import { html, useEffect, useRef, useState } from '../lib/preact.js';
+import { html, useLayoutEffect, useRef, useState } from '../lib/preact.js';
 import { useStore } from '../lib/store.js';
 
 export function LoginPage() {
     const { notice } = useStore(login);
     const [{ isBusy, error }, setState] = useState({});
     const [name, secret] = [useRef(), useRef()];
-    useEffect(() => {
+    useLayoutEffect(() => {
         document.title = 'Log in · RaftMQ';
         name.current.focus();
     }, []);
