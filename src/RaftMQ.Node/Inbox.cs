@@ -12,15 +12,19 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     /// <summary>
     /// How often the owner yields before it sleeps, if it has just had work. The next item often
     /// comes within microseconds, and waking up takes longer (measured: this shortens the median of
-    /// a PUT by a quarter). An idle node never does this.
+    /// a PUT by a quarter).
     /// </summary>
     private const int YieldsBeforeSleep = 20;
+
+    /// <summary>Items that are further apart, like heartbeats, are no load.</summary>
+    private const int BusyGapMs = 10;
 
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _arrived = new(false);
     private Queue<T> _waiting = new();
     private long _waitingBytes;
     private long _takenBytes;
+    private long _lastItemsMs;
     private bool _ownerSleeps;
     private bool _ownerIsBusy;
 
@@ -73,7 +77,9 @@ internal sealed class Inbox<T>(bool isUrgent = true)
             any = TrySwap(ref taken, willSleep: false);
         }
 
-        _ownerIsBusy = any;
+        long nowMs = Environment.TickCount64;
+        _ownerIsBusy = any && nowMs - _lastItemsMs <= BusyGapMs;
+        _lastItemsMs = any ? nowMs : _lastItemsMs;
     }
 
     private bool TrySwap(ref Queue<T> taken, bool willSleep)
