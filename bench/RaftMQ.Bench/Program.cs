@@ -8,6 +8,7 @@ var root = new RootCommand(
     HttpCommand.Build(),
     QueuesCommand.Build(),
     AmqpCommand.Build(),
+    CompareCommand.Build(),
     StreamsCommand.Build(),
     CoreCommand.Build(),
     LinksCommand.Build(),

@@ -17,7 +17,7 @@ internal sealed class ChildProcess : IStarted
     private readonly Lock _ending = new();
     private readonly TaskCompletionSource<string> _firstLine = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public ChildProcess(string program, IEnumerable<string> arguments)
+    public ChildProcess(string program, IEnumerable<string> arguments, Dictionary<string, string>? environment = null)
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -25,6 +25,11 @@ internal sealed class ChildProcess : IStarted
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+        foreach ((string name, string value) in environment ?? [])
+        {
+            start.Environment[name] = value;
+        }
+
         _process = new Process { StartInfo = start };
         _process.OutputDataReceived += (_, output) => Keep(output.Data);
         _process.ErrorDataReceived += (_, output) => Keep(output.Data);
@@ -36,6 +41,8 @@ internal sealed class ChildProcess : IStarted
     public int Id => _process.Id;
 
     public bool HasExited => _process.HasExited;
+
+    public bool HasSucceeded => _process is { HasExited: true, ExitCode: 0 };
 
     /// <summary>Its last lines of output.</summary>
     public string LastLines
@@ -58,6 +65,12 @@ internal sealed class ChildProcess : IStarted
     /// <summary>Waits for its end.</summary>
     /// <returns>Whether it has come in time.</returns>
     public bool WaitForExit(TimeSpan timeout) => _process.WaitForExit(timeout);
+
+    /// <summary>Waits for its end and for all of its output, and returns the last lines.</summary>
+    public string ReadToEnd(TimeSpan timeout) =>
+        _process.WaitForExitAsync().Wait(timeout)
+            ? LastLines
+            : throw new BenchFailedException($"{_process.StartInfo.FileName} has not ended within {timeout.TotalSeconds} s");
 
     /// <summary>Kills the process, like <c>kill -9</c>.</summary>
     public void Kill()

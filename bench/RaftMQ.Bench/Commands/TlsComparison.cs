@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Bench.Clusters;
+using RaftMQ.Bench.Measures;
 using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
@@ -46,16 +47,14 @@ internal sealed class TlsComparison(string server, int nodes, string folder)
             report.Row($"pair {pairs.Count}", $"{plain:#,0} and {tls:#,0} messages/s: {tls / plain:P0}");
         }
 
-        double ratio = Median(pair => pair.Tls / pair.Plain);
-        report.Add("clear text", "plain", Median(pair => pair.Plain), "messages/s", "#,0");
-        report.Add("TLS and a password", "tls", Median(pair => pair.Tls), "messages/s", "#,0");
+        double ratio = Median.Of(pairs.Select(pair => pair.Tls / pair.Plain));
+        report.Add("clear text", "plain", Median.Of(pairs.Select(pair => pair.Plain)), "messages/s", "#,0");
+        report.Add("TLS and a password", "tls", Median.Of(pairs.Select(pair => pair.Tls)), "messages/s", "#,0");
         report.Record("tlsRatio", ratio);
         report.Aim("tls", $"{Aim:P0} of clear text", ratio >= Aim, $"{ratio:P0}");
 
         async Task<(double, double)> MeasurePairAsync(TimeSpan time) =>
             (await measure(clear.Cluster, null, time), await measure(secure.Cluster, password, time));
-
-        double Median(Func<(double Plain, double Tls), double> value) => pairs.Select(value).Order().ElementAt(Pairs / 2);
     }
 
     /// <returns>The password of the administrator.</returns>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Security;
+using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 
@@ -23,6 +24,9 @@ internal sealed class AmqpClient : IAsyncDisposable
     private AmqpClient(IConnection connection, IChannel channel, string queue) =>
         (_connection, _channel, _queue) = (connection, channel, queue);
 
+    /// <summary>The version and the platform that the server has named.</summary>
+    public string ServerVersion => $"{ServerProperty("version")} on {ServerProperty("platform")}";
+
     /// <summary>Connects to a server of this machine, and declares a replicated queue.</summary>
     /// <param name="port">The AMQP port.</param>
     /// <param name="queue">The name of the queue.</param>
@@ -42,11 +46,19 @@ internal sealed class AmqpClient : IAsyncDisposable
         }
 
         IConnection connection = await factory.CreateConnectionAsync();
-        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(
-            publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true));
-        var quorum = new Dictionary<string, object?> { ["x-queue-type"] = "quorum" };
-        await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, quorum);
-        return new AmqpClient(connection, channel, queue);
+        try
+        {
+            IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(
+                publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true));
+            var quorum = new Dictionary<string, object?> { ["x-queue-type"] = "quorum" };
+            await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, quorum);
+            return new AmqpClient(connection, channel, queue);
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Publishes messages for a while.</summary>
@@ -57,7 +69,14 @@ internal sealed class AmqpClient : IAsyncDisposable
     /// <returns>How many, and in which time.</returns>
     public Task<(long Messages, TimeSpan Elapsed)> PublishAsync(
         int bytes, int inFlight, TimeSpan duration, Action<long>? onConfirm = null) =>
-        PublishUntilAsync(bytes, inFlight, duration, onConfirm).WaitAsync(duration + Patience);
+        PublishUntilAsync(bytes, inFlight, duration, long.MaxValue, onConfirm).WaitAsync(duration + Patience);
+
+    /// <summary>Publishes a given number of messages and waits for their confirms.</summary>
+    public Task FillAsync(int bytes, int inFlight, long messages, TimeSpan timeout, Action<long>? onConfirm = null) =>
+        PublishUntilAsync(bytes, inFlight, TimeSpan.MaxValue, messages, onConfirm).WaitAsync(timeout);
+
+    /// <summary>How many messages wait in the queue.</summary>
+    public Task<uint> CountAsync() => _channel.MessageCountAsync(_queue);
 
     /// <summary>Receives messages, and acknowledges each by itself.</summary>
     /// <param name="prefetch">The most messages that are not acknowledged.</param>
@@ -65,7 +84,7 @@ internal sealed class AmqpClient : IAsyncDisposable
     /// <returns>How many, and in which time.</returns>
     public async Task<(long Messages, TimeSpan Elapsed)> ConsumeAsync(ushort prefetch, TimeSpan duration)
     {
-        long left = await _channel.MessageCountAsync(_queue);
+        long left = await CountAsync();
         long count = 0;
         long began = 0;
         var ended = new TaskCompletionSource<TimeSpan>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -98,14 +117,19 @@ internal sealed class AmqpClient : IAsyncDisposable
         await _connection.DisposeAsync();
     }
 
+    private string ServerProperty(string name) =>
+        _connection.ServerProperties?.TryGetValue(name, out object? value) == true && value is byte[] text
+            ? Encoding.UTF8.GetString(text)
+            : "unknown";
+
     private async Task<(long Messages, TimeSpan Elapsed)> PublishUntilAsync(
-        int bytes, int inFlight, TimeSpan duration, Action<long>? onConfirm)
+        int bytes, int inFlight, TimeSpan duration, long messages, Action<long>? onConfirm)
     {
         byte[] body = new byte[bytes];
         var underWay = new Queue<(long Begin, Task Confirm)>(inFlight);
         long count = 0;
         long began = Stopwatch.GetTimestamp();
-        while (Stopwatch.GetElapsedTime(began) < duration)
+        while (count + underWay.Count < messages && Stopwatch.GetElapsedTime(began) < duration)
         {
             if (underWay.Count == inFlight)
             {

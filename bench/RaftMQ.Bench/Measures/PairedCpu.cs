@@ -66,8 +66,7 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
             report.Record($"pair{pair}Percent", added[^1]);
         }
 
-        added.Sort();
-        double median = (added[(pairs - 1) / 2] + added[pairs / 2]) / 2;
+        double median = Median.Of(added);
         report.Add("added processor time, median", "medianPercent", median, "%", "+0.0;-0.0;0.0");
         report.Aim("median", $"under {aimPercent} %", median < aimPercent, $"{median:+0.0;-0.0;0.0} %");
     }
@@ -94,9 +93,5 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
         }
     }
 
-    private static TimeSpan ProcessorTimeOf(NodeSet nodes) => nodes.Nodes.Aggregate(TimeSpan.Zero, (sum, node) =>
-    {
-        using var process = Process.GetProcessById(node.Pid);
-        return sum + process.TotalProcessorTime;
-    });
+    private static TimeSpan ProcessorTimeOf(NodeSet nodes) => ProcessorTime.Of(nodes.Nodes.Select(node => node.Pid));
 }

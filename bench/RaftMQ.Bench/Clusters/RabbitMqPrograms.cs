@@ -1,0 +1,63 @@
+using System.Security.Cryptography;
+
+namespace RaftMQ.Bench.Clusters;
+
+/// <summary>
+/// Starts the programs of an installed RabbitMQ. They listen on loopback only. They have their own
+/// port mapper (epmd) and cookie, so they never meet another RabbitMQ of this machine.
+/// </summary>
+/// <param name="server">The path of rabbitmq-server.</param>
+/// <param name="home">The home folder of the programs.</param>
+/// <param name="mapperPort">The port for epmd.</param>
+internal sealed class RabbitMqPrograms(string server, string home, int mapperPort)
+{
+    private readonly string[] _folders =
+        [Path.GetDirectoryName(Path.GetFullPath(server))!, .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')];
+
+    private readonly string _cookie = RandomNumberGenerator.GetHexString(32);
+
+    /// <summary>Throws if the server program does not exist.</summary>
+    public static void RequireServer(string server)
+    {
+        if (!File.Exists(server))
+        {
+            throw new BenchFailedException($"{server} does not exist; name the script of RabbitMQ 4 with --rabbitmq-server");
+        }
+    }
+
+    /// <summary>Starts a program that is beside rabbitmq-server or on the PATH.</summary>
+    public ChildProcess Start(string name, string[] arguments, Dictionary<string, string>? variables = null)
+    {
+        string program = _folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists)
+            ?? throw new BenchFailedException($"{name} was not found; add the programs of Erlang and RabbitMQ to the PATH");
+        var environment = new Dictionary<string, string>(variables ?? [])
+        {
+            ["PATH"] = string.Join(':', _folders),
+            ["HOME"] = home,
+            ["ERL_EPMD_ADDRESS"] = "127.0.0.1",
+            ["ERL_EPMD_PORT"] = $"{mapperPort}",
+            ["ERL_AFLAGS"] = "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
+            ["ERL_CRASH_DUMP_SECONDS"] = "0",
+            ["RABBITMQ_ERLANG_COOKIE"] = _cookie,
+            ["RABBITMQ_CONF_ENV_FILE"] = Path.Combine(home, "rabbitmq-env.conf"),
+        };
+        return Interruption.Undo(() => new ChildProcess(program, arguments, environment));
+    }
+
+    /// <summary>Starts a node. It keeps all its files in the folder.</summary>
+    public ChildProcess StartNode(string name, string folder, int distributionPort) =>
+        Start(Path.GetFileName(server), ["-noinput", "+B", "i"], new()
+        {
+            // With this variable the script becomes the Erlang VM, so both have the same process
+            // id. The arguments above are those that the script adds without the variable.
+            ["RABBITMQ_ALLOW_INPUT"] = "true",
+            ["RABBITMQ_NODENAME"] = name,
+            ["RABBITMQ_DIST_PORT"] = $"{distributionPort}",
+            ["RABBITMQ_CONFIG_FILE"] = Path.Combine(folder, "rabbitmq.conf"),
+            ["RABBITMQ_CONFIG_FILES"] = Path.Combine(folder, "conf.d"),
+            ["RABBITMQ_ADVANCED_CONFIG_FILE"] = Path.Combine(folder, "advanced.config"),
+            ["RABBITMQ_ENABLED_PLUGINS_FILE"] = Path.Combine(folder, "enabled_plugins"),
+            ["RABBITMQ_MNESIA_BASE"] = Path.Combine(folder, "data"),
+            ["RABBITMQ_LOG_BASE"] = Path.Combine(folder, "log"),
+        });
+}

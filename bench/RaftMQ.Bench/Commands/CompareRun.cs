@@ -1,0 +1,138 @@
+using System.Diagnostics;
+using RaftMQ.Bench.Clusters;
+using RaftMQ.Bench.Load;
+using RaftMQ.Bench.Measures;
+using RaftMQ.Bench.Reports;
+
+namespace RaftMQ.Bench.Commands;
+
+/// <summary>The steps of <c>compare</c>. They are the same for each broker.</summary>
+/// <param name="table">Gets the figures.</param>
+/// <param name="data">Where the folders of the clusters are created.</param>
+/// <param name="duration">The length of each load and of its warm-up.</param>
+/// <param name="kills">How often the leader is killed.</param>
+/// <param name="backlog">How many messages the backlog has.</param>
+internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan duration, int kills, int backlog)
+{
+    private static readonly TimeSpan FillTimeout = TimeSpan.FromMinutes(30);
+
+    /// <summary>The time without load before memory is read.</summary>
+    public TimeSpan Rest => 2 * duration;
+
+    /// <summary>Fills one column. Memory has a new cluster, so earlier load adds nothing.</summary>
+    /// <param name="broker">The title of the column.</param>
+    /// <param name="settings">The settings that differ from the defaults.</param>
+    /// <param name="start">Starts a new cluster in a folder.</param>
+    public async Task MeasureAsync(string broker, string settings, Func<string, Task<IBrokerCluster>> start)
+    {
+        table.BeginColumn(broker);
+        await WithClusterAsync(start, async cluster =>
+        {
+            table.Add("version", await new AmqpMeasures(cluster).AtLeaderAsync(client => Task.FromResult(client.ServerVersion)));
+            table.Add("settings", settings);
+            await MeasureSpeedAsync(new AmqpMeasures(cluster));
+        });
+        await WithClusterAsync(start, async cluster =>
+        {
+            await MeasureEmptyAsync(cluster);
+            await MeasureBacklogAsync(cluster);
+        });
+    }
+
+    private static async Task<T> ShowAsync<T>(string doing, Func<Task<T>> step)
+    {
+        using var progress = new Progress(doing, 0, () => 0);
+        return await step();
+    }
+
+    private static Task<AmqpClient> ConnectToLeaderAsync(IBrokerCluster cluster) =>
+        AmqpClient.ConnectAsync(cluster.AmqpPorts[cluster.WaitForLeader()], IBrokerCluster.Queue);
+
+    private async Task WithClusterAsync(Func<string, Task<IBrokerCluster>> start, Func<IBrokerCluster, Task> measure)
+    {
+        using RunFolder folder = Interruption.Undo(() => new RunFolder(data));
+        using IBrokerCluster cluster = await ShowAsync("starting a new cluster", () => start(folder.Path));
+        await measure(cluster);
+    }
+
+    private async Task MeasureSpeedAsync(AmqpMeasures measures)
+    {
+        await AddRateAsync($"publish 100 B, {AmqpThroughput.InFlight:#,0} in flight", "publish", AmqpThroughput.Publish(100));
+        await AddRateAsync($"publish 1 KiB, {AmqpThroughput.InFlight:#,0} in flight", "publish1k", AmqpThroughput.Publish(1_024));
+        await AddRateAsync($"consume 100 B, prefetch {AmqpThroughput.Prefetch}", "consume", AmqpThroughput.Consume);
+
+        LatencyHistogram latency = await ShowAsync("latency", () => measures.LatencyAsync(duration));
+        table.Add("publish latency, 1 in flight, p50", "latencyP50", latency.Percentile(0.5).TotalMilliseconds, "ms", "0.00");
+        table.Add("publish latency, 1 in flight, p99", "latencyP99", latency.Percentile(0.99).TotalMilliseconds, "ms", "0.00");
+
+        LatencyHistogram gaps = await ShowAsync("killing leaders", () => measures.FailoverAsync(kills));
+        table.Add($"fail-over, median of {kills} kills", "failover", gaps.Percentile(0.5).TotalMilliseconds, "ms", "#,0");
+        table.Add("fail-over, longest", "failoverMax", gaps.Max.TotalMilliseconds, "ms", "#,0");
+
+        async Task AddRateAsync(string name, string key, AmqpThroughput load)
+        {
+            (long messages, TimeSpan elapsed) = await ShowAsync(name, () => measures.AtLeaderAsync(async client =>
+            {
+                await load.Prepare(client, duration);
+                return await load.Measure(client, duration);
+            }));
+            table.Add(name, key, messages / elapsed.TotalSeconds, "messages/s", "#,0");
+        }
+    }
+
+    private async Task MeasureEmptyAsync(IBrokerCluster cluster)
+    {
+        await PurgeAsync();
+        await AddStartUpAsync(cluster, "start-up, empty queue", "startEmpty");
+        await PurgeAsync();
+        await AddMemoryAsync(cluster, "memory of a node, idle", "memoryIdle");
+
+        double share = await ShowAsync("idle", async () =>
+        {
+            (TimeSpan before, long began) = (ProcessorTime.Of(cluster.ProcessIds), Stopwatch.GetTimestamp());
+            await Task.Delay(Rest);
+            return (ProcessorTime.Of(cluster.ProcessIds) - before) / Stopwatch.GetElapsedTime(began);
+        });
+        table.Add("processor time of three idle nodes", "idleProcessor", 100 * share, "% of a core", "0.0");
+
+        async Task PurgeAsync()
+        {
+            await using AmqpClient client = await ConnectToLeaderAsync(cluster);
+            await client.PurgeAsync();
+        }
+    }
+
+    private async Task MeasureBacklogAsync(IBrokerCluster cluster)
+    {
+        await using (AmqpClient client = await ConnectToLeaderAsync(cluster))
+        {
+            long confirmed = 0;
+            using var progress = new Progress("publishing the backlog", backlog, () => confirmed);
+            await client.FillAsync(1_024, AmqpThroughput.InFlight, backlog, FillTimeout, _ => confirmed++);
+        }
+
+        await AddMemoryAsync(cluster, $"memory of a node, backlog of {backlog:#,0} × 1 KiB", "memoryBacklog");
+        await AddStartUpAsync(cluster, "start-up with this backlog", "startBacklog");
+        await AddMemoryAsync(cluster, "memory of a node after this start-up", "memoryRestarted");
+
+        await using AmqpClient counting = await ConnectToLeaderAsync(cluster);
+        if (await counting.CountAsync() is var found && found < backlog)
+        {
+            throw new BenchFailedException($"only {found:#,0} of {backlog:#,0} messages are in the queue after the start-up");
+        }
+    }
+
+    private async Task AddStartUpAsync(IBrokerCluster cluster, string name, string key) =>
+        table.Add(name, key, (await ShowAsync(name, () => StartUp.MeasureAsync(cluster))).TotalSeconds, "s", "0.0");
+
+    private async Task AddMemoryAsync(IBrokerCluster cluster, string name, string key)
+    {
+        long bytes = await ShowAsync(name, async () =>
+        {
+            cluster.WaitForLeader();
+            await Task.Delay(Rest);
+            return cluster.ProcessIds.Max(id => ProcessMemory.Of(id).ResidentBytes);
+        });
+        table.Add(name, key, bytes / 1e6, "MB", "#,0");
+    }
+}

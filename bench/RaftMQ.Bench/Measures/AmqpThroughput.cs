@@ -1,0 +1,31 @@
+using RaftMQ.Bench.Load;
+
+namespace RaftMQ.Bench.Measures;
+
+/// <summary>A load that counts messages.</summary>
+/// <param name="Prepare">Is done first and not measured: a warm-up, or it fills the queue.</param>
+/// <param name="Measure">Returns how many messages, and in which time.</param>
+internal sealed record AmqpThroughput(
+    Func<AmqpClient, TimeSpan, Task> Prepare, Func<AmqpClient, TimeSpan, Task<(long Messages, TimeSpan Elapsed)>> Measure)
+{
+    public const int InFlight = 1_024;
+    public const int Prefetch = 512;
+
+    public static AmqpThroughput Consume { get; } =
+        new(PrepareConsumingAsync, (client, duration) => client.ConsumeAsync(Prefetch, duration));
+
+    public static AmqpThroughput Publish(int bytes) => new(
+        (client, duration) => client.PublishAsync(bytes, InFlight, duration),
+        (client, duration) => client.PublishAsync(bytes, InFlight, duration));
+
+    /// <summary>
+    /// Warms up by consuming, and fills the queue again. Otherwise compiling takes a fifth of the
+    /// measured processor time.
+    /// </summary>
+    private static async Task PrepareConsumingAsync(AmqpClient client, TimeSpan duration)
+    {
+        await client.PublishAsync(100, InFlight, duration);
+        await client.ConsumeAsync(Prefetch, duration + AmqpClient.Patience);
+        await client.PublishAsync(100, InFlight, duration);
+    }
+}

@@ -1,0 +1,41 @@
+using System.Globalization;
+
+namespace RaftMQ.Bench.Reports;
+
+/// <summary>A Markdown table with one column for each broker.</summary>
+/// <param name="report">Gets each figure at once, as progress and for the JSON file.</param>
+internal sealed class ComparisonTable(Report report)
+{
+    private readonly List<string> _brokers = [];
+    private readonly OrderedDictionary<string, List<string>> _rows = [];
+
+    /// <summary>The following figures belong to this broker.</summary>
+    public void BeginColumn(string broker)
+    {
+        _brokers.Add(broker);
+        Console.WriteLine(broker);
+    }
+
+    public void Add(string name, string key, double value, string unit, string format)
+    {
+        report.Record($"{key}{_brokers[^1]}", value);
+        Add(name, $"{value.ToString(format, CultureInfo.InvariantCulture)} {unit}");
+    }
+
+    public void Add(string name, string text)
+    {
+        report.Row($"{name}:", text);
+        _rows.TryAdd(name, []);
+        _rows[name].Add(text);
+    }
+
+    public void Print()
+    {
+        Console.WriteLine($"| | {string.Join(" | ", _brokers)} |");
+        Console.WriteLine($"|---|{string.Concat(_brokers.Select(_ => "---|"))}");
+        foreach ((string name, List<string> cells) in _rows)
+        {
+            Console.WriteLine($"| {name} | {string.Join(" | ", cells)} |");
+        }
+    }
+}
