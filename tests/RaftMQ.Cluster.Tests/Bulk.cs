@@ -7,7 +7,8 @@ namespace RaftMQ.Cluster.Tests;
 /// </summary>
 internal sealed class Bulk(ServeCluster cluster, int keptBytes)
 {
-    private const string Topic = "bulk";
+    public const string Topic = "bulk";
+
     private const int MessageBytes = 300_000;
 
     private static readonly string Text = new('b', MessageBytes);

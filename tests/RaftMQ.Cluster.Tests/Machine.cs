@@ -35,6 +35,9 @@ internal sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     /// </summary>
     public int? OpenFiles { get; init; }
 
+    /// <summary>The <c>raftmq.dll</c> that is installed on the machine.</summary>
+    public string Program { get; init; } = ProgramUnderTest.Assembly;
+
     /// <summary>Creates machines on the loopback interface, with free ports.</summary>
     public static IReadOnlyList<Machine> OnLoopback(int count)
     {
@@ -46,6 +49,6 @@ internal sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
 
     /// <summary>Runs the program on this machine.</summary>
     public RaftMqProcess Start(params string[] arguments) =>
-        Network is null ? RaftMqProcess.Start(Environment, OpenFiles, arguments)
-        : Network.Run(() => RaftMqProcess.Start(Environment, OpenFiles, arguments));
+        Network is null ? RaftMqProcess.StartProgram(Program, Environment, OpenFiles, arguments)
+        : Network.Run(() => RaftMqProcess.StartProgram(Program, Environment, OpenFiles, arguments));
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -89,6 +90,9 @@ internal sealed class Node(int id, IPEndPoint address, HttpClient? http = null, 
 
     /// <summary>What the node knows about the members, or null if it does not answer.</summary>
     public Task<Members?> MembersAsync() => AskAsync<Members>("/v1/cluster");
+
+    /// <summary>The list of queues, or null if the node does not answer.</summary>
+    public Task<JsonObject?> QueuesAsync() => AskAsync<JsonObject>("/v1/queues");
 
     /// <summary>The wall clock of the node, or null if it does not answer.</summary>
     public async Task<DateTimeOffset?> DateAsync()

@@ -38,10 +38,16 @@ internal sealed class RaftMqProcess : IDisposable
     /// <param name="openFiles">The limit on open files, or null for the limit of the test
     /// process.</param>
     /// <param name="arguments">The command line.</param>
-    public static RaftMqProcess Start(IReadOnlyDictionary<string, string> environment, int? openFiles, params string[] arguments)
+    public static RaftMqProcess Start(
+        IReadOnlyDictionary<string, string> environment, int? openFiles, params string[] arguments) =>
+        StartProgram(Program, environment, openFiles, arguments);
+
+    /// <summary>Starts a given <c>raftmq.dll</c>.</summary>
+    public static RaftMqProcess StartProgram(
+        string program, IReadOnlyDictionary<string, string> environment, int? openFiles, string[] arguments)
     {
         string[] limited = openFiles is { } files ? ["sh", "-c", $"ulimit -n {files} && exec \"$@\"", "sh"] : [];
-        string[] command = [.. limited, "dotnet", Program, .. arguments];
+        string[] command = [.. limited, "dotnet", program, .. arguments];
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,

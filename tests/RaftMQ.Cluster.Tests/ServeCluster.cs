@@ -16,7 +16,7 @@ internal sealed class ServeCluster : IDisposable
     public static readonly object LongTimeouts = new { electionMs = 2_500, leaderWaitMs = 10_000, requestMs = 15_000 };
 
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-cluster-").FullName;
-    private readonly IReadOnlyList<Machine> _machines;
+    private readonly Machine[] _machines;
     private readonly object _limits;
     private readonly object _wal;
     private readonly object _repair;
@@ -43,7 +43,7 @@ internal sealed class ServeCluster : IDisposable
         _initialMembers = initialMembers ?? nodes;
         (_limits, _wal, _repair, _budgets) = (limits ?? new { }, wal ?? new { }, repair ?? new { }, budgets ?? new { });
         _timeouts = timeouts ?? new { };
-        _machines = machines ?? Machine.OnLoopback(nodes);
+        _machines = [.. machines ?? Machine.OnLoopback(nodes)];
         _processes = new RaftMqProcess?[nodes];
         Nodes = [.. _machines.Take(nodes).Select((machine, i) => new Node(i + 1, machine.Client, machine.Http, machine.Scheme))];
         foreach (Node node in Nodes)
@@ -74,6 +74,9 @@ internal sealed class ServeCluster : IDisposable
         _processes[id - 1]?.Dispose();
         return _processes[id - 1] = _machines[id - 1].Start("serve", "--config", ConfigurationOf(id));
     }
+
+    /// <summary>Sets the <c>raftmq.dll</c> for the next start of a node.</summary>
+    public void Install(int id, string program) => _machines[id - 1] = _machines[id - 1] with { Program = program };
 
     public async Task<Node> StartAllAsync()
     {

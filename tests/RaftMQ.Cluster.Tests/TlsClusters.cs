@@ -92,9 +92,7 @@ public sealed class TlsClusters
         await CopyToAllAsync(secure);
         foreach (Node node in secure.Serve.Nodes)
         {
-            await using SslStream tls = await secure.OpenAsync(node.Address);
-            string file = File.ReadAllText(Path.Combine(secure.TlsFolderOf(node.Id), "tls.crt"));
-            tls.RemoteCertificate!.GetCertHashString().ShouldBe(X509Certificate2.CreateFromPem(file).Thumbprint);
+            (await secure.Certificates.IsInUseAsync(node.Id, node.Address)).ShouldBeTrue();
         }
     }
 

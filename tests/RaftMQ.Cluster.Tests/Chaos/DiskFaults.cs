@@ -18,9 +18,13 @@ internal static class DiskFaults
         await TestBed.WaitAsync(duration - (2 * UntilStalled));
         Report? after = await testBed.Cluster[target].ReportAsync();
         await stalled;
-        before.ShouldNotBeNull("a node answers while its disk is frozen");
-        after.ShouldNotBeNull("a node answers while its disk is frozen");
-        (after.LogSyncs - before.LogSyncs).ShouldBeLessThanOrEqualTo(1, "a frozen disk completes no sync");
+        if (testBed.ChecksTiming)
+        {
+            before.ShouldNotBeNull("a node answers while its disk is frozen");
+            after.ShouldNotBeNull("a node answers while its disk is frozen");
+            (after.LogSyncs - before.LogSyncs).ShouldBeLessThanOrEqualTo(1, "a frozen disk completes no sync");
+        }
+
         return "frozen and thawed";
     }
 

@@ -74,4 +74,7 @@ internal sealed record Fault(
     /// Whether the fault drops packets. TCP doubles its retransmission timeout while that lasts.
     /// </summary>
     public bool DropsPackets { get; init; }
+
+    /// <summary>Whether the fault ends the process of its target.</summary>
+    public bool EndsTheProcess { get; init; }
 }

@@ -9,7 +9,7 @@ internal static class Faults
 
     public static IReadOnlyList<Fault> All { get; } =
     [
-        new("kill", Impact.Node, 0, 5, 3, One, ProcessFaults.KillAsync),
+        new("kill", Impact.Node, 0, 5, 3, One, ProcessFaults.KillAsync) { EndsTheProcess = true },
         new("pause", Impact.Node, 0.5, 30, 2, One, ProcessFaults.PauseAsync) { Deposes = true },
         new("rolling-restart", Impact.AllNodes, 0, 0, 12, Everybody, ProcessFaults.RollAsync),
         new("isolate", Impact.Node, 0.5, 15, 3, One, LinkFaults.IsolateAsync) { Deposes = true, DropsPackets = true },
@@ -29,10 +29,10 @@ internal static class Faults
         new("clock-back", Impact.None, 2, 10, 3, One, ClockFaults.BackAsync),
         new("disk-stall", Impact.Node, 1, 10, 3, One, DiskFaults.StallAsync) { Deposes = true },
         new("disk-full", Impact.Node, 1, 5, 12, One, DiskFaults.FillAsync),
-        new("bit-flip", Impact.DataLoss, 0, 3, 5, One, DiskFaults.FlipAsync),
-        new("erase", Impact.DataLoss, 0, 3, 5, One, DiskFaults.EraseAsync),
+        new("bit-flip", Impact.DataLoss, 0, 3, 5, One, DiskFaults.FlipAsync) { EndsTheProcess = true },
+        new("erase", Impact.DataLoss, 0, 3, 5, One, DiskFaults.EraseAsync) { EndsTheProcess = true },
         new("add-and-remove", Impact.MembershipChange, 1, 3, 10, Everybody, MemberFaults.AddAndRemoveAsync),
-        new("replace", Impact.MembershipChange, 1, 3, 15, AFollower, MemberFaults.ReplaceAsync),
+        new("replace", Impact.MembershipChange, 1, 3, 15, AFollower, MemberFaults.ReplaceAsync) { EndsTheProcess = true },
     ];
 
     public static Fault Named(string name) => All.Single(fault => fault.Name == name);

@@ -84,7 +84,7 @@ public sealed class FaultsUnderLoad : IDisposable
         string[] seen = await Task.WhenAll(
             episode.PlannedFaults.Select(
                 (plannedFault, i) =>
-                    ApplyAsync(testBed, plannedFault, Chosen(plannedFault.Target, before.Leader, followers), randomSources[i])));
+                    plannedFault.ApplyAsync(testBed, Chosen(plannedFault.Target, before.Leader, followers), randomSources[i])));
         long to = Stopwatch.GetTimestamp();
         Recovery well = await Recovery.AwaitAsync(testBed, to);
         await testBed.Accounting.Failures.UntilAnsweredAsync();
@@ -124,21 +124,6 @@ public sealed class FaultsUnderLoad : IDisposable
         Target.OtherFollower => followers[1],
         _ => leader,
     };
-
-    private static async Task<string> ApplyAsync(TestBed testBed, PlannedFault plannedFault, int target, Random random)
-    {
-        await TestBed.WaitAsync(plannedFault.After);
-        if (plannedFault.Fault.Name.StartsWith("clock", StringComparison.Ordinal) && !SteppedClock.IsAvailable)
-        {
-            return $"{plannedFault.Fault.Name}: SKIPPED";
-        }
-
-        string seen = await plannedFault.Fault.ApplyAsync(testBed, target, plannedFault.Duration, random);
-        string whom = plannedFault.Target == Target.Everybody ? ""
-            : $" node {target}{(plannedFault.Target == Target.Leader ? ", the leader" : "")}";
-        return FormattableString.Invariant(
-            $"{plannedFault.Fault.Name}{whom}, {plannedFault.Duration.TotalSeconds:0.0} s ({seen})");
-    }
 
     /// <summary>
     /// Compares all messages with the acknowledged ones, and writes the report even if they differ.

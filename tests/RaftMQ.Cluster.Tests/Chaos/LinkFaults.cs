@@ -41,18 +41,19 @@ internal static class LinkFaults
     /// <summary>Stalls the outgoing traffic of a node. The connections stay open.</summary>
     public static Task<string> StallOutgoingAsync(TestBed testBed, int target, TimeSpan duration, Random random) =>
         ChangeConditionsAsync(
-            [.. testBed.Peers(target).Select(other => testBed.Network.Proxy[target, other])], LinkConditions.Closed, duration);
+            testBed, [.. testBed.Peers(target).Select(other => testBed.Network.Proxy[target, other])], LinkConditions.Closed,
+            duration);
 
     /// <summary>Adds latency to every link.</summary>
     public static Task<string> DelayAsync(TestBed testBed, int target, TimeSpan duration, Random random) =>
         ChangeConditionsAsync(
-            [.. testBed.Network.Proxy.Links], new LinkConditions(
+            testBed, [.. testBed.Network.Proxy.Links], new LinkConditions(
                 TimeSpan.FromMilliseconds(random.Next(20, 120)), TimeSpan.FromMilliseconds(random.Next(5, 60))), duration);
 
     /// <summary>Adds packet loss to every link.</summary>
     public static Task<string> LoseAsync(TestBed testBed, int target, TimeSpan duration, Random random) =>
         ChangeConditionsAsync(
-            [.. testBed.Network.Proxy.Links],
+            testBed, [.. testBed.Network.Proxy.Links],
             new LinkConditions(TimeSpan.Zero, TimeSpan.FromMilliseconds(2), Loss: random.Next(2, 11) / 100.0), duration);
 
     /// <summary>Breaks all connections of a node repeatedly.</summary>
@@ -66,7 +67,11 @@ internal static class LinkFaults
             await TestBed.WaitAsync(BetweenResets);
         }
 
-        broken.ShouldBeGreaterThan(0, "there were connections to break");
+        if (testBed.ChecksTiming)
+        {
+            broken.ShouldBeGreaterThan(0, "there were connections to break");
+        }
+
         return $"{broken} connections broken";
     }
 
@@ -86,12 +91,16 @@ internal static class LinkFaults
             testBed.Network.Mend(from, to);
         }
 
-        taken.ShouldBe(0, "a cut link transmits nothing");
+        if (testBed.ChecksTiming)
+        {
+            taken.ShouldBe(0, "a cut link transmits nothing");
+        }
+
         return $"{ways.Count} links cut";
     }
 
     private static async Task<string> ChangeConditionsAsync(
-        IReadOnlyList<Link> links, LinkConditions conditions, TimeSpan duration)
+        TestBed testBed, IReadOnlyList<Link> links, LinkConditions conditions, TimeSpan duration)
     {
         int before = links.Sum(link => link.DelayedCount);
         foreach (Link link in links)
@@ -106,7 +115,11 @@ internal static class LinkFaults
         }
 
         int heldUp = links.Sum(link => link.DelayedCount) - before;
-        heldUp.ShouldBeGreaterThan(0, "data was in transit");
+        if (testBed.ChecksTiming)
+        {
+            heldUp.ShouldBeGreaterThan(0, "data was in transit");
+        }
+
         return conditions.IsClosed
             ? $"{heldUp} chunks delayed"
             : $"{conditions.Delay.TotalMilliseconds:0} to {(conditions.Delay + conditions.Jitter).TotalMilliseconds:0} ms, "

@@ -13,6 +13,7 @@ internal sealed class Network : IDisposable
 {
     public const int ClientPort = 8080;
     public const int PeerPort = 7000;
+    public const int AmqpsPort = 5671;
 
     /// <summary>How long a client waits before it uses another node.</summary>
     private static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(2);
@@ -23,13 +24,13 @@ internal sealed class Network : IDisposable
     private readonly ConcurrentDictionary<(int From, int To), int> _cuts = [];
     private readonly Lock _routes = new();
 
-    public Network(int nodes, int seed)
+    public Network(int nodes, int seed, Certificates? certificates = null)
     {
         _hub = NetworkNamespace.Create("hub");
         _hub.Configure("link add name bridge0 type bridge");
         _hub.Configure("link set bridge0 up");
         _nodes = [.. Enumerable.Range(1, nodes).Select(id => NetworkNamespace.Create($"{id}"))];
-        _clients = [.. _nodes.Select(node => node.Client(ClientPatience))];
+        _clients = [.. _nodes.Select(node => node.Client(ClientPatience, certificates?.ClientOptions()))];
         for (int id = 1; id <= nodes; id++)
         {
             NetworkNamespace node = _nodes[id - 1];

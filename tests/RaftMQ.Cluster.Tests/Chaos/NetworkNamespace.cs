@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
@@ -86,8 +87,9 @@ internal sealed partial class NetworkNamespace : IDisposable
 
     /// <summary>Creates an HTTP client in this network.</summary>
     /// <param name="patience">The timeout of a request.</param>
-    public HttpClient Client(TimeSpan patience) =>
-        new(new SocketsHttpHandler { ConnectCallback = ConnectAsync }) { Timeout = patience };
+    /// <param name="tls">The options for HTTPS, or null for the defaults.</param>
+    public HttpClient Client(TimeSpan patience, SslClientAuthenticationOptions? tls = null) =>
+        new(new SocketsHttpHandler { ConnectCallback = ConnectAsync, SslOptions = tls }) { Timeout = patience };
 
     public void Dispose() => Ip($"netns del {_name}");
 

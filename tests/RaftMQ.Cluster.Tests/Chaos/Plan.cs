@@ -13,6 +13,20 @@ internal sealed record PlannedFault(Fault Fault, Target Target, TimeSpan Duratio
     /// </summary>
     public bool IsLongForAnyLink { get; init; }
 
+    /// <summary>Applies the fault to a node and ends it. Returns the observed effect.</summary>
+    public async Task<string> ApplyAsync(TestBed testBed, int target, Random random)
+    {
+        await TestBed.WaitAsync(After);
+        if (Fault.Name.StartsWith("clock", StringComparison.Ordinal) && !SteppedClock.IsAvailable)
+        {
+            return $"{Fault.Name}: SKIPPED";
+        }
+
+        string seen = await Fault.ApplyAsync(testBed, target, Duration, random);
+        string whom = Target == Target.Everybody ? "" : $" node {target}{(Target == Target.Leader ? ", the leader" : "")}";
+        return FormattableString.Invariant($"{Fault.Name}{whom}, {Duration.TotalSeconds:0.0} s ({seen})");
+    }
+
     public override string ToString()
     {
         string whom =

@@ -43,7 +43,8 @@ internal static class ProcessFaults
     /// </summary>
     public static async Task<string> RollAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {
-        for (int id = 1; id <= testBed.InitialMembers; id++)
+        int[] nodes = [.. Enumerable.Range(1, testBed.InitialMembers).Where(id => id != testBed.SteadyNode)];
+        foreach (int id in nodes)
         {
             await testBed.Cluster.StopAsync(id);
             await testBed.Accounting.ExcludeAsync(testBed.Cluster[id]);
@@ -52,6 +53,6 @@ internal static class ProcessFaults
             testBed.Accounting.Include(testBed.Cluster[id]);
         }
 
-        return $"{testBed.InitialMembers} nodes were restarted";
+        return $"{nodes.Length} nodes were restarted";
     }
 }

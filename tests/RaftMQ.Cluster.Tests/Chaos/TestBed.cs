@@ -19,7 +19,6 @@ internal sealed class TestBed : IDisposable
     /// </summary>
     private const int RequestsPerSecond = 800;
     private const int Publishers = 8;
-    private const int Consumers = 7;
     private const int Backlog = 200;
 
     private static readonly object FrequentSnapshots = new
@@ -44,11 +43,16 @@ internal sealed class TestBed : IDisposable
     private readonly Bulk _bulk;
     private Task _load = Task.CompletedTask;
 
-    public TestBed(int initialMembers, int seed)
+    /// <summary>Creates the machines and the configuration.</summary>
+    /// <param name="initialMembers">The number of nodes without the spare node.</param>
+    /// <param name="seed">The seed for the conditions of the links.</param>
+    /// <param name="certificates">With certificates, all ports use TLS, and the nodes also listen
+    /// for AMQP clients.</param>
+    public TestBed(int initialMembers, int seed, Certificates? certificates = null)
     {
         InitialMembers = initialMembers;
         Spare = initialMembers + 1;
-        Network = new Network(Spare, seed);
+        Network = new Network(Spare, seed, certificates);
         try
         {
             for (int id = 1; id <= Spare; id++)
@@ -66,7 +70,8 @@ internal sealed class TestBed : IDisposable
         Machine[] machines = [.. Enumerable.Range(1, Spare).Select(id => Network.Machine(id) with
         {
             Disk = _disks[id - 1],
-            Environment = _clocks[id - 1].Environment,
+            Scheme = certificates is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps,
+            Environment = _clocks[id - 1].Environment.Concat(TlsSettings(certificates, id)).ToDictionary(),
         })];
         Cluster = new ServeCluster(Spare, LongKeyWindow, FrequentSnapshots, initialMembers: initialMembers, machines: machines);
         Accounting = new Accounting(Cluster, Topic, requestRate: RequestRate);
@@ -81,6 +86,21 @@ internal sealed class TestBed : IDisposable
 
     /// <summary>Whether only one fault is active.</summary>
     public bool HasSingleFault { get; set; }
+
+    /// <summary>
+    /// Whether the faults verify that they had their effect in time. This needs a machine that is
+    /// not overloaded.
+    /// </summary>
+    public bool ChecksTiming { get; init; } = true;
+
+    /// <summary>
+    /// The number of HTTP consumers. All clients get the same share of the request rate. So the
+    /// backlog grows unless there are more consumers than the eight publishers.
+    /// </summary>
+    public int Consumers { get; init; } = 7;
+
+    /// <summary>The id of a node that a rolling restart leaves out, or null.</summary>
+    public int? SteadyNode { get; set; }
 
     public Network Network { get; }
 
@@ -172,6 +192,15 @@ internal sealed class TestBed : IDisposable
         Clear();
         _stop.Dispose();
     }
+
+    private static Dictionary<string, string> TlsSettings(Certificates? certificates, int id) => certificates is null ? [] : new()
+    {
+        ["RAFTMQ_TLS_FOLDER"] = certificates.TlsFolderOf(id),
+        ["RAFTMQ_CERTIFICATE"] = certificates.TlsFolderOf(id),
+        ["RAFTMQ_AMQP_LISTEN"] = $"{Network.OwnAddress(id)}:{Network.AmqpsPort}",
+        ["RAFTMQ_ALLOW_INSECURE"] = "false",
+        ["RAFTMQ_SECURITY_GUEST"] = "off",
+    };
 
     private void Clear()
     {

@@ -1,0 +1,156 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+using RaftMQ.Cluster.Tests.Chaos;
+
+namespace RaftMQ.Cluster.Tests.Soaks;
+
+/// <summary>
+/// Publishers with confirms, consumers with manual acknowledgements, and a client that opens and
+/// closes connections, channels and temporary queues all the time.
+/// </summary>
+internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
+{
+    private const string Queue = "jobs";
+    private const int Publishers = 3;
+    private const int Consumers = 3;
+    private const int MessagesPerBatch = 10;
+    private const int BatchesPerSecond = 20;
+    private const int Prefetch = 50;
+    private const int ChannelsPerConnection = 3;
+
+    /// <summary>Without a limit, all clients would end up at the steady node.</summary>
+    private static readonly TimeSpan TimeAtOneNode = TimeSpan.FromSeconds(20);
+    private static readonly CreateChannelOptions WithConfirms = new(true, true);
+    private static readonly string[] States = ["ready", "held", "delayed", "parked"];
+
+    private readonly RequestRate _batches = new(BatchesPerSecond);
+    private readonly RequestRate _temporaryQueueRate = new(ChannelsPerConnection);
+    private readonly CancellationTokenSource _stopPublishing = new();
+    private readonly CancellationTokenSource _stopConsuming = new();
+    private Task _publishing = Task.CompletedTask;
+    private Task _consuming = Task.CompletedTask;
+
+    public AmqpLedger Ledger { get; } = new();
+
+    public int TemporaryQueues { get; private set; }
+
+    public async Task StartAsync(Node node)
+    {
+        (await node.CreateAsync(Queue)).IsDone.ShouldBeTrue();
+        _publishing = Task.WhenAll(
+            Run(Publishers, PublishAsync, _stopPublishing.Token), Run(1, UseTemporaryQueuesAsync, _stopPublishing.Token));
+        _consuming = Run(Consumers, ConsumeAsync, _stopConsuming.Token);
+    }
+
+    /// <summary>Waits until each kind of client has made progress.</summary>
+    public async Task UntilProgressAsync(ServeCluster cluster)
+    {
+        (int confirmed, int delivered, int queues) = (Ledger.Confirmed, Ledger.Delivered, TemporaryQueues);
+        await Eventually.TrueAsync(
+            () => Ledger.Confirmed > confirmed && Ledger.Delivered > delivered && TemporaryQueues > queues,
+            () => $"the AMQP clients do not recover: {Ledger}; {connections}\n{cluster.Outputs()}");
+        Ledger.Violations.ShouldBeEmpty();
+    }
+
+    /// <summary>
+    /// Stops the clients. The queue must become empty, and no temporary queue may remain.
+    /// </summary>
+    public async Task VerifyAsync(Node node)
+    {
+        await _stopPublishing.CancelAsync();
+        await _publishing.WaitAsync(Eventually.Patience);
+        JsonObject? said = null;
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                said = await node.QueuesAsync();
+                return said?["queues"] is JsonArray queues && IsNothingLeft(queues);
+            },
+            () => $"messages or temporary queues are left: {said}");
+        await _stopConsuming.CancelAsync();
+        await _consuming.WaitAsync(Eventually.Patience);
+        Ledger.Violations.ShouldBeEmpty();
+        Ledger.Lost().ShouldBeEmpty("confirmed but lost");
+    }
+
+    public void Dispose()
+    {
+        _stopPublishing.Cancel();
+        _stopConsuming.Cancel();
+        _stopPublishing.Dispose();
+        _stopConsuming.Dispose();
+    }
+
+    private static bool IsNothingLeft(JsonArray queues) =>
+        queues.ToDictionary(queue => (string)queue!["queue"]!) is var named
+        && named.Keys.All(name => name is Queue or TestBed.Topic or Bulk.Topic)
+        && States.All(state => (long)named[Queue]![state]! == 0);
+
+    private static bool Stays(long since, CancellationToken stop) =>
+        !stop.IsCancellationRequested && Stopwatch.GetElapsedTime(since) < TimeAtOneNode;
+
+    private Task Run(int clients, Func<IConnection, CancellationToken, Task> work, CancellationToken stop) =>
+        Task.WhenAll(Enumerable.Range(0, clients).Select(client => Task.Run(
+            () => connections.RunAsync(client, connection => work(connection, stop), stop), CancellationToken.None)));
+
+    private async Task PublishAsync(IConnection connection, CancellationToken stop)
+    {
+        await using IChannel channel = await connection.CreateChannelAsync(WithConfirms, stop);
+        for (long since = Stopwatch.GetTimestamp(); Stays(since, stop);)
+        {
+            await _batches.WaitForTurnAsync();
+            using var patience = new CancellationTokenSource(AmqpConnections.Patience);
+            await Task.WhenAll(Enumerable.Range(0, MessagesPerBatch).Select(async _ =>
+            {
+                int number = Ledger.Begin();
+                await channel.BasicPublishAsync("", Queue, mandatory: true, AmqpLedger.BodyOf(number), patience.Token);
+                Ledger.Confirm(number);
+            }));
+        }
+    }
+
+    private async Task ConsumeAsync(IConnection connection, CancellationToken stop)
+    {
+        await using IChannel channel = await connection.CreateChannelAsync(cancellationToken: stop);
+        await channel.BasicQosAsync(0, Prefetch, global: false, stop);
+        var consumer = new AsyncEventingBasicConsumer(channel);
+        consumer.ReceivedAsync += async (_, delivery) =>
+        {
+            Ledger.Deliver(delivery.Body.Span, delivery.Redelivered);
+            await channel.BasicAckAsync(delivery.DeliveryTag, multiple: false, CancellationToken.None);
+        };
+        await channel.BasicConsumeAsync(Queue, autoAck: false, consumer, stop);
+        for (long since = Stopwatch.GetTimestamp(); Stays(since, stop);)
+        {
+            await Eventually.PauseAsync();
+            if (channel.CloseReason is { } reason)
+            {
+                throw new RabbitMQ.Client.Exceptions.OperationInterruptedException(reason);
+            }
+        }
+    }
+
+    /// <summary>The queues are exclusive, so the cluster must delete them.</summary>
+    private async Task UseTemporaryQueuesAsync(IConnection connection, CancellationToken stop)
+    {
+        for (int i = 0; i < ChannelsPerConnection; i++)
+        {
+            await _temporaryQueueRate.WaitForTurnAsync();
+            using var patience = new CancellationTokenSource(AmqpConnections.Patience);
+            await using IChannel channel = await connection.CreateChannelAsync(WithConfirms, stop);
+            string queue = await channel.QueueDeclareAsync(cancellationToken: stop);
+            byte[] body = AmqpLedger.BodyOf(TemporaryQueues);
+            await channel.QueueBindAsync(queue, "amq.direct", queue, cancellationToken: stop);
+            await channel.BasicPublishAsync("amq.direct", queue, mandatory: true, body, patience.Token);
+            BasicGetResult? message = await channel.BasicGetAsync(queue, autoAck: false, stop);
+            if (message is null || !message.Body.Span.SequenceEqual(body))
+            {
+                Ledger.Violations.Enqueue($"the temporary queue {queue} did not return its confirmed message");
+            }
+
+            TemporaryQueues++;
+        }
+    }
+}

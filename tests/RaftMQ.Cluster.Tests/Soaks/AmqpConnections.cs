@@ -1,0 +1,79 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
+using RaftMQ.Cluster.Tests.Chaos;
+
+namespace RaftMQ.Cluster.Tests.Soaks;
+
+/// <summary>Connects RabbitMQ's client over TLS to one node after the other.</summary>
+internal sealed class AmqpConnections(TestBed testBed, Certificates certificates) : IDisposable
+{
+    /// <summary>How long a client waits before it uses another node.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
+
+    private static readonly TimeSpan AfterFailure = TimeSpan.FromMilliseconds(100);
+
+    private readonly AmqpForwarder[] _forwarders =
+        [.. testBed.Cluster.Nodes.Select(node => new AmqpForwarder(testBed.Network.Machine(node.Id)))];
+    private readonly ConcurrentDictionary<string, int> _failures = [];
+    private int _opened;
+
+    public IPEndPoint AddressOf(int id) => _forwarders[id - 1].Address;
+
+    /// <summary>
+    /// Runs a client until cancelled. When its work ends or fails, it connects to the next node.
+    /// </summary>
+    public async Task RunAsync(int client, Func<IConnection, Task> work, CancellationToken stop)
+    {
+        for (int turn = client; !stop.IsCancellationRequested; turn++)
+        {
+            try
+            {
+                await using IConnection connection = await OpenAsync(1 + (turn % _forwarders.Length));
+                Interlocked.Increment(ref _opened);
+                await work(connection);
+            }
+            catch (Exception failure) when (failure is not ShouldAssertException)
+            {
+                // The client reports a lost connection with many types of exceptions.
+                string reason =
+                    failure is OperationInterruptedException { ShutdownReason: { Initiator: ShutdownInitiator.Peer } why }
+                    ? $"closed with {why.ReplyCode}" : failure.GetType().Name;
+                _failures.AddOrUpdate(reason, 1, (_, count) => count + 1);
+                await TestBed.WaitAsync(AfterFailure);
+            }
+        }
+    }
+
+    public async Task<IConnection> OpenAsync(int id)
+    {
+        var factory = new ConnectionFactory
+        {
+            HostName = AddressOf(id).Address.ToString(),
+            Port = AddressOf(id).Port,
+            UserName = "admin",
+            Password = certificates.AdminPassword,
+            AutomaticRecoveryEnabled = false,
+            ContinuationTimeout = Patience,
+            Ssl = new SslOption("localhost", enabled: true)
+            {
+                CertificateValidationCallback = (_, shown, chain, errors) =>
+                {
+                    chain!.ChainPolicy = certificates.ClientOptions().CertificateChainPolicy!;
+                    return !errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+                        && chain.Build((X509Certificate2)shown!);
+                },
+            },
+        };
+        using var patience = new CancellationTokenSource(Patience);
+        return await factory.CreateConnectionAsync(patience.Token);
+    }
+
+    public override string ToString() =>
+        $"{_opened} connections; failures: {string.Join(", ", _failures.Select(failure => $"{failure.Value} {failure.Key}"))}";
+
+    public void Dispose() => Array.ForEach(_forwarders, forwarder => forwarder.Dispose());
+}

@@ -1,0 +1,60 @@
+using System.Net;
+using System.Net.Sockets;
+using RaftMQ.Cluster.Tests.Chaos;
+
+namespace RaftMQ.Cluster.Tests.Soaks;
+
+/// <summary>
+/// Forwards a loopback port to the AMQP port of a node. RabbitMQ's client creates its own sockets,
+/// so it cannot enter the network of the node. TLS passes through unchanged.
+/// </summary>
+internal sealed class AmqpForwarder : IDisposable
+{
+    private readonly Socket _listener = NewSocket();
+    private readonly Link _link = new(0);
+    private readonly Machine _machine;
+
+    public AmqpForwarder(Machine machine)
+    {
+        _machine = machine;
+        _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _listener.Listen();
+        Address = (IPEndPoint)_listener.LocalEndPoint!;
+        _ = AcceptAsync();
+    }
+
+    public IPEndPoint Address { get; }
+
+    public void Dispose() => _listener.Dispose();
+
+    private static Socket NewSocket() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
+    private async Task AcceptAsync()
+    {
+        try
+        {
+            while (true)
+            {
+                _ = PassAsync(await _listener.AcceptAsync());
+            }
+        }
+        catch (Exception ended) when (ended is ObjectDisposedException or SocketException)
+        {
+            // The test has ended.
+        }
+    }
+
+    private async Task PassAsync(Socket client)
+    {
+        using Socket node = _machine.Network!.Run(NewSocket);
+        try
+        {
+            await node.ConnectAsync(_machine.Client.Address, Network.AmqpsPort);
+            await new ProxiedConnection(client, node, _link, _link).RunAsync(CancellationToken.None);
+        }
+        catch (SocketException)
+        {
+            client.Close(0);
+        }
+    }
+}
