@@ -20,21 +20,19 @@ public static class HttpApi
     public static void Use(IApplicationBuilder app, HttpService service, ILogger logger)
     {
         app.Use(new RequestFrame(service.Connections, logger).HandleAsync);
-        app.UseWhen(
-            context => context.Request.Path.StartsWithSegments(ManagementApi.Prefix),
-            management => management.Use(ManagementFrame.HandleAsync));
+        app.UseWhen(ManagementApi.Handles, management => management.Use(ManagementFrame.HandleAsync));
         app.Use(ConsolePages.HandleAsync);
         app.Use(OtherSites.HandleAsync);
         app.UseRouting();
-        var access = new AccessCheck(service);
-        app.Use(access.LogInAsync);
+        var requirements = new RouteRequirements();
+        app.Use(new LoginCheck(service, requirements).HandleAsync);
         app.Use(new VirtualHostLookup(service.Queues).HandleAsync);
-        app.Use(access.PermitAsync);
+        app.Use(new PermissionCheck(service, requirements).HandleAsync);
         app.UseEndpoints(routes =>
         {
             Map(routes, service);
             ManagementApi.Map(routes, service);
-            AccessCheck.RequireRows(routes);
+            RouteRequirements.RequireRows(routes);
         });
         app.Run(RequestFrame.AnswerNotFound);
     }

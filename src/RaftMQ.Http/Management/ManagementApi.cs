@@ -11,6 +11,9 @@ internal static class ManagementApi
     /// <summary>All paths begin with it.</summary>
     public const string Prefix = "/api";
 
+    /// <summary>Whether a request belongs to this API.</summary>
+    public static bool Handles(HttpContext context) => context.Request.Path.StartsWithSegments(Prefix);
+
     /// <summary>Maps all requests.</summary>
     public static void Map(IEndpointRouteBuilder routes, HttpService service)
     {

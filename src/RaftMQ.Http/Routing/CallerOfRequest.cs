@@ -5,7 +5,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Routing;
 
-/// <summary>The client of a request, after <see cref="AccessCheck"/> has logged it in.</summary>
+/// <summary>The client of a request, after <see cref="LoginCheck"/> has logged it in.</summary>
 internal static class CallerOfRequest
 {
     public static Caller Caller(this HttpContext context) => context.Features.GetRequiredFeature<Caller>();

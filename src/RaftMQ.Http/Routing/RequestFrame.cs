@@ -68,7 +68,7 @@ internal sealed partial class RequestFrame(ClientConnections connections, ILogge
             RefuseLate(context, new Problem(Reason.Internal));
         }
 
-        AccessCheck.CloseIfStranger(context);
+        LoginCheck.CloseIfStranger(context);
         await UnreadBody.DropAsync(context);
     }
 

@@ -65,7 +65,8 @@ public sealed partial class RoutesAndCredentials
         using WebApplication app = builder.Build();
         app.MapRead("/v1/new", _ => Task.CompletedTask);
 
-        Should.Throw<InvalidOperationException>(() => AccessCheck.RequireRows(app)).Message.ShouldContain("GET /v1/new");
+        Should.Throw<InvalidOperationException>(() => RouteRequirements.RequireRows(app))
+            .Message.ShouldContain("GET /v1/new");
     }
 
     [Theory]
