@@ -1,25 +1,40 @@
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Batches;
+
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
 /// Takes that wait until their queue has a message. They need no log entry while they wait, and do
 /// not depend on a leader.
 /// </summary>
-internal sealed class LongPolls
+/// <param name="context">What all parts of the replica share.</param>
+/// <param name="deadlines">The deadlines of all requests.</param>
+/// <param name="batches">Brings requests into the log.</param>
+internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, BatchClient batches)
 {
+    /// <summary>
+    /// Log time may run twice as fast as the clock, and two intervals may pass between two reports.
+    /// So the time after which a queue expires must have more than four intervals.
+    /// </summary>
+    private const int ReportsBeforeExpiry = 5;
+
     private readonly Dictionary<uint, LinkedList<PendingOperation>> _byQueue = [];
     private readonly Dictionary<uint, long> _nextReportMs = [];
-
-    /// <summary>The numbers of all queues that takes wait for, in order.</summary>
-    public IReadOnlyList<uint> Queues => [.. _byQueue.Keys.Order()];
 
     /// <summary>Whether any take waits.</summary>
     public bool Any => _byQueue.Count > 0;
 
     /// <summary>Adds a take after those that wait for the same queue.</summary>
-    /// <param name="queue">The number of the queue.</param>
-    /// <param name="take">The take.</param>
-    public void Add(uint queue, PendingOperation take)
+    /// <param name="take">A take whose reply says that its queue is empty.</param>
+    /// <returns>False if it must not wait: its time is over, or the node stops.</returns>
+    public bool TryAdd(PendingOperation take)
     {
+        if (take.PollUntilMs <= context.NowMs || context.IsStopping)
+        {
+            return false;
+        }
+
+        uint queue = take.Applied.Reply.Number;
         if (!_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? takes))
         {
             takes = new LinkedList<PendingOperation>();
@@ -29,6 +44,8 @@ internal sealed class LongPolls
         take.Stage = OperationStage.Polling;
         take.PolledQueue = queue;
         take.PollPlace = takes.AddLast(take);
+        SetDeadline(take);
+        return true;
     }
 
     /// <summary>Removes a take, if it waits here.</summary>
@@ -48,32 +65,55 @@ internal sealed class LongPolls
         }
     }
 
+    /// <summary>A queue has messages. Sends the take that has waited longest to the log.</summary>
+    public void Wake(uint queue)
+    {
+        if (_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? takes))
+        {
+            PendingOperation first = takes.First!.Value;
+            Remove(first);
+            first.BeginWait(context, deadlines);
+            batches.Add(first);
+        }
+    }
+
     /// <summary>
-    /// Whether a take must report that its queue is in use. One take reports for all, once in each
-    /// interval.
+    /// Messages may have come while this node did not see the entries, or while its takes were lost
+    /// with a run.
     /// </summary>
-    public bool TryReportUse(uint queue, long nowMs, long intervalMs)
+    public void WakeOneOfEachQueue()
     {
-        if (nowMs < _nextReportMs.GetValueOrDefault(queue))
+        uint[] queues = [.. _byQueue.Keys.Order()];
+        foreach (uint queue in queues.Where(context.Machine.CanTakeFrom))
         {
-            return false;
+            Wake(queue);
         }
-
-        _nextReportMs[queue] = nowMs + intervalMs;
-        return true;
     }
 
-    /// <summary>Removes the take that has waited longest for a queue.</summary>
-    /// <returns>Null if none waits.</returns>
-    public PendingOperation? TakeFirst(uint queue)
+    /// <summary>
+    /// A take has reached a deadline and continues to wait. It reports that its queue is in use.
+    /// One take reports for all, once in each interval.
+    /// </summary>
+    public void KeepQueueInUse(PendingOperation take)
     {
-        if (!_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? takes))
+        uint queue = take.PolledQueue;
+        if (ReportIntervalMs(queue) is { } intervalMs && context.NowMs >= _nextReportMs.GetValueOrDefault(queue))
         {
-            return null;
+            _nextReportMs[queue] = context.NowMs + intervalMs;
+            var use = new ChangeQueue(context.Machine.NameOf(queue)!.Value, new SettingChanges());
+            batches.Add(new PendingOperation(QueueRequest.Of(use)) { IsOfNode = true });
         }
 
-        PendingOperation first = takes.First!.Value;
-        Remove(first);
-        return first;
+        SetDeadline(take);
     }
+
+    /// <summary>
+    /// A queue that expires learns only from the log that it is in use. So a take that waits for
+    /// such a queue has earlier deadlines, at which it reports the use.
+    /// </summary>
+    private void SetDeadline(PendingOperation take) =>
+        deadlines.Set(take, Math.Min(take.PollUntilMs, (context.NowMs + ReportIntervalMs(take.PolledQueue)) ?? long.MaxValue));
+
+    private long? ReportIntervalMs(uint queue) =>
+        context.Machine.SettingsOf(queue) is { ExpiresUnusedMs: > 0 and var ms } ? Math.Max(1, ms / ReportsBeforeExpiry) : null;
 }

@@ -24,13 +24,7 @@ internal sealed class OperationTracker(
     ReplicaContext context, Deadlines deadlines, ReadTracker reads, BatchClient batches, ContentLoader contents,
     DiskCapacity capacity)
 {
-    /// <summary>
-    /// Log time may run twice as fast as the clock, and two intervals may pass between two reports.
-    /// So the time after which a queue expires must have more than four intervals.
-    /// </summary>
-    private const int ReportsBeforeExpiry = 5;
-
-    private readonly LongPolls _polls = new();
+    private readonly LongPolls _polls = new(context, deadlines, batches);
     private readonly Subscriptions _subscriptions = new(context);
 
     /// <summary>Whether the log may still decide a request. An orderly stop waits for it.</summary>
@@ -43,7 +37,7 @@ internal sealed class OperationTracker(
     public void Start(PendingOperation operation)
     {
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
-        BeginWait(operation);
+        operation.BeginWait(context, deadlines);
         if (RefusalOf(operation) is var (outcome, limit))
         {
             Refuse(operation, outcome, limit);
@@ -113,13 +107,13 @@ internal sealed class OperationTracker(
 
         foreach (uint queue in results.ReadyQueues)
         {
-            WakePoll(queue);
+            _polls.Wake(queue);
         }
 
         if (run != 0 && batches.Run != run)
         {
             _subscriptions.OnLost();
-            WakeOnePollOfEachQueue();
+            _polls.WakeOneOfEachQueue();
         }
     }
 
@@ -137,7 +131,7 @@ internal sealed class OperationTracker(
         }
         else if (!LooksEmpty(queue.Name))
         {
-            BeginWait(take);
+            take.BeginWait(context, deadlines);
             batches.Add(take);
         }
         else
@@ -174,7 +168,7 @@ internal sealed class OperationTracker(
             }
         }
 
-        WakeOnePollOfEachQueue();
+        _polls.WakeOneOfEachQueue();
     }
 
     /// <summary>The deadline of a request has passed.</summary>
@@ -183,8 +177,7 @@ internal sealed class OperationTracker(
         switch (operation.Stage)
         {
             case OperationStage.Polling when operation.PollUntilMs > context.NowMs:
-                ReportUse(operation.PolledQueue);
-                SetPollDeadline(operation);
+                _polls.KeepQueueInUse(operation);
                 break;
             case OperationStage.Polling:
                 // It is linearizable at the index at which its queue was empty.
@@ -213,14 +206,6 @@ internal sealed class OperationTracker(
 
     private static bool MayHappen(PendingOperation operation) =>
         operation.MayBeInSnapshot || operation.Stage is OperationStage.Sent or OperationStage.Loading;
-
-    private void BeginWait(PendingOperation operation)
-    {
-        operation.LeaderDeadlineMs = context.NowMs + context.Options.LeaderWaitMilliseconds;
-        operation.DeadlineMs = context.NowMs + Math.Max(
-            context.Options.RequestTimeoutMilliseconds, context.Options.LeaderWaitMilliseconds);
-        deadlines.Set(operation, operation.LeaderDeadlineMs);
-    }
 
     private (RequestOutcome Outcome, LimitReached Limit)? RefusalOf(PendingOperation operation)
     {
@@ -315,55 +300,9 @@ internal sealed class OperationTracker(
     /// <summary>The queue of a take is empty at the index in its reply.</summary>
     private void PollOrEnd(PendingOperation take)
     {
-        if (take.PollUntilMs > context.NowMs && !context.IsStopping)
-        {
-            _polls.Add(take.Applied.Reply.Number, take);
-            SetPollDeadline(take);
-        }
-        else
+        if (!_polls.TryAdd(take))
         {
             EndWith(take, []);
-        }
-    }
-
-    /// <summary>
-    /// A queue that expires learns only from the log that it is in use. So a take that waits for
-    /// such a queue has earlier deadlines, at which it reports the use.
-    /// </summary>
-    private void SetPollDeadline(PendingOperation take) =>
-        deadlines.Set(take, Math.Min(take.PollUntilMs, (context.NowMs + ReportIntervalMs(take.PolledQueue)) ?? long.MaxValue));
-
-    private long? ReportIntervalMs(uint queue) =>
-        context.Machine.SettingsOf(queue) is { ExpiresUnusedMs: > 0 and var ms } ? Math.Max(1, ms / ReportsBeforeExpiry) : null;
-
-    private void ReportUse(uint number)
-    {
-        if (ReportIntervalMs(number) is { } intervalMs && _polls.TryReportUse(number, context.NowMs, intervalMs))
-        {
-            var use = new ChangeQueue(context.Machine.NameOf(number)!.Value, new SettingChanges());
-            batches.Add(new PendingOperation(QueueRequest.Of(use)) { IsOfNode = true });
-        }
-    }
-
-    /// <summary>
-    /// Messages may have come while this node did not see the entries, or while its takes were lost
-    /// with a run.
-    /// </summary>
-    private void WakeOnePollOfEachQueue()
-    {
-        foreach (uint queue in _polls.Queues.Where(context.Machine.CanTakeFrom))
-        {
-            WakePoll(queue);
-        }
-    }
-
-    /// <summary>A queue has messages for takes.</summary>
-    private void WakePoll(uint queue)
-    {
-        if (_polls.TakeFirst(queue) is { } take)
-        {
-            BeginWait(take);
-            batches.Add(take);
         }
     }
 
@@ -403,7 +342,7 @@ internal sealed class OperationTracker(
         if (leavesMessage)
         {
             // It was woken for a message that the next one may have.
-            WakePoll(operation.PolledQueue);
+            _polls.Wake(operation.PolledQueue);
         }
     }
 

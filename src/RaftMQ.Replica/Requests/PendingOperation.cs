@@ -105,6 +105,14 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new OperationResult(outcome, leader) { Limit = limit });
 
+    /// <summary>Starts the waits for a leader and for the result.</summary>
+    internal void BeginWait(ReplicaContext context, Deadlines deadlines)
+    {
+        LeaderDeadlineMs = context.NowMs + context.Options.LeaderWaitMilliseconds;
+        DeadlineMs = context.NowMs + Math.Max(context.Options.RequestTimeoutMilliseconds, context.Options.LeaderWaitMilliseconds);
+        deadlines.Set(this, LeaderDeadlineMs);
+    }
+
     internal void End(in OperationResult result)
     {
         Invariant.Require(Stage != OperationStage.Done, "a request ends once");
