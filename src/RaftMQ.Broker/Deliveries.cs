@@ -69,8 +69,7 @@ public sealed class Deliveries(IQueueService queues)
             return;
         }
 
-        Receipt[] receipts = [.. taken.Messages.Select(message => message.Receipt)];
-        QueueRequest request = QueueRequest.Of(new Settle(taken.Messages[0].Delivery.Queue, outcome, ReceiptList.Of(receipts)));
+        QueueRequest request = QueueRequest.Of(taken.ToSettle(outcome));
         long until = Environment.TickCount64 + UnsettledMs;
         while (true)
         {

@@ -84,11 +84,7 @@ internal sealed class MessageRoutes(ClusterState cluster)
 
         if (taken.Messages.Count > 0)
         {
-            Receipt[] receipts = [.. taken.Messages.Select(message => message.Receipt)];
-            var settle = new Settle(taken.Messages[0].Delivery.Queue, outcome, ReceiptList.Of(receipts))
-            {
-                DelayMs = outcome == SettleOutcome.Fail ? 0 : null,
-            };
+            Settle settle = taken.ToSettle(outcome) with { DelayMs = outcome == SettleOutcome.Fail ? 0 : null };
             await cluster.DoAsync(context, settle, name.ToString());
         }
 

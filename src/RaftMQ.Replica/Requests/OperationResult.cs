@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Replica.Requests;
@@ -38,4 +39,11 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// has the most bytes of a request as its limit.
     /// </summary>
     public bool IsLargerThanEntry { get; init; }
+
+    /// <summary>Builds the settle for all messages of a take that got at least one.</summary>
+    public Settle ToSettle(SettleOutcome outcome)
+    {
+        Receipt[] receipts = [.. Messages.Select(message => message.Receipt)];
+        return new Settle(Messages[0].Delivery.Queue, outcome, ReceiptList.Of(receipts));
+    }
 }
