@@ -3,6 +3,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Http.Peers;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Events;
 
 namespace RaftMQ.Http.Overviews;
 
@@ -18,10 +19,6 @@ internal static class ClusterAlerts
 
     private const string FreeSpace =
         "consume or purge messages, or give the node more disk or memory (docs/guides/full-disks.md)";
-
-    private const string SpaceForSnapshot =
-        "the snapshot needs space beside the data of this node: free space, consume most messages, or stop the node and empty "
-        + "its data folder (docs/guides/full-disks.md)";
 
     /// <summary>Why this node refuses requests. Every user may know that.</summary>
     public static IEnumerable<Alert> OfService(ClusterReport own, NodeStatus status, bool isHanging)
@@ -110,7 +107,7 @@ internal static class ClusterAlerts
                 $"see that it runs, and that peers reach it at {member.Peer}; if it is lost: raftmq cluster replace");
         }
 
-        string remedy = member.SnapshotBytes is null ? FreeSpace : SpaceForSnapshot;
+        string remedy = member.SnapshotBytes is null ? FreeSpace : SnapshotNotStored.NoSpaceAdvice;
         return (facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false
             ? ("member-full", "its disk or its memory budget is full", remedy)
             : facts is { IsCurrent: false } && all.Report.Leader is not null

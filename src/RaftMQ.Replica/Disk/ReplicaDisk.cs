@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Events;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Scrubbing;
@@ -359,8 +360,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     private static SnapshotPieceFailedInput NoSpaceFor(SnapshotPiece piece, string reason) =>
-        new(piece, $"{reason}; the snapshot needs space beside the current data of this node: free space, consume most messages, "
-            + "or stop this node and empty its data folder (docs/guides/full-disks.md)");
+        new(piece, $"{reason}; {SnapshotNotStored.NoSpaceAdvice}");
 
     private ReadOnlyMemory<byte>[] Read(IReadOnlyList<Message> messages)
     {

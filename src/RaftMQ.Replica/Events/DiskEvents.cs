@@ -24,4 +24,10 @@ public sealed record SnapshotInstalled(LogPosition Last, long Messages, int Queu
 /// <param name="Last">The index of the last log entry in the snapshot.</param>
 /// <param name="From">The leader.</param>
 /// <param name="Reason">The error.</param>
-public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason) : ReplicaEvent;
+public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason) : ReplicaEvent
+{
+    /// <summary>What an operator can do if the disk has no space for the snapshot.</summary>
+    public const string NoSpaceAdvice =
+        "the snapshot needs space beside the current data of this node: free space, consume most messages, "
+        + "or stop this node and empty its data folder (docs/guides/full-disks.md)";
+}
