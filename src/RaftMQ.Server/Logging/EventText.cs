@@ -64,7 +64,7 @@ internal static class EventText
             $"leaving cluster {e.Own}: a majority of the members does not belong to it; {Describe(e.Lost)}"),
         OlderCopyDetected e => Warn(OlderCopyText.Describe(e.Evidence)),
         SetAsideFilesDeleted e => Info(
-            $"this node has all data again: deleted the {e.Files} files that were set aside after damage"),
+            $"this node has all data again: deleted {Count(e.Files, "file", "files")} set aside after damage"),
         LimitsDiffer => Info(
             "the limits in the configuration file differ from those of the cluster, which are in force; "
             + "raftmq cluster limits shows and changes them"),
@@ -93,7 +93,7 @@ internal static class EventText
         DiskReserveUsed e => Warn(
             $"{Disk(e.BudgetBytes)} is full and the reserve is used up: this node stores nothing more; free some space"),
         SnapshotInstalled e => Info(
-            $"installed a snapshot up to entry {e.Last}: {e.Messages} messages in {e.Queues} queues"),
+            $"installed a snapshot up to entry {e.Last}: {Contents(e.Messages, e.Queues)}"),
         SnapshotNotStored e => Warn(
             $"the snapshot of node {e.From} up to entry {e.Last} could not be stored: {e.Reason}; the transfer starts again"),
 
@@ -136,7 +136,8 @@ internal static class EventText
     private static (LogLevel Level, string Text) Warn(string text) => (LogLevel.Warning, text);
 
     private static string Describe(LostData? lost) => lost is { } data
-        ? $"the data of this node is lost: {data.Messages} messages in {data.Queues} queues, {data.Entries} log entries"
+        ? $"the data of this node is lost: {Contents(data.Messages, data.Queues)}, "
+            + Count((long)data.Entries, "log entry", "log entries")
         : "no confirmed message is lost";
 
     private static string Describe(Member member) => member.Suffrage == Suffrage.Voter
@@ -147,6 +148,11 @@ internal static class EventText
         string.Join(", ", members.Select(member => $"node {member.Node} ({member.PeerAddress})"));
 
     private static string Nodes(EventList<NodeId> nodes) => $"{(nodes.Count == 1 ? "node" : "nodes")} {nodes}";
+
+    private static string Contents(long messages, int queues) =>
+        $"{Count(messages, "message", "messages")} in {Count(queues, "queue", "queues")}";
+
+    private static string Count(long count, string one, string several) => $"{count} {(count == 1 ? one : several)}";
 
     private static string Configured(Member member) =>
         $"node {member.Node} is configured with peer {member.PeerAddress}, client {member.ClientAddress}";

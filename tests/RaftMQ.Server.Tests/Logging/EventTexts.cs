@@ -48,6 +48,17 @@ public sealed partial class EventTexts
         }
     }
 
+    [Theory]
+    [InlineData(1, "1 message in 1 queue", "1 log entry", "1 file")]
+    [InlineData(2, "2 messages in 2 queues", "2 log entries", "2 files")]
+    public void A_noun_is_singular_only_after_the_number_one(int count, string contents, string entries, string files)
+    {
+        EventText.Of(new SnapshotInstalled(default, count, count)).Text.ShouldEndWith(contents);
+        EventText.Of(new ClusterAbandoned(default, default, new LostData(count, count, (ulong)count))).Text
+            .ShouldEndWith($"{contents}, {entries}");
+        EventText.Of(new SetAsideFilesDeleted(count)).Text.ShouldContain($"deleted {files} ");
+    }
+
     [Fact]
     public void Advice_on_an_older_copy_also_fits_a_mount_point() =>
         OlderCopyText.Describe(_olderCopy).ShouldContain("move all files out of its data folder, and start it again");
