@@ -55,6 +55,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     /// <summary>
     /// Waits while the open guesses would reach a limit if they all failed. A known password is
     /// accepted at once, so a client could otherwise try many before the first one has counted.
+    /// Threads that pass here at the same moment can each try one known password more.
     /// </summary>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public async ValueTask WaitForOpenGuessesAsync(IPAddress address, string user, CancellationToken cancellation)

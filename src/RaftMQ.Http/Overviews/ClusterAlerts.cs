@@ -107,7 +107,7 @@ internal static class ClusterAlerts
                 $"see that it runs, and that peers reach it at {member.Peer}; if it is lost: raftmq cluster replace");
         }
 
-        string remedy = member.SnapshotBytes is null ? FreeSpace : SnapshotNotStored.NoSpaceAdvice;
+        string remedy = member.SnapshotBytes is null ? FreeSpace : SnapshotNotStored.NoSpaceAdvice($"node {member.Node}");
         return (facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false
             ? ("member-full", "its disk or its memory budget is full", remedy)
             : facts is { IsCurrent: false } && all.Report.Leader is not null

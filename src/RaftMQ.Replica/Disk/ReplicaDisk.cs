@@ -360,7 +360,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     private static SnapshotPieceFailedInput NoSpaceFor(SnapshotPiece piece, string reason) =>
-        new(piece, $"{reason}; {SnapshotNotStored.NoSpaceAdvice}");
+        new(piece, $"{reason}; {SnapshotNotStored.NoSpaceAdvice("this node")}");
 
     private ReadOnlyMemory<byte>[] Read(IReadOnlyList<Message> messages)
     {

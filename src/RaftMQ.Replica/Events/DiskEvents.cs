@@ -27,7 +27,8 @@ public sealed record SnapshotInstalled(LogPosition Last, long Messages, int Queu
 public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason) : ReplicaEvent
 {
     /// <summary>What an operator can do if the disk has no space for the snapshot.</summary>
-    public const string NoSpaceAdvice =
-        "the snapshot needs space beside the current data of this node: free space, consume most messages, "
-        + "or stop this node and empty its data folder (docs/guides/full-disks.md)";
+    /// <param name="node">The words for the node with that disk.</param>
+    public static string NoSpaceAdvice(string node) =>
+        $"the snapshot needs space beside the current data of {node}: free space, consume most messages, "
+        + $"or stop {node} and empty its data folder (docs/guides/full-disks.md)";
 }

@@ -196,14 +196,10 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             // the next snapshot. Half of this lies between two snapshots in any case.
             DropOlderSnapshot();
         }
-        else if (isTruncating && capacity.IsFull)
+        else if (MayFreeFollower || (isTruncating && capacity.IsFull))
         {
-            // The truncation itself may wait for space.
-            DropOlderSnapshot();
-        }
-        else if (MayFreeFollower)
-        {
-            // The follower gets a snapshot only when the log that it lacks is gone.
+            // The follower gets a snapshot only when the log that it lacks is gone. And a
+            // truncation may itself wait for space.
             DropOlderSnapshot();
         }
     }

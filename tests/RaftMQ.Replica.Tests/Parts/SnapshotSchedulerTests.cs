@@ -128,6 +128,22 @@ public sealed class SnapshotSchedulerTests
         Saves().Count.ShouldBe(2);
     }
 
+    [Fact]
+    public void A_full_disk_drops_the_older_snapshot_while_a_truncation_prevents_a_new_one()
+    {
+        Save();
+        _snapshots.OnSaved(new SnapshotSavedInput(1_000));
+        PublishAndPop();
+        _snapshots.Update(isWanted: true, isTruncating: true);
+        _node.Work.OfType<OlderSnapshotDropped>().ShouldBeEmpty();
+
+        _capacity.OnDiskSpace(new DiskSpaceInput(WalSpace.Exhausted, 0));
+        _snapshots.Update(isWanted: true, isTruncating: true);
+
+        Saves().ShouldHaveSingleItem();
+        _node.Work.OfType<OlderSnapshotDropped>().ShouldHaveSingleItem();
+    }
+
     private void Save() => _snapshots.Update(isWanted: true);
 
     private void PublishAndPop()

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Tests.Http;
@@ -46,6 +47,17 @@ public sealed class LoginLimits
         blocked.Header("Retry-After").ShouldBe("15");
         node.Clock.Passed = TimeSpan.FromSeconds(60);
         (await node.As("admin").Get("/v1/whoami")).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public void A_guess_does_not_begin_while_the_open_ones_would_reach_the_limit()
+    {
+        var failures = new FailedLogins(new AccessOptions { MaxFailedLogins = 2 }, TimeProvider.System);
+        bool Begin() => failures.TryBeginGuess(IPAddress.Loopback, "admin");
+
+        (Begin(), Begin(), Begin()).ShouldBe((true, true, false));
+        failures.EndGuess(IPAddress.Loopback, "admin");
+        Begin().ShouldBeTrue();
     }
 
     [Fact]
