@@ -36,7 +36,7 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
                 Interlocked.Increment(ref _opened);
                 await work(connection);
             }
-            catch (Exception failure) when (failure is not ShouldAssertException)
+            catch (Exception failure) when (!IsDefect(failure))
             {
                 // The client reports a lost connection with many types of exceptions.
                 string reason =
@@ -76,4 +76,9 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
         $"{_opened} connections; failures: {string.Join(", ", _failures.Select(failure => $"{failure.Value} {failure.Key}"))}";
 
     public void Dispose() => Array.ForEach(_forwarders, forwarder => forwarder.Dispose());
+
+    /// <summary>Whether no fault explains a failure. It ends its client, and the test.</summary>
+    private static bool IsDefect(Exception failure) => failure is ShouldAssertException or PublishException { IsReturn: true }
+        or OperationInterruptedException
+        { ShutdownReason: { Initiator: ShutdownInitiator.Peer, ReplyCode: Constants.InternalError } };
 }

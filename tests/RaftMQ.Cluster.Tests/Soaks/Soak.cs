@@ -4,7 +4,7 @@ using RaftMQ.Cluster.Tests.Chaos;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// A week in an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS
+/// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS
 /// and with clients of HTTP and AMQP. No time limit is checked, except the usual patience.
 /// </summary>
 [Collection("cluster")]
