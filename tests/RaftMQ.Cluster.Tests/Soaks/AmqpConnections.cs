@@ -78,7 +78,11 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
     public void Dispose() => Array.ForEach(_forwarders, forwarder => forwarder.Dispose());
 
     /// <summary>Whether no fault explains a failure. It ends its client, and the test.</summary>
-    private static bool IsDefect(Exception failure) => failure is ShouldAssertException or PublishException { IsReturn: true }
-        or OperationInterruptedException
-        { ShutdownReason: { Initiator: ShutdownInitiator.Peer, ReplyCode: Constants.InternalError } };
+    private static bool IsDefect(Exception failure) => failure switch
+    {
+        ShouldAssertException or PublishException { IsReturn: true } => true,
+        OperationInterruptedException { ShutdownReason: { } why } =>
+            why is { Initiator: ShutdownInitiator.Peer, ReplyCode: Constants.InternalError },
+        _ => false,
+    };
 }
