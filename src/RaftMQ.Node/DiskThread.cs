@@ -13,11 +13,9 @@ namespace RaftMQ.Node;
 internal sealed class DiskThread(
     string name, IDiskWorker worker, bool isUrgent, Inbox<ReplicaInput> replica, Func<long> gauge, Action<Exception> onFailure)
 {
-    /// <summary>The length of a moment, see <see cref="IDiskWorker.WorkInBackground"/>.</summary>
-    public const int MomentMs = 50;
-
     private readonly Inbox<DiskWork> _inbox = new(isUrgent);
     private readonly List<DiskAnswer> _answers = [];
+    private readonly MomentTimer _moments = new(Environment.TickCount64);
     private DiskThread? _other;
     private Thread? _thread;
     private volatile bool _isStopping;
@@ -35,7 +33,7 @@ internal sealed class DiskThread(
         _thread.Start();
     }
 
-    public void Post(DiskWork work) => _inbox.Post(work, wakes: work.IsUrgent);
+    public void Post(DiskWork work) => _inbox.Post(work, wakes: work.IsUrgent || _moments.IsIdle);
 
     /// <summary>Finishes the work that waits, and ends the thread.</summary>
     public void Stop()
@@ -51,23 +49,20 @@ internal sealed class DiskThread(
         {
             var work = new Queue<DiskWork>();
             bool hasMore = true;
-            long lastMomentMs = Environment.TickCount64;
             while (true)
             {
-                _inbox.Take(ref work, hasMore || _isStopping ? 0 : MomentMs);
+                _inbox.Take(ref work, hasMore || _isStopping ? 0 : _moments.WaitMs);
                 if (work.Count == 0 && _isStopping)
                 {
                     return;
                 }
 
+                bool hasWork = hasMore || work.Count > 0;
                 worker.Do(work, _answers);
                 work.Clear();
                 Deliver();
 
-                long nowMs = Environment.TickCount64;
-                bool isMoment = nowMs - lastMomentMs >= MomentMs;
-                lastMomentMs = isMoment ? nowMs : lastMomentMs;
-                hasMore = worker.WorkInBackground(isMoment, _answers);
+                hasMore = worker.WorkInBackground(_moments.Update(Environment.TickCount64, hasWork), _answers);
                 Volatile.Write(ref _gauge, gauge());
                 Deliver();
             }

@@ -77,6 +77,11 @@ public sealed record NodeOptions
     /// <summary>The time between two heartbeats in milliseconds. Default 50.</summary>
     public int HeartbeatMilliseconds { get; init; } = 50;
 
+    /// <summary>
+    /// After how many milliseconds without work the node is idle; null for never. Default 2,000.
+    /// </summary>
+    public int? IdleAfterMilliseconds { get; init; } = 2_000;
+
     /// <summary>How long a request waits for a leader, in milliseconds. Default 5,000.</summary>
     public int LeaderWaitMilliseconds { get; init; } = 5_000;
 
@@ -127,6 +132,7 @@ public sealed record NodeOptions
         ElectionTimeoutTicks = InTicks(ElectionTimeoutMilliseconds),
         MaxElectionTimeoutTicks = InTicks(MaxElectionTimeoutMilliseconds),
         HeartbeatTicks = InTicks(HeartbeatMilliseconds),
+        IdleAfterMilliseconds = IdleAfterMilliseconds,
         MaxBatchBytes = Math.Min(BatchWriter.DefaultMaxBytes, Wal.MaxPayloadBytes),
         SnapshotLogBytes = SnapshotAfterBytes,
         MemoryBudgetBytes = MemoryBudgetBytes ?? long.MaxValue,

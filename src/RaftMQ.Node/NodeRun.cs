@@ -75,11 +75,11 @@ internal sealed class NodeRun : IReplicaPorts
 
         var log = new LogWorker(shared, _folder);
         _log = new DiskThread("raftmq-log", log, isUrgent: true, inbox, () => log.Syncs, OnDiskFailure);
-        int scrubRestMoments = options.ScrubPauseMs / DiskThread.MomentMs;
+        int scrubRestMoments = options.ScrubPauseMs / MomentTimer.MomentMs;
         _diskWorker = new ReplicaDisk(shared, _folder) { ScrubRestMoments = scrubRestMoments };
         _disk = new DiskThread("raftmq-disk", _diskWorker, isUrgent: false, inbox, () => files.UsedBytes, OnDiskFailure);
         _progress.OnRecovered(_folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero, _folder.Recovered.LastIndex);
-        var now = new TickInput(MonotonicMs(), WallMs());
+        var now = new ClockInput(MonotonicMs(), WallMs());
         _replica = new QueueReplica(options.ForReplica(), _folder.Identity, _folder.Recovered, _folder.Restored, now, this);
         _stages = new StageTimer(_replica.Core);
         _driver = new ReplicaDriver(_replica, now.MonotonicMs) { OnInput = OnInput };

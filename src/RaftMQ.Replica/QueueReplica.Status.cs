@@ -90,8 +90,11 @@ public sealed partial class QueueReplica
     /// </summary>
     internal int HandOverMs => Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
 
-    /// <summary>The time between two ticks, in milliseconds.</summary>
-    internal int TickMs => _context.Options.TickMilliseconds;
+    /// <summary>Whether all nodes are idle, so that this one ticks slowly.</summary>
+    public bool IsClusterIdle => _idle.IsClusterIdle;
+
+    /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
+    internal int TickMs => _idle.TickMs;
 
     /// <summary>
     /// The nodes to which this one keeps a connection, and their addresses. A change replaces the

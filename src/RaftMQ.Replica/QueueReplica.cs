@@ -33,6 +33,7 @@ public sealed partial class QueueReplica
     private readonly EntrySources _entries;
     private readonly RequestTracker _requests;
     private readonly StatusReports _reports;
+    private readonly IdleDetector _idle;
     private readonly PeerMessageRouter _messages;
     private readonly PeerDirectory _peers;
     private readonly PeerLinks _links;
@@ -52,7 +53,7 @@ public sealed partial class QueueReplica
     /// tick.</param>
     /// <param name="ports">The owner of the replica.</param>
     public QueueReplica(
-        ReplicaOptions options, ServerIdentity identity, RecoveredLog recovered, RestoredState? restored, TickInput start,
+        ReplicaOptions options, ServerIdentity identity, RecoveredLog recovered, RestoredState? restored, ClockInput start,
         IReplicaPorts ports)
     {
         var core = new RaftCore(
@@ -78,7 +79,8 @@ public sealed partial class QueueReplica
         _peers = new PeerDirectory(_context);
         _entries = new EntrySources(_context, _capacity, _peers);
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
-        _reports = new StatusReports(_context, _capacity, _requests.Operations);
+        _idle = new IdleDetector(_context);
+        _reports = new StatusReports(_context, _capacity, _requests.Operations, _idle);
         _bootstrap = new Bootstrap(_context, _peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, _peers, _snapshots);
@@ -96,6 +98,7 @@ public sealed partial class QueueReplica
     /// <summary>Handles one input. <see cref="EndTurn"/> does what follows from it.</summary>
     public void Handle(ReplicaInput input)
     {
+        _idle.OnInput(input);
         switch (input)
         {
             case RequestInput { Request: var request }:
@@ -110,6 +113,9 @@ public sealed partial class QueueReplica
                 break;
             case TickInput tick:
                 OnTick(tick);
+                break;
+            case ClockInput now:
+                _context.UpdateTime(now);
                 break;
             case RequestGoneInput { Request: var request }:
                 Cancel(request);
@@ -258,6 +264,7 @@ public sealed partial class QueueReplica
 
     private void OnTick(TickInput tick)
     {
+        _context.Ticks++;
         _context.UpdateTime(tick);
         Core.Tick();
         _bootstrap.OnTick();
@@ -270,6 +277,7 @@ public sealed partial class QueueReplica
         _persister.OnTick();
         _requests.OnTick();
         _entries.OnTick();
+        _idle.OnTick();
         _reports.OnTick();
         if (IsHandingOver)
         {

@@ -41,10 +41,10 @@ internal sealed class ReplicaContext(
     /// <summary>Counts and reports what peers say wrongly.</summary>
     public WrongMessages WrongMessages => field ??= new WrongMessages(this);
 
-    /// <summary>Monotonic milliseconds at the last tick.</summary>
+    /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
     public long NowMs { get; private set; }
 
-    /// <summary>Wall clock, in Unix milliseconds, at the last tick.</summary>
+    /// <summary>Wall clock, in Unix milliseconds, at the same time.</summary>
     public long WallMs { get; private set; }
 
     /// <summary>Whether the owner has asked the replica to stop.</summary>
@@ -98,7 +98,7 @@ internal sealed class ReplicaContext(
     }
 
     /// <summary>The ticks since the start. There are none while the process is suspended.</summary>
-    public long Ticks { get; private set; }
+    public long Ticks { get; set; }
 
     /// <summary>When the disk got the oldest batch that is not durable yet, if any.</summary>
     public long? WritingSinceMs { get; set; }
@@ -128,11 +128,10 @@ internal sealed class ReplicaContext(
     /// <summary>In this time a disk writes a batch, and a leader repeats a lost entry.</summary>
     private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
 
-    public void UpdateTime(TickInput tick)
+    public void UpdateTime(ClockInput now)
     {
-        Ticks++;
-        NowMs = tick.MonotonicMs;
-        WallMs = tick.WallMs;
-        Clock.Advance(tick.MonotonicMs, tick.WallMs);
+        NowMs = now.MonotonicMs;
+        WallMs = now.WallMs;
+        Clock.Advance(now.MonotonicMs, now.WallMs);
     }
 }

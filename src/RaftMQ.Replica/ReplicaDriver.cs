@@ -15,6 +15,7 @@ public sealed class ReplicaDriver(QueueReplica replica, long firstTickMs)
 
     private static readonly ReplicaEnd _stopped = new(ReplicaEndReason.Stopped);
 
+    private long _lastTickMs = firstTickMs - replica.TickMs;
     private long? _stopStartedMs;
 
     /// <summary>
@@ -26,8 +27,8 @@ public sealed class ReplicaDriver(QueueReplica replica, long firstTickMs)
     /// <summary>Is called before each input and each tick.</summary>
     public Action<ReplicaInput>? OnInput { get; init; }
 
-    /// <summary>When the next tick is due, in monotonic milliseconds.</summary>
-    public long NextTickMs { get; private set; } = firstTickMs;
+    /// <summary>When the next tick is due, in monotonic milliseconds. A turn may change it.</summary>
+    public long NextTickMs => _lastTickMs + replica.TickMs;
 
     /// <summary>Whether the replica was asked to stop.</summary>
     public bool IsStopping => _stopStartedMs is not null;
@@ -45,6 +46,12 @@ public sealed class ReplicaDriver(QueueReplica replica, long firstTickMs)
     /// <param name="wallMs">Unix milliseconds of the wall clock, which may jump.</param>
     public void Step(Queue<ReplicaInput> inputs, long monotonicMs, long wallMs)
     {
+        if (replica.IsClusterIdle && inputs.Count > 0)
+        {
+            // The last tick is too long ago for the deadline or the timestamp of a request.
+            Handle(new ClockInput(monotonicMs, wallMs));
+        }
+
         for (int i = 0; i < MaxInputsPerTurn && replica.End is null && inputs.TryDequeue(out ReplicaInput? input); i++)
         {
             if (input is StopInput)
@@ -59,7 +66,7 @@ public sealed class ReplicaDriver(QueueReplica replica, long firstTickMs)
         {
             // Ticks that were missed are not repeated in a burst. An election needs time in which
             // messages can arrive.
-            NextTickMs = Math.Max(NextTickMs + replica.TickMs, monotonicMs);
+            _lastTickMs = Math.Max(NextTickMs, monotonicMs - replica.TickMs);
             Handle(new TickInput(monotonicMs, wallMs));
         }
 

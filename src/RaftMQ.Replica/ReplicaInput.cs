@@ -35,10 +35,15 @@ public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 /// <param name="HandOver">Whether to hand leadership over.</param>
 public sealed record StopInput(bool HandOver) : ClientInput;
 
-/// <summary>Time has passed. The replica has no clock of its own.</summary>
+/// <summary>The time. The replica has no clock of its own.</summary>
 /// <param name="MonotonicMs">Milliseconds that never fall.</param>
 /// <param name="WallMs">Unix milliseconds of the wall clock, which may jump.</param>
-public sealed record TickInput(long MonotonicMs, long WallMs) : ReplicaInput;
+public record ClockInput(long MonotonicMs, long WallMs) : ReplicaInput;
+
+/// <summary>The time, and that a tick has passed. Raft counts its timeouts in ticks.</summary>
+/// <param name="MonotonicMs">Milliseconds that never fall.</param>
+/// <param name="WallMs">Unix milliseconds of the wall clock, which may jump.</param>
+public sealed record TickInput(long MonotonicMs, long WallMs) : ClockInput(MonotonicMs, WallMs);
 
 /// <summary>
 /// Another node has introduced itself. Perhaps its connection is then refused, because it belongs

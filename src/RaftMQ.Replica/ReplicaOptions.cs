@@ -71,6 +71,12 @@ public sealed record ReplicaOptions
     public int HeartbeatTicks { get; init; } = 5;
 
     /// <summary>
+    /// After how long without work a node is idle; null for never. If all nodes are idle, they tick
+    /// slowly (docs/decisions/0029).
+    /// </summary>
+    public int? IdleAfterMilliseconds { get; init; }
+
+    /// <summary>
     /// How long a majority waits for the other members before it creates a cluster, if it may.
     /// </summary>
     public int MajorityWaitMilliseconds { get; init; } = 1_000;

@@ -14,7 +14,7 @@ public sealed class LongAbsence
     private const int AcknowledgedMeanwhile = 10;
     private const long MostMemoryBytes = 600_000_000;
 
-    private static readonly object RoomForAll = new { maxBytes = 8L << 30, maxBytesPerTopic = 8L << 30 };
+    private static readonly object RoomForAll = new { maxBytes = 8L << 30 };
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 4 * 1024 * 1024 };
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 

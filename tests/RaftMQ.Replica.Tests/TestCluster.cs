@@ -127,7 +127,7 @@ internal sealed class TestCluster
             foreach (TestNode node in Running.ToArray())
             {
                 node.UpdateLinks();
-                node.Handle(node.Clocks);
+                node.Tick();
             }
 
             Settle();

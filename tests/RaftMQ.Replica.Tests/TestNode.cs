@@ -25,6 +25,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     private QueueReplica? _replica;
     private ServerIdentity _identity;
     private bool _dirty;
+    private long _lastTickMs;
 
     public static WalOptions WalOptions { get; } = new() { SegmentBytes = 64 * 1024, MaxPayloadBytes = 16 * 1024 };
 
@@ -160,6 +161,16 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         {
             _replica.Handle(input);
             _dirty = true;
+        }
+    }
+
+    /// <summary>Gives the replica a tick. An idle cluster gets fewer.</summary>
+    public void Tick()
+    {
+        if (!Replica.IsClusterIdle || cluster.NowMs - _lastTickMs >= Replica.TickMs)
+        {
+            _lastTickMs = cluster.NowMs;
+            Handle(Clocks);
         }
     }
 

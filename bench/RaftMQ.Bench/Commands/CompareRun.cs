@@ -16,6 +16,9 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
 {
     private static readonly TimeSpan FillTimeout = TimeSpan.FromMinutes(30);
 
+    /// <summary>In this time both brokers finish the work that follows a start.</summary>
+    private TimeSpan Settling => 12 * duration;
+
     /// <summary>The time without load before memory is read.</summary>
     public TimeSpan Rest => 2 * duration;
 
@@ -89,8 +92,9 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
 
         double share = await ShowAsync("idle", async () =>
         {
+            await Task.Delay(Settling);
             (TimeSpan before, long began) = (ProcessorTime.Of(cluster.ProcessIds), Stopwatch.GetTimestamp());
-            await Task.Delay(Rest);
+            await Task.Delay(Settling / 2);
             return (ProcessorTime.Of(cluster.ProcessIds) - before) / Stopwatch.GetElapsedTime(began);
         });
         table.Add("processor time of three idle nodes", "idleProcessor", 100 * share, "% of a core", "0.0");

@@ -57,4 +57,10 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     /// what is committed.
     /// </summary>
     public bool AwaitsMessages { get; init; }
+
+    /// <summary>
+    /// Of a leader: whether all nodes are idle, and it ticks slowly. Of another server: whether it
+    /// is idle itself.
+    /// </summary>
+    public bool IsIdle { get; init; }
 }

@@ -12,7 +12,8 @@ namespace RaftMQ.Replica.Peers;
 /// <param name="context">What all parts of the replica share.</param>
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="operations">Whether clients wait for messages.</param>
-internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacity, OperationTracker operations)
+/// <param name="idle">Whether this node and the others are idle.</param>
+internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacity, OperationTracker operations, IdleDetector idle)
 {
     private const int IntervalMs = 1_000;
 
@@ -30,7 +31,7 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
     private long? _awaitedMs;
 
     private readonly record struct Status(
-        ServerId? Leader, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages);
+        ServerId? Leader, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages, bool IsIdle);
 
     /// <summary>
     /// The leader tells the nodes whose clients wait for messages at once what is committed. The
@@ -61,7 +62,7 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
         bool leads = context.Core.Role == Role.Leader;
         var status = new Status(
             context.Core.Leader, leads ? capacity.RefusalOfPublish(0) ?? default : default,
-            !leads && context.NowMs - _awaitedMs < IntervalMs);
+            !leads && context.NowMs - _awaitedMs < IntervalMs, idle.ReportsIdle);
         if (context.NowMs >= _nextMs || status != _sent)
         {
             (_nextMs, _sent) = (context.NowMs + IntervalMs, status);
@@ -76,6 +77,7 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     public void OnReport(StatusReport report)
     {
+        idle.OnReport(report);
         if (context.Core.Role == Role.Leader)
         {
             _received[report.From] = (report, context.NowMs);
@@ -97,12 +99,17 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
                 {
                     Refusal = status.Refusal.Outcome,
                     Limit = status.Refusal.Limit,
+                    IsIdle = status.IsIdle,
                 });
             }
         }
         else if (context.Core.Leader is { } leader && context.Core.DurableIndex > LogIndex.Zero)
         {
-            context.Ports.Send(new StatusReport(self, leader, context.WallMs) { AwaitsMessages = status.AwaitsMessages });
+            context.Ports.Send(new StatusReport(self, leader, context.WallMs)
+            {
+                AwaitsMessages = status.AwaitsMessages,
+                IsIdle = status.IsIdle,
+            });
         }
     }
 

@@ -104,6 +104,9 @@ internal static class ClassroomCommand
                 Members = members,
                 Forward = false,
                 Bootstrap = BootstrapPolicy.Majority,
+
+                // The tests of the course expect a new leader without sending a request to it.
+                IdleAfterMilliseconds = null,
                 MaxRequestBytes = budgets.MaxRequestBytes,
                 MaxUncommittedBytes = budgets.MaxUncommittedBytes,
                 MemoryBudgetBytes = budgets.MemoryBytesHere,

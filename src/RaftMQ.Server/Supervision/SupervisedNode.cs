@@ -33,6 +33,9 @@ internal sealed class SupervisedNode
     /// <summary>The last exit code, when it is not restarted any more.</summary>
     public Task<int> Ended { get; }
 
+    /// <summary>Whether it has a process.</summary>
+    public bool IsRunning => Volatile.Read(ref _running) is not null;
+
     /// <summary>Asks it to stop, and does not restart it.</summary>
     public void Stop()
     {

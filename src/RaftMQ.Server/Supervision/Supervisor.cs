@@ -10,6 +10,9 @@ namespace RaftMQ.Server.Supervision;
 /// </summary>
 internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen screen)
 {
+    /// <summary>While all nodes run and one leads, they are asked only this often.</summary>
+    private const int SettledIntervalMs = 2_000;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan TableAfterAtMost = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(7);
@@ -20,6 +23,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private DevPlan _plan = first;
     private string? _problem;
     private ulong _leadersTerm;
+    private long _nextLookMs;
     private volatile bool _tableIsShown;
     private int _killed;
 
@@ -36,7 +40,11 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         while (await NextLookAsync(timer, stop.Requested))
         {
             FollowPlan(stop.KillRequested);
-            await Task.WhenAny(LookAsync(), stopped);
+            if (Environment.TickCount64 >= _nextLookMs || !_nodes.Values.All(node => node.IsRunning))
+            {
+                await Task.WhenAny(LookAsync(), stopped);
+            }
+
             bool haveEnded = _removals.TrueForAll(leaving => leaving.IsCompleted)
                 && _nodes.Values.All(node => node.Ended.IsCompleted);
             if (haveEnded)
@@ -129,6 +137,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));
         NodeView? leader = views.Where(view => view.Role == "Leader").MaxBy(view => view.Term);
         bool isComplete = leader is not null && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
+        _nextLookMs = isComplete ? Environment.TickCount64 + SettledIntervalMs : 0;
         if (!_tableIsShown && (isComplete || Environment.TickCount64 - _started >= TableAfterAtMost.TotalMilliseconds))
         {
             screen.Table(_plan, views, folder.Path);

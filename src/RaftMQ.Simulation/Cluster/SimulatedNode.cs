@@ -86,7 +86,7 @@ internal sealed partial class SimulatedNode
     /// <summary>What the cluster had committed when the process that runs was started.</summary>
     public ulong CommittedAtStart => Process?.CommittedAtStart ?? 0;
 
-    public TickInput Clocks() => new(Clock.MonotonicMs(_cluster.Now), Clock.WallMs(_cluster.Now));
+    public ClockInput Clocks() => new(Clock.MonotonicMs(_cluster.Now), Clock.WallMs(_cluster.Now));
 
     /// <summary>Whether a random setting that is on applies to this one use.</summary>
     public bool AppliesNow(bool isOn) => isOn && !_cluster.Network.IsHealthy(Id) && _random.Percent(25);

@@ -30,9 +30,10 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
     /// <summary>The replica is about to handle an input.</summary>
     public void OnInput(ReplicaInput input)
     {
-        if (input is TickInput tick)
+        if (input is ClockInput now)
         {
-            cluster.Model.Leaders.OnTick(_node, tick.MonotonicMs);
+            cluster.Situations.CountIf(process.Replica.IsClusterIdle, Situation.IdleCluster);
+            cluster.Model.Leaders.OnClock(_node, now);
             return;
         }
 

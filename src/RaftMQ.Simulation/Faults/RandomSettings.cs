@@ -45,6 +45,7 @@ internal sealed class RandomSettings
             ElectionTimeoutTicks = election,
             MaxElectionTimeoutTicks = LongestTimeoutInShortest * election,
             Bootstrap = _random.Fork(3).Percent(20) ? BootstrapPolicy.Majority : BootstrapPolicy.AllMembers,
+            IdleAfterMilliseconds = _random.Fork(6).OneOf<int?>([null, null, 50, 2_000]),
             MajorityWaitMilliseconds = Vary(1_000, 0, 50, 3_000),
             LeaderWaitMilliseconds = leaderWait,
             RequestTimeoutMilliseconds = DrawRequestTimeout(leaderWait, LongestWaitInTimeouts * election * TickMs),

@@ -49,13 +49,16 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         }
     }
 
-    public void OnTick(SimulatedNode node, long monotonicMs)
+    public void OnClock(SimulatedNode node, ClockInput now)
     {
         ObservedServer observed = observations.StateOf(node);
-        observed.Ticks++;
-        (observed.TickBeforeMs, observed.TickMs) = (observed.TickMs, monotonicMs);
-        observed.LatestWallMs = Math.Max(observed.LatestWallMs, node.Clocks().WallMs);
-        observed.Leader?.Tick(observed.Ticks, monotonicMs, node.Replica!.Core.CommitIndex);
+        (observed.TickBeforeMs, observed.TickMs) = (observed.TickMs, now.MonotonicMs);
+        observed.LatestWallMs = Math.Max(observed.LatestWallMs, now.WallMs);
+        if (now is TickInput)
+        {
+            observed.Ticks++;
+            observed.Leader?.Tick(observed.Ticks, now.MonotonicMs, node.Replica!.Core.CommitIndex);
+        }
     }
 
     public void OnAnswered(SimulatedNode node, Message response)

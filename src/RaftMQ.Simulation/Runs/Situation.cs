@@ -298,4 +298,7 @@ public enum Situation
 
     /// <summary>A headers exchange led a message to a queue.</summary>
     RoutedByHeaders,
+
+    /// <summary>All nodes were idle, and ticked slowly.</summary>
+    IdleCluster,
 }

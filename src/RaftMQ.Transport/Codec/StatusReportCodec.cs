@@ -7,7 +7,7 @@ namespace RaftMQ.Transport.Codec;
 /// <summary>Encodes <see cref="StatusReport"/>.</summary>
 internal static class StatusReportCodec
 {
-    public const int Bytes = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1;
+    public const int Bytes = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1 + 1;
 
     public static void Write(ref WireWriter writer, StatusReport message)
     {
@@ -16,6 +16,7 @@ internal static class StatusReportCodec
         writer.Byte((byte)message.Limit.Limit);
         writer.UInt64((ulong)message.Limit.Value);
         writer.Bool(message.AwaitsMessages);
+        writer.Bool(message.IsIdle);
     }
 
     public static StatusReport Read(ref WireReader reader, ServerId from, ServerId to)
@@ -32,6 +33,7 @@ internal static class StatusReportCodec
             Refusal = refusal,
             Limit = new LimitReached((NodeLimit)reader.Byte(), (long)reader.UInt64()),
             AwaitsMessages = reader.Bool(),
+            IsIdle = reader.Bool(),
         };
     }
 }

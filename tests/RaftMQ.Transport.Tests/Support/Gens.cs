@@ -69,6 +69,7 @@ internal static class Gens
                 Refusal = new[] { RequestOutcome.Replied, RequestOutcome.DiskFull, RequestOutcome.MemoryFull }[refusal],
                 Limit = new LimitReached((NodeLimit)limit, value),
                 AwaitsMessages = value % 2 == 0,
+                IsIdle = value % 3 == 0,
             }));
 
     public static AppendEntries AppendOf(ServerId from, ServerId to, ulong term, LogPosition previous, params byte[][] payloads)

@@ -1,0 +1,85 @@
+using RaftMQ.Consensus;
+using RaftMQ.Consensus.Messages;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Replica.Peers;
+
+/// <summary>
+/// Finds out whether the whole cluster has nothing to do. Then all nodes tick ten times more
+/// slowly, so heartbeats and election timeouts are ten times longer. Only liveness depends on it
+/// (docs/decisions/0029).
+/// </summary>
+/// <param name="context">What all parts of the replica share.</param>
+internal sealed class IdleDetector(ReplicaContext context)
+{
+    private const int Slowdown = 10;
+
+    /// <summary>Longer ticks cost little, and would make deadlines too late.</summary>
+    private const int LongestTickMs = 20;
+
+    /// <summary>Reports come every second. A node that misses two may have failed.</summary>
+    private const int ReportValidMs = 2_000;
+
+    /// <summary>So long before a message is due, the node is no longer idle.</summary>
+    private const int TimerLeadMs = 1_000;
+
+    private readonly Dictionary<ServerId, long> _reportedIdleMs = [];
+    private long _busyMs = context.NowMs;
+
+    /// <summary>Whether this node is idle, and the nodes that report to it say so, too.</summary>
+    public bool IsClusterIdle { get; private set; }
+
+    /// <summary>The value for <see cref="StatusReport.IsIdle"/>.</summary>
+    public bool ReportsIdle => context.Core.Role == Role.Leader ? IsClusterIdle : IsNodeIdle;
+
+    /// <summary>The time until the next tick, in milliseconds.</summary>
+    public int TickMs => context.Options.TickMilliseconds * (IsClusterIdle ? Slowdown : 1);
+
+    private bool IsNodeIdle =>
+        context.NowMs - _busyMs >= context.Options.IdleAfterMilliseconds && context.Options.TickMilliseconds <= LongestTickMs;
+
+    public void OnInput(ReplicaInput input)
+    {
+        bool isRoutine = input is ClockInput or DiskSpaceInput
+            or RequestInput { Request: IPendingRead { IsLocal: true } }
+            or PeerMessageInput { Message: StatusReport or RaftPeerMessage { Message: AppendEntries or AppendEntriesResponse } };
+        if (!isRoutine)
+        {
+            (_busyMs, IsClusterIdle) = (context.NowMs, false);
+        }
+    }
+
+    public void OnReport(StatusReport report)
+    {
+        if (report.IsIdle)
+        {
+            _reportedIdleMs[report.From] = context.NowMs;
+        }
+        else
+        {
+            _reportedIdleMs.Remove(report.From);
+            IsClusterIdle = false;
+        }
+    }
+
+    public void OnTick()
+    {
+        if (!context.IsCaughtUp || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds + TimerLeadMs)
+        {
+            _busyMs = context.NowMs;
+        }
+
+        IsClusterIdle = IsNodeIdle && (context.Core.Role == Role.Leader ? MayLeaderIdle() : IsIdle(context.Core.Leader));
+    }
+
+    /// <summary>
+    /// The leader measures response times in ticks (docs/decisions/0012). Slow ticks would make it
+    /// forget that its network needs a longer election timeout.
+    /// </summary>
+    private bool MayLeaderIdle() =>
+        context.Core.ElectionTimeoutTicks == context.Options.ElectionTimeoutTicks
+        && context.Core.Peers.All(peer => IsIdle(peer.Server));
+
+    private bool IsIdle(ServerId? server) =>
+        server is { } id && _reportedIdleMs.TryGetValue(id, out long reportedMs) && context.NowMs - reportedMs < ReportValidMs;
+}
