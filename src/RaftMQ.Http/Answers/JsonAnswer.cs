@@ -7,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Requests;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Answers;
 
@@ -41,6 +42,17 @@ internal static class JsonAnswer
     {
         SetIndex(response, index);
         Write(response, status, Encode(writeFields).Span, mediaType);
+    }
+
+    /// <summary>Answers a declaration with 201 if it created something, otherwise 200.</summary>
+    public static void WriteDeclared(HttpResponse response, in OperationResult result, Action<Utf8JsonWriter> writeName)
+    {
+        bool isNew = result.Reply.Count > 0;
+        Write(response, isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK, result.Index, writer =>
+        {
+            writeName(writer);
+            writer.WriteBoolean("created", isNew);
+        });
     }
 
     /// <summary>An object whose fields a caller writes.</summary>

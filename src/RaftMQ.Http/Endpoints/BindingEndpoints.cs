@@ -97,13 +97,7 @@ internal sealed class BindingEndpoints(HttpService service)
             : Outcomes.NoSuchExchange(exchange);
         if (_results.TryAccept(context, result, problem))
         {
-            bool isNew = result.Reply.Count > 0;
-            int status = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-            JsonAnswer.Write(context.Response, status, result.Index, writer =>
-            {
-                writer.WriteNumber("id", result.Reply.Number);
-                writer.WriteBoolean("created", isNew);
-            });
+            JsonAnswer.WriteDeclared(context.Response, result, writer => writer.WriteNumber("id", result.Reply.Number));
         }
     }
 

@@ -66,13 +66,7 @@ internal sealed class ExchangeEndpoints(HttpService service)
         OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAcceptOfExchange(context, result, exchange))
         {
-            bool isNew = result.Reply.Count > 0;
-            int status = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-            JsonAnswer.Write(context.Response, status, result.Index, writer =>
-            {
-                writer.WriteString("exchange", exchange);
-                writer.WriteBoolean("created", isNew);
-            });
+            JsonAnswer.WriteDeclared(context.Response, result, writer => writer.WriteString("exchange", exchange));
         }
     }
 

@@ -40,13 +40,7 @@ internal sealed class QueueEndpoints(HttpService service)
         OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, queue))
         {
-            bool isNew = result.Reply.Count > 0;
-            int status = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-            JsonAnswer.Write(context.Response, status, result.Index, writer =>
-            {
-                writer.WriteString("queue", queue);
-                writer.WriteBoolean("created", isNew);
-            });
+            JsonAnswer.WriteDeclared(context.Response, result, writer => writer.WriteString("queue", queue));
         }
     }
 

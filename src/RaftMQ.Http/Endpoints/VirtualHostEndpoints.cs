@@ -63,13 +63,7 @@ internal sealed class VirtualHostEndpoints(HttpService service)
             new CreateVirtualHost(Utf8Text.Of(name)), RequestKey.Read(context.Request)));
         if (TryAccept(context, result, name))
         {
-            bool isNew = result.Reply.Count > 0;
-            int status = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
-            JsonAnswer.Write(context.Response, status, result.Index, writer =>
-            {
-                writer.WriteString("vhost", name);
-                writer.WriteBoolean("created", isNew);
-            });
+            JsonAnswer.WriteDeclared(context.Response, result, writer => writer.WriteString("vhost", name));
         }
     }
 
