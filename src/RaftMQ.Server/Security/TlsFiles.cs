@@ -1,3 +1,5 @@
+using RaftMQ.Storage.Files;
+
 namespace RaftMQ.Server.Security;
 
 /// <summary>The texts in a TLS folder. The names are those of a Kubernetes TLS secret.</summary>
@@ -12,9 +14,6 @@ internal sealed record TlsFiles(string? Certificate, string? Key, string? Author
     public const string AdminHashFile = "admin.hash";
 
     private const int MaxFileBytes = 1024 * 1024;
-
-    /// <summary>.NET locks each file that it opens. These errors say that it could not.</summary>
-    private const int LockedOnLinux = 11, LockedOnMacOs = 35, LockedOnWindows = unchecked((int)0x80070020);
 
     /// <summary>Reads the three files.</summary>
     /// <exception cref="TlsFolderException">One cannot be read.</exception>
@@ -40,7 +39,7 @@ internal sealed record TlsFiles(string? Certificate, string? Key, string? Author
         {
             throw new TlsFolderException($"this user may not read {name}; change its owner (chown)");
         }
-        catch (IOException locked) when (locked.HResult is LockedOnLinux or LockedOnMacOs or LockedOnWindows)
+        catch (IOException locked) when (PhysicalFileSystem.IsLocked(locked))
         {
             throw new TlsFolderException($"{name} is locked; try again when it is copied") { IsLocked = true };
         }

@@ -1,6 +1,7 @@
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands;
 using RaftMQ.Server.Hosting;
+using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Server.Supervision;
 
@@ -13,11 +14,6 @@ internal sealed class DevFolder : IDisposable
 {
     private const string SupervisorLock = "dev.lock";
     private const string ChangeLock = "change.lock";
-
-    // EWOULDBLOCK of flock(2), and ERROR_SHARING_VIOLATION.
-    private const int HeldOnLinux = 11;
-    private const int HeldOnDarwin = 35;
-    private const int HeldOnWindows = unchecked((int)0x80070020);
 
     private readonly CreatedFolders? _created;
     private readonly FileStream _lock;
@@ -54,7 +50,7 @@ internal sealed class DevFolder : IDisposable
         {
             return new DevFolder(path, SupervisorLock, made);
         }
-        catch (IOException failure) when (IsHeld(failure))
+        catch (IOException failure) when (PhysicalFileSystem.IsLocked(failure))
         {
             throw new CommandFailedException(
                 ExitCode.DataRefused,
@@ -83,7 +79,7 @@ internal sealed class DevFolder : IDisposable
         {
             return new DevFolder(path, ChangeLock);
         }
-        catch (IOException failure) when (IsHeld(failure))
+        catch (IOException failure) when (PhysicalFileSystem.IsLocked(failure))
         {
             throw new CommandFailedException(
                 ExitCode.ClusterRefused,
@@ -230,7 +226,7 @@ internal sealed class DevFolder : IDisposable
         }
         catch (IOException failure)
         {
-            return IsHeld(failure);
+            return PhysicalFileSystem.IsLocked(failure);
         }
         catch (UnauthorizedAccessException)
         {
@@ -249,8 +245,6 @@ internal sealed class DevFolder : IDisposable
             // It does no harm.
         }
     }
-
-    private static bool IsHeld(IOException failure) => failure.HResult is HeldOnLinux or HeldOnDarwin or HeldOnWindows;
 
     private static CommandFailedException CannotWrite(string path, Exception failure) =>
         new(ExitCode.DataRefused, $"the folder {path} cannot be written to: {failure.Message}; name another with --data");

@@ -37,6 +37,9 @@ public sealed class PhysicalFileSystem : IFileSystem
                 File.Exists(full) ? $"{full} is a file, not a folder" : $"there is no folder {full}");
     }
 
+    /// <summary>Whether a file could not be opened because another process has locked it.</summary>
+    public static bool IsLocked(IOException failure) => NativeFiles.IsLocked(failure);
+
     /// <inheritdoc/>
     public string Description => _path;
 
