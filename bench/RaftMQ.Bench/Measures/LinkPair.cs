@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Bench.Clusters;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Replica.Peers;
@@ -34,9 +34,9 @@ internal sealed class LinkPair : IAsyncDisposable
     /// thread.</param>
     public static async Task<LinkPair> ConnectAsync(Action<PeerMessage> returned)
     {
-        int[] ports = [FreePort(), FreePort()];
-        PeerNetwork near = Network(ports[0], Far.Node, ports[1]);
-        PeerNetwork far = Network(ports[1], Near.Node, ports[0]);
+        int first = Cluster.FreePorts(2);
+        PeerNetwork near = Network(first, Far.Node, first + 1);
+        PeerNetwork far = Network(first + 1, Near.Node, first);
         var nearEvents = new Events(returned);
         var farEvents = new Events(_ => far.TrySend(new StatusReport(Far, Near, 0)));
         near.Start(new ServerIdentity(new ClusterId(1), Near), new SpokenVersions(ClusterVersions.OfThisProgram, 1), nearEvents);
@@ -60,13 +60,6 @@ internal sealed class LinkPair : IAsyncDisposable
             Peers = new Dictionary<NodeId, string> { [peer] = $"127.0.0.1:{peerPort}" },
         },
         NullLogger.Instance);
-
-    private static int FreePort()
-    {
-        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return ((IPEndPoint)socket.LocalEndPoint!).Port;
-    }
 
     private sealed class Events(Action<PeerMessage> message) : IPeerEvents
     {

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Storage.Identity;
@@ -32,18 +31,8 @@ internal sealed class TestNode : IAsyncDisposable
     /// Returns ports that were free a moment ago. The classes that use them belong to one
     /// collection, so that they run one after the other.
     /// </summary>
-    public static IReadOnlyDictionary<uint, int> FreePorts(params uint[] nodes)
-    {
-        var sockets = nodes.Select(node =>
-        {
-            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-            return (node, socket);
-        }).ToList();
-        var ports = sockets.ToDictionary(pair => pair.node, pair => ((IPEndPoint)pair.socket.LocalEndPoint!).Port);
-        sockets.ForEach(pair => pair.socket.Dispose());
-        return ports;
-    }
+    public static IReadOnlyDictionary<uint, int> FreePorts(params uint[] nodes) =>
+        nodes.ToDictionary(node => node, _ => RaftMQ.Server.Tests.Commands.FreePorts.Take());
 
     public static TestNode Prepare(
         ServerIdentity self,
