@@ -4,7 +4,7 @@ using RaftMQ.Bench.Load;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>Measures any broker with the stock client. Each measure has an empty queue.</summary>
+/// <summary>Measures any broker with the stock client. It purges the queue first.</summary>
 internal sealed class AmqpMeasures(IBrokerCluster cluster)
 {
     /// <summary>Runs a load on a new connection to the leader.</summary>
