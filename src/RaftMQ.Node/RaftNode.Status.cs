@@ -74,8 +74,7 @@ public sealed partial class RaftNode
                 Limits = replica.AppliedIndex > LogIndex.Zero ? replica.Machine.Limits : null,
                 Accounts = replica.Machine.Accounts,
                 VirtualHosts = replica.Machine.OtherVirtualHosts,
-            },
-            isNews);
+            });
     }
 
     private static FollowerProgress[] FollowersOf(QueueReplica replica)
@@ -95,13 +94,9 @@ public sealed partial class RaftNode
             ? silentMs / SilenceStepMs * SilenceStepMs : null, peer.AcceptsPublishes,
         peer.HasOlderCopy);
 
-    private void Publish(NodeStatus status, bool isNews = true)
+    private void Publish(NodeStatus status)
     {
         Volatile.Write(ref _status, status);
         _requests.OnRecovered();
-        if (isNews)
-        {
-            Changed?.Invoke(status);
-        }
     }
 }

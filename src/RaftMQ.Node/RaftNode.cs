@@ -67,12 +67,6 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     /// <summary>Ends when the node has ended, by request or by itself.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
 
-    /// <summary>
-    /// Raised on the thread of the replica when role, term, leader or phase have changed. Handlers
-    /// must not block.
-    /// </summary>
-    public event Action<NodeStatus>? Changed;
-
     /// <summary>Starts a node. It reads its data folder on its own thread.</summary>
     /// <param name="options">The settings.</param>
     /// <param name="files">The data folder. The node locks it until it ends.</param>

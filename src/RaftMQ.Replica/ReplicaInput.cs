@@ -86,7 +86,7 @@ public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : 
 /// <summary>All batches up to this one are durable.</summary>
 /// <param name="Batch">The number of the last one.</param>
 /// <param name="PaddingBytes">What the log has left empty
-/// (<see cref="WriteAheadLog.PaddingBytes"/>).</param>
+/// (<see cref="LogWriter.PaddingBytes"/>).</param>
 public sealed record PersistedInput(ulong Batch, long PaddingBytes) : ReplicaInput;
 
 /// <summary>The answer to a <see cref="PeerLoad"/>.</summary>

@@ -46,12 +46,6 @@ public sealed record PeerNetworkOptions
     public int MaxHalfOpenConnections { get; init; } = 64;
 
     /// <summary>
-    /// How many of them may come from one address (see <see cref="ConnectionsPerAddress"/>).
-    /// Default 8.
-    /// </summary>
-    public int MaxHalfOpenConnectionsPerAddress { get; init; } = 8;
-
-    /// <summary>
     /// Returns the certificates for a new connection, which then uses mutual TLS 1.3. Null for
     /// clear text.
     /// </summary>

@@ -3,9 +3,6 @@ namespace RaftMQ.Transport;
 /// <summary>Time limits of connections. They affect only availability, never correctness.</summary>
 public sealed record PeerTimeouts
 {
-    /// <summary>The limit for opening a connection. Default 2 s.</summary>
-    public TimeSpan Connect { get; init; } = TimeSpan.FromSeconds(2);
-
     /// <summary>The limit for a complete handshake. Default 5 s.</summary>
     public TimeSpan Handshake { get; init; } = TimeSpan.FromSeconds(5);
 

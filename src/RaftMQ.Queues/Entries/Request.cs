@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Entries;
 
 /// <summary>
 /// A request of a batch: flags (1 byte), the key if there is one, and one operation. It is applied
-/// whole or not at all. Transactions will add operations; the format has room for them.
+/// whole or not at all.
 /// </summary>
 public readonly struct Request
 {

@@ -12,13 +12,6 @@ internal sealed class FieldWriter
 
     public void Byte(byte value) => _bytes.WriteByte(value);
 
-    public void UInt16(ushort value)
-    {
-        Span<byte> bytes = stackalloc byte[sizeof(ushort)];
-        BinaryPrimitives.WriteUInt16BigEndian(bytes, value);
-        _bytes.Write(bytes);
-    }
-
     public void Int64(long value)
     {
         Span<byte> bytes = stackalloc byte[sizeof(long)];

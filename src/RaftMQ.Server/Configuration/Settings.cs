@@ -55,10 +55,6 @@ internal static class Settings
     /// <summary>The prefix of the keys for the limits of the cluster.</summary>
     public const string LimitPrefix = "limits.";
 
-    /// <summary>The limits of the cluster.</summary>
-    public static IReadOnlyList<NumberSetting> Limits { get; } =
-        [.. All.OfType<NumberSetting>().Where(setting => setting.Key.StartsWith(LimitPrefix, StringComparison.Ordinal))];
-
     /// <summary>The setting of a key, or null.</summary>
     public static Setting? Find(string key) => All.FirstOrDefault(setting => setting.Key == key);
 

@@ -47,8 +47,6 @@ internal sealed class BodyFileWriter : IDisposable
         _writer = new SegmentWriter(file, header, 0, Page.Bytes, header.Seed, writeAheadBytes);
     }
 
-    public bool HasRoomFor(int payloadBytes) => _writer.HasRoomFor(payloadBytes);
-
     /// <summary>Adds a part of an entry. It comes after the previous one.</summary>
     public void Add(in EntryPart part, ReadOnlySpan<byte> bytes) => _writer.Add(RecordHeader.Of(part), bytes);
 

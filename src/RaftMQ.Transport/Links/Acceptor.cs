@@ -13,11 +13,13 @@ namespace RaftMQ.Transport.Links;
 /// </summary>
 internal sealed class Acceptor(LinkContext context)
 {
+    private const int MaxHalfOpenConnectionsPerAddress = 8;
+
     private const int MaxLoggedRefusals = 256;
 
     private readonly LogLimiter _limiter = new();
     private readonly HashSet<(NodeId Node, RefusalReason Reason)> _loggedRefusals = [];
-    private readonly ConnectionsPerAddress _handshakesPerAddress = new(context.Options.MaxHalfOpenConnectionsPerAddress);
+    private readonly ConnectionsPerAddress _handshakesPerAddress = new(MaxHalfOpenConnectionsPerAddress);
     private readonly UnfinishedHandshakes _handshakes = new(() => context.Options.MaxHalfOpenConnections);
 
     /// <summary>

@@ -13,6 +13,8 @@ namespace RaftMQ.Transport.Links;
 /// </summary>
 internal sealed class Dialler(LinkContext context, PeerLink link)
 {
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
     private readonly Backoff _backoff = new(context.Timeouts);
     private int _failures;
 
@@ -99,7 +101,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     private async Task<DialResult> DialAsync()
     {
         _address = NextAddress();
-        (Socket? socket, bool isRefused) = await PeerSocket.ConnectAsync(_address, context.Timeouts.Connect, link.Stopping)
+        (Socket? socket, bool isRefused) = await PeerSocket.ConnectAsync(_address, ConnectTimeout, link.Stopping)
             .ConfigureAwait(false);
         if (socket is null)
         {

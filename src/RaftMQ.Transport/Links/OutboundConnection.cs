@@ -32,8 +32,6 @@ internal sealed class OutboundConnection(
 
     public PeerConnection Connection { get; } = connection;
 
-    public long QueuedBytes => _queue.QueuedBytes;
-
     /// <summary>The refusal with which the peer closed the connection, if it sent one.</summary>
     public HandshakeMessage? RefusedBy { get; private set; }
 
