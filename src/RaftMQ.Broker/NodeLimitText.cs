@@ -18,7 +18,7 @@ public static class NodeLimitText
         NodeLimit.DiskBudget =>
             $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
         NodeLimit.MemoryBudget => $"{limit.Value} bytes (budgets.memoryBytes)",
-        NodeLimit.NodesWithRoom =>
+        NodeLimit.NodesWithSpace =>
             $"fewer than {limit.Value} nodes have space for it on disk and in memory (budgets.diskBytes, budgets.memoryBytes)",
         NodeLimit.PoppedBytes =>
             $"{limit.Value} bytes of messages over {BodyBudget.SmallBytes} bytes are on their way to clients",

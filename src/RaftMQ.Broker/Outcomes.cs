@@ -30,7 +30,7 @@ public static class Outcomes
             RequestOutcome.NotReady when status.Phase == NodePhase.Recovering => new Problem(Reason.NotReady),
             RequestOutcome.NotReady => new Problem(Reason.NotReady, "a snapshot from the leader is on its way to it"),
             RequestOutcome.Overloaded => OfTheNode(Reason.Overloaded, limit),
-            RequestOutcome.DiskFull when limit.Limit == NodeLimit.NodesWithRoom => OfTheNode(Reason.NodesFull, limit),
+            RequestOutcome.DiskFull when limit.Limit == NodeLimit.NodesWithSpace => OfTheNode(Reason.NodesFull, limit),
             RequestOutcome.DiskFull => OfTheNode(Reason.DiskFull, limit),
             RequestOutcome.MemoryFull => OfTheNode(Reason.MemoryFull, limit),
             RequestOutcome.Stopping => new Problem(Reason.Stopping),

@@ -24,9 +24,9 @@ public sealed partial class RaftCore
     /// after them.
     /// </summary>
     /// <param name="into">Receives each snapshot once.</param>
-    /// <param name="isShortOfRoom">Whether the disk is too full to keep the log for followers that
+    /// <param name="isShortOfSpace">Whether the disk is too full to keep the log for followers that
     /// catch up. They may need another snapshot then.</param>
-    public void CollectSnapshotsInUse(List<LogPosition> into, bool isShortOfRoom)
+    public void CollectSnapshotsInUse(List<LogPosition> into, bool isShortOfSpace)
     {
         if (Role != Role.Leader)
         {
@@ -35,7 +35,7 @@ public sealed partial class RaftCore
 
         foreach (PeerProgress peer in _peers)
         {
-            LogPosition? needed = peer.Transfer?.Snapshot ?? (isShortOfRoom ? null : peer.CatchesUpFrom);
+            LogPosition? needed = peer.Transfer?.Snapshot ?? (isShortOfSpace ? null : peer.CatchesUpFrom);
             if (needed is { } snapshot && !into.Contains(snapshot))
             {
                 into.Add(snapshot);

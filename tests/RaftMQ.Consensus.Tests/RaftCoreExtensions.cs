@@ -6,7 +6,7 @@ internal static class RaftCoreExtensions
     public static IReadOnlyList<LogPosition> SnapshotsUnderWay(this RaftCore core)
     {
         var underWay = new List<LogPosition>();
-        core.CollectSnapshotsInUse(underWay, isShortOfRoom: false);
+        core.CollectSnapshotsInUse(underWay, isShortOfSpace: false);
         return underWay;
     }
 }

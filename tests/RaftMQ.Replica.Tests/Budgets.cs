@@ -140,7 +140,7 @@ public sealed class Budgets
         cluster.Pass(50);
         OperationResult result = cluster.Do(leader.Id, PublishOrder);
 
-        (result.Outcome, result.Limit).ShouldBe((RequestOutcome.DiskFull, new LimitReached(NodeLimit.NodesWithRoom, 2)));
+        (result.Outcome, result.Limit).ShouldBe((RequestOutcome.DiskFull, new LimitReached(NodeLimit.NodesWithSpace, 2)));
     }
 
     [Theory]

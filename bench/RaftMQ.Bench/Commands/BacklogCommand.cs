@@ -52,7 +52,7 @@ internal static class BacklogCommand
         {
             (int count, int size) = (arguments.GetValue(messages), arguments.GetValue(bytes));
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
-            FolderSize.RequireRoom(folder.Path, (double)arguments.GetValue(nodes) * count * (size + DiskBytesBeside));
+            FolderSize.RequireSpace(folder.Path, (double)arguments.GetValue(nodes) * count * (size + DiskBytesBeside));
             var report = new Report($"backlog --messages {count} --bytes {size} --nodes {arguments.GetValue(nodes)}");
             report.Add("data on", "fileSystem", new DriveInfo(folder.Path).DriveFormat);
             using NodeSet set = NodeSet.Start(arguments.GetRequiredValue(server), arguments.GetValue(nodes), folder.Path);

@@ -45,7 +45,7 @@ internal static class CatchUpCommand
         {
             (int missed, int size) = (arguments.GetValue(megabytes), arguments.GetValue(bytes));
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
-            FolderSize.RequireRoom(folder.Path, (Nodes + 1) * DiskShare * missed * Megabyte);
+            FolderSize.RequireSpace(folder.Path, (Nodes + 1) * DiskShare * missed * Megabyte);
             var report = new Report($"catch-up --megabytes {missed} --bytes {size}");
             report.Add("data on", "fileSystem", new DriveInfo(folder.Path).DriveFormat);
             using NodeSet set = NodeSet.Start(arguments.GetRequiredValue(server), Nodes, folder.Path);

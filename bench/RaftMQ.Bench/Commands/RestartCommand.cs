@@ -55,7 +55,7 @@ internal static class RestartCommand
                 arguments.GetValue(waiting),
                 arguments.GetValue(bytes));
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
-            FolderSize.RequireRoom(
+            FolderSize.RequireSpace(
                 folder.Path,
                 (double)arguments.GetValue(nodes) * ((double)through + stay) * (size + DiskBytesBeside));
             var report = new Report(

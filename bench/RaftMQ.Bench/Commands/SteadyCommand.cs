@@ -48,7 +48,7 @@ internal static class SteadyCommand
             using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
 
             // In the worst case no disk space is freed.
-            FolderSize.RequireRoom(
+            FolderSize.RequireSpace(
                 folder.Path,
                 (double)arguments.GetValue(nodes) * 1.5 * (AimBytes + ((run.Messages + run.Waiting) * run.MessageBytes)));
             string name =

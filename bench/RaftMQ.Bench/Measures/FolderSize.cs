@@ -31,7 +31,7 @@ internal static class FolderSize
     /// <summary>Refuses a measurement if the disk has too little space.</summary>
     /// <param name="folder">On the disk in question.</param>
     /// <param name="bytes">The most space that it may need.</param>
-    public static void RequireRoom(string folder, double bytes)
+    public static void RequireSpace(string folder, double bytes)
     {
         double free = new DriveInfo(folder).AvailableFreeSpace;
         if (free < bytes)

@@ -87,7 +87,7 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
         bool fits = !IsFull && context.Core.Uncommitted.Bytes + bytes <= FreeBytes;
         return !fits ? (RequestOutcome.DiskFull, Limit)
             : context.Core.MajorityAcceptsPublishes ? null
-            : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.NodesWithRoom, context.Core.Membership!.Majority));
+            : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.NodesWithSpace, context.Core.Membership!.Majority));
     }
 
     /// <summary>The leader has told whether it refuses publishes.</summary>

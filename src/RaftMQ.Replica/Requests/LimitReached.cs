@@ -29,7 +29,7 @@ public enum NodeLimit : byte
 
     /// <summary>The number of nodes that must have free space: a majority. The leader does not know
     /// which of their limits was reached.</summary>
-    NodesWithRoom = 10,
+    NodesWithSpace = 10,
 
     /// <summary>
     /// The bytes of large messages that clients have popped and not received yet, on the node that

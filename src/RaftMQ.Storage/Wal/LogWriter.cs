@@ -157,7 +157,7 @@ public sealed class LogWriter : IDisposable
         RequireUsable();
         try
         {
-            if (_hasSyncMark || Segment.IsDirty || !Segment.HasRoomFor(0))
+            if (_hasSyncMark || Segment.IsDirty || !Segment.HasSpaceFor(0))
             {
                 return false;
             }
@@ -264,7 +264,7 @@ public sealed class LogWriter : IDisposable
 
     private IndexPoint Add(RecordHeader header, ReadOnlySpan<byte> payload)
     {
-        if (!Segment.HasRoomFor(payload.Length))
+        if (!Segment.HasSpaceFor(payload.Length))
         {
             BeginSegment();
         }

@@ -58,14 +58,14 @@ internal sealed class SegmentWriter : IDisposable
 
     private int NextOffset => _written + Page.AlignRecord(_buffered);
 
-    public bool HasRoomFor(int payloadBytes) => BytesLeft >= RecordHeader.Size + payloadBytes;
+    public bool HasSpaceFor(int payloadBytes) => BytesLeft >= RecordHeader.Size + payloadBytes;
 
     /// <summary>Adds a record to the current write unit.</summary>
     /// <returns>The position of the record, with everything that a reader needs to start
     /// there.</returns>
     public IndexPoint Add(RecordHeader header, ReadOnlySpan<byte> payload)
     {
-        Invariant.Require(HasRoomFor(payload.Length), "a record fits its segment");
+        Invariant.Require(HasSpaceFor(payload.Length), "a record fits its segment");
         int at = Page.AlignRecord(_buffered);
         EnsureBuffer(at + RecordHeader.Size + payload.Length);
         _buffer.AsSpan(_buffered, at - _buffered).Clear();

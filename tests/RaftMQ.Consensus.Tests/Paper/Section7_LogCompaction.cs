@@ -721,7 +721,7 @@ public sealed class Section7_LogCompaction
     {
         Server leader = LeaderAfterTransfer(60 * ElectionTimeoutTicks);
         var underWay = new List<LogPosition>();
-        leader.Core.CollectSnapshotsInUse(underWay, isShortOfRoom: true);
+        leader.Core.CollectSnapshotsInUse(underWay, isShortOfSpace: true);
         underWay.ShouldBeEmpty();
 
         WaitWithMajority(leader, (50 * ElectionTimeoutTicks) - 1);

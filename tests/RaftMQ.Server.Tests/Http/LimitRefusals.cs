@@ -34,7 +34,7 @@ public sealed partial class LimitRefusals
         { RequestOutcome.Overloaded, NodeLimit.RequestBytes },
         { RequestOutcome.DiskFull, NodeLimit.DiskBudget },
         { RequestOutcome.MemoryFull, NodeLimit.MemoryBudget },
-        { RequestOutcome.DiskFull, NodeLimit.NodesWithRoom },
+        { RequestOutcome.DiskFull, NodeLimit.NodesWithSpace },
     };
 
     [Theory]
