@@ -6,15 +6,15 @@ using RaftMQ.Http.Fields;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>A key of the configuration with one value.</summary>
-/// <param name="Key">The path in the file, for example <c>limits.maxTopics</c>.</param>
+/// <param name="Key">The path in the file, for example <c>limits.maxQueues</c>.</param>
 internal abstract record Setting(string Key)
 {
     /// <summary>The prefix of all environment variables of RaftMQ.</summary>
     public const string VariablePrefix = "RAFTMQ_";
 
     /// <summary>
-    /// The environment variable for this key: <c>RAFTMQ_LIMITS_MAX_TOPICS</c> for
-    /// <c>limits.maxTopics</c>.
+    /// The environment variable for this key: <c>RAFTMQ_LIMITS_MAX_QUEUES</c> for
+    /// <c>limits.maxQueues</c>.
     /// </summary>
     public string Variable { get; } = VariableOf(Key);
 
