@@ -110,7 +110,7 @@ public static class Outcomes
         Refusal.TooManyQueues => OfTheCluster(
             Reason.TooManyQueues, EngineLimit.MaxQueues, reply.Limit, $"{reply.Limit} queues (limits.maxQueues)"),
         Refusal.QueueFull when reply.Setting == QueueSetting.MaxMessages => OfTheQueue(
-            Reason.QueueFull, queue, reply, $"\"{queue}\" holds {reply.Limit} messages, its limit (maxMessages)"),
+            Reason.QueueFull, queue, reply, $"\"{queue}\" holds {Plural.Of(reply.Limit, "message")}, its limit (maxMessages)"),
         Refusal.QueueFull => OfTheQueue(
             Reason.QueueFull, queue, reply,
             $"with this message \"{queue}\" would hold more than {reply.Limit} bytes, its limit (maxBytes)"),

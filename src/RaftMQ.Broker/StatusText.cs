@@ -124,8 +124,7 @@ public static class StatusText
         (report.CommitIndex - Math.Min(member.MatchIndex ?? ulong.MaxValue, report.CommitIndex)) switch
         {
             0 => "",
-            1 => before + " 1 entry behind",
-            var entries => string.Create(CultureInfo.InvariantCulture, $"{before} {entries:N0} entries behind"),
+            var entries => $"{before} {Plural.Of((long)entries, "entry", "entries")} behind",
         };
 
     private static string Nodes(IReadOnlyList<uint> nodes) =>

@@ -144,7 +144,8 @@ internal sealed class QueueEndpoints(HttpService service)
             result = await context.SubmitAsync(QueueRequest.Of(next(name, result.Reply), key));
             if (hasBegun && _results.ProblemOf(result, queue) is { } problem)
             {
-                ProblemAnswer.Write(context, new Problem(Reason.PartlyDone, $"{messages} messages are done; {problem.Text}"));
+                string done = Plural.Of(messages, "message is", "messages are");
+                ProblemAnswer.Write(context, new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}"));
                 return;
             }
 

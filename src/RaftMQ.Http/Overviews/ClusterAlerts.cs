@@ -83,9 +83,10 @@ internal static class ClusterAlerts
 
         if (facts?.CertificateDaysLeft is { } days and < CertificateWarningDays)
         {
+            string state = days < 0 ? "has expired" : $"expires within {Plural.Of(days + 1, "day")}";
             yield return new(
                 days < CertificateCriticalDays ? Alert.Critical : Alert.Warning, "certificate",
-                $"a certificate of node {member.Node} {(days < 0 ? "has expired" : $"expires within {days + 1} days")}",
+                $"a certificate of node {member.Node} {state}",
                 "renew it with raftmq secure (docs/guides/secure-a-cluster.md)");
         }
     }

@@ -1,3 +1,4 @@
+using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 
@@ -10,15 +11,15 @@ internal static class QueueAlerts
     [
         new(
             "queue-full", host => host.Full, "refuse messages, because they are full", "ready",
-            messages => $"is full with {Count(messages, "message")}, and refuses new ones",
+            messages => $"is full with {Plural.Of(messages, "message")}, and refuses new ones",
             queue => $"consume messages, or raise the limit with raftmq queue set {queue}"),
         new(
             "parked", host => host.Parked, "have parked messages", "parked",
-            messages => $"has {Count(messages, "parked message")}",
+            messages => $"has {Plural.Of(messages, "parked message")}",
             queue => $"to see them: raftmq peek {queue} --state parked; to try again: raftmq queue redrive {queue}"),
         new(
             "no-consumer", host => host.Unread, "have many messages that nobody receives", "ready",
-            messages => $"has {Count(messages, "ready message")}, and nobody has received one for over a minute",
+            messages => $"has {Plural.Of(messages, "ready message")}, and nobody has received one for over a minute",
             queue => $"start a consumer; for details: raftmq queue explain {queue}"),
     ];
 
@@ -58,8 +59,6 @@ internal static class QueueAlerts
     private static string Quoted(string name) =>
         name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '/')
             ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
-
-    private static string Count(long number, string noun) => number == 1 ? $"1 {noun}" : $"{number:N0} {noun}s";
 
     private sealed record Kind(
         string Code, Func<HostSurvey, WorstQueues> Queues, string OfMany, string Sort, Func<long, string> Text,

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Disk;
@@ -172,7 +173,7 @@ internal static class RecoverCommand
 
     private static string Warning(string path, ServerIdentity identity, MinorityRecovery found)
     {
-        string messages = $"{found.Machine.MessageCount:N0} messages in {found.Machine.QueueCount:N0} queues";
+        string messages = $"{Plural.Of(found.Machine.MessageCount, "message")} in {Plural.Of(found.Machine.QueueCount, "queue")}";
         return $"""
             {path}: node {identity.Server.Node} of cluster {identity.Cluster}, {messages}. The log ends at entry {found.Last}.
             This command makes a new cluster from this folder. Use it only if a majority of the data folders is lost for good.

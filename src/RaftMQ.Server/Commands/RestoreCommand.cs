@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Disk;
@@ -66,7 +67,8 @@ internal static class RestoreCommand
             NewDataFolder.RequireEmpty(data);
             (RestoredState state, ServerIdentity identity) = Fill(file, content, data, member);
             Console.WriteLine(
-                $"{data}: {state.Machine.MessageCount:N0} messages in {state.Machine.QueueCount:N0} queues; node "
+                $"{data}: {Plural.Of(state.Machine.MessageCount, "message")} in "
+                + $"{Plural.Of(state.Machine.QueueCount, "queue")}; node "
                 + $"{identity.Server.Node} of the new cluster {identity.Cluster}. "
                 + "Start it with raftmq serve, with this folder as its dataFolder and this node as its only member");
             return ExitCode.Ok.Value;

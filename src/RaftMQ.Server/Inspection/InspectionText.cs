@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Storage.Inspection;
 
@@ -82,8 +83,10 @@ internal sealed class InspectionText(TextWriter output)
     {
         EntryCounts written = log.Written;
         string[] kinds =
-            [Count(written.Bootstraps, "bootstrap"), Count(written.NoOps, "no-op"), Count(written.Commands, "command"),
-            Count(written.Memberships, "membership")];
+        [
+            Plural.Of(written.Bootstraps, "bootstrap"), Plural.Of(written.NoOps, "no-op"),
+            Plural.Of(written.Commands, "command"), Plural.Of(written.Memberships, "membership"),
+        ];
         string before = log.BeginsAfter == LogIndex.Zero ? "none"
             : $"none; the next one follows entry {log.BeginsAfter}, the last in the oldest snapshot";
         yield return [
@@ -92,7 +95,7 @@ internal sealed class InspectionText(TextWriter output)
         yield return ["written", $"{string.Join(", ", kinds)}; {Number(written.PayloadBytes)} bytes of payload"];
         yield return [
             "truncated", log.Truncations == 0 ? "none"
-            : $"{Number(log.TruncatedEntries)} of these, {Count(log.Truncations, "time")}"];
+            : $"{Number(log.TruncatedEntries)} of these, {Plural.Of(log.Truncations, "time")}"];
         yield return [
             "last stamp", log.Last.Index == LogIndex.Zero && log.BeginsAfter == LogIndex.Zero ? "none"
             : EntryText.TimeOf(log.LastTime)];
@@ -103,7 +106,7 @@ internal sealed class InspectionText(TextWriter output)
         yield return ["end", log switch
         {
             { IsWhole: false } =>
-                $"damaged; all of the above is up to there, and {Count(log.EntriesAfterDamage, "entry", "entries")} can be "
+                $"damaged; all of the above is up to there, and {Plural.Of(log.EntriesAfterDamage, "entry", "entries")} can be "
                 + "read after it",
             { EndsWithMark: true } => "marked as synced: the log was idle",
             _ => "not marked as synced: the log was in use",
@@ -194,9 +197,6 @@ internal sealed class InspectionText(TextWriter output)
         FileUse.SetAside => "of a damaged folder that was set aside",
         _ => "not RaftMQ's; left alone",
     };
-
-    private static string Count(long count, string one, string? several = null) =>
-        $"{Number(count)} {(count == 1 ? one : several ?? one + "s")}";
 
     private static string Number<T>(T value)
         where T : IFormattable => value.ToString("N0", CultureInfo.InvariantCulture);

@@ -64,7 +64,7 @@ internal static class EventText
             $"leaving cluster {e.Own}: a majority of the members does not belong to it; {Describe(e.Lost)}"),
         OlderCopyDetected e => Warn(OlderCopyText.Describe(e.Evidence)),
         SetAsideFilesDeleted e => Info(
-            $"this node has all data again: deleted {Count(e.Files, "file", "files")} set aside after damage"),
+            $"this node has all data again: deleted {Plural.Of(e.Files, "file")} set aside after damage"),
         LimitsDiffer => Info(
             "the limits in the configuration file differ from those of the cluster, which are in force; "
             + "raftmq cluster limits shows and changes them"),
@@ -137,7 +137,7 @@ internal static class EventText
 
     private static string Describe(LostData? lost) => lost is { } data
         ? $"the data of this node is lost: {Contents(data.Messages, data.Queues)}, "
-            + Count((long)data.Entries, "log entry", "log entries")
+            + Plural.Of((long)data.Entries, "log entry", "log entries")
         : "no confirmed message is lost";
 
     private static string Describe(Member member) => member.Suffrage == Suffrage.Voter
@@ -150,9 +150,7 @@ internal static class EventText
     private static string Nodes(EventList<NodeId> nodes) => $"{(nodes.Count == 1 ? "node" : "nodes")} {nodes}";
 
     private static string Contents(long messages, int queues) =>
-        $"{Count(messages, "message", "messages")} in {Count(queues, "queue", "queues")}";
-
-    private static string Count(long count, string one, string several) => $"{count} {(count == 1 ? one : several)}";
+        $"{Plural.Of(messages, "message")} in {Plural.Of(queues, "queue")}";
 
     private static string Configured(Member member) =>
         $"node {member.Node} is configured with peer {member.PeerAddress}, client {member.ClientAddress}";

@@ -1,4 +1,5 @@
 using System.Text;
+using RaftMQ.Broker;
 using RaftMQ.Http.WebConsole;
 using RaftMQ.Server.Commands;
 using RaftMQ.Server.Hosting;
@@ -21,7 +22,7 @@ internal sealed class DevScreen
     }
 
     public void Starting(int nodes, string folder) =>
-        Line($"raftmq {ProgramVersion.Number}: starting {nodes} node{(nodes == 1 ? "" : "s")} in {folder}");
+        Line($"raftmq {ProgramVersion.Number}: starting {Plural.Of(nodes, "node")} in {folder}");
 
     /// <summary>Shows the cluster and some commands to try.</summary>
     public void Table(DevPlan plan, IReadOnlyList<NodeView> nodes, string folder)

@@ -36,7 +36,7 @@ public sealed class QueueRequests
         full.Body.ShouldBe(
             """{"type":"urn:raftmq:error:queue-full","title":"The queue is full","status":429"""
             + ""","code":"queue-full","detail":"\"a b\" """
-            + """holds 1 messages, its limit (maxMessages). Consume messages, or raise the limit with PATCH /v1/queues/a%20b."""
+            + """holds 1 message, its limit (maxMessages). Consume messages, or raise the limit with PATCH /v1/queues/a%20b."""
             + "\",\"queue\":\"a b\",\"limit\":1,\"setting\":\"maxMessages\"}");
         (full.Header("Content-Type"), full.Header("Cache-Control")).ShouldBe(("application/problem+json", "no-store"));
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Inspection;
 using RaftMQ.Server.Operation.Api;
@@ -84,7 +85,7 @@ internal static class PublishCommand
         }
 
         var answer = new JsonObject { ["messages"] = publisher.Lines };
-        call.Print(ApiJson.ElementOf(answer), $"published {MessageCount.Of(publisher.Lines)}");
+        call.Print(ApiJson.ElementOf(answer), $"published {Plural.Of(publisher.Lines, "message")}");
         return ExitCode.Ok.Value;
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Operation.Api;
 
@@ -121,7 +122,7 @@ internal static class QueueCommand
         {
             (string query, string done) = call.Get(toSource) ? ("?toSource=true", "sent back") : ("", "ready again");
             JsonElement answer = await call.PostOnceAsync($"{PathOf(call.Get(queue))}/redrive{query}");
-            call.Print(answer, $"{MessageCount.Of(answer)} {done}");
+            call.Print(answer, $"{Plural.Of(answer.GetProperty("messages").GetInt64(), "message")} {done}");
         });
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using RaftMQ.Broker;
 
 namespace RaftMQ.Server.Commands.Queues;
 
@@ -49,27 +50,28 @@ internal static class QueueExplanation
             { Consumers: > 1, HasSingleActiveConsumer: true } =>
                 $"; only one of {counts.Consumers} consumers gets messages (single-active-consumer), and it has as many as it "
                 + "accepts at a time",
-            _ => $"; each of the {counts.Consumers} consumers has as many as it accepts at a time: start more consumers, or "
-                + $"raise their prefetch; if the same messages stay held, a consumer hangs: raftmq queue consumers {queue}",
+            _ => $"; {(counts.Consumers == 1 ? "the only consumer" : $"each of the {counts.Consumers} consumers")} has as many "
+                + "as it accepts at a time: start more consumers, or raise their prefetch; if the same messages stay held, a "
+                + $"consumer hangs: raftmq queue consumers {queue}",
         };
-        return counts.Ready == 0 ? null : $"{MessageCount.Of(counts.Ready)} ready{why}";
+        return counts.Ready == 0 ? null : $"{Plural.Of(counts.Ready, "message")} ready{why}";
     }
 
     private static string? Held(QueueFacts facts, QueueCounts counts) =>
         counts.Held == 0 ? null
-        : $"{MessageCount.Of(counts.Held)} received and not settled yet; "
+        : $"{Plural.Of(counts.Held, "message")} received and not settled yet; "
             + (facts.FirstReturn is { } time ? $"if nobody settles them, the first returns at {TimeText.Of(time)}"
                 : "they return when their consumers settle them or disconnect");
 
     private static string? Delayed(QueueFacts facts, QueueCounts counts)
     {
         string first = facts.FirstReady is { } time ? $"; the first is ready at {TimeText.Of(time)}" : "";
-        return counts.Delayed == 0 ? null : $"{MessageCount.Of(counts.Delayed)} delayed{first}";
+        return counts.Delayed == 0 ? null : $"{Plural.Of(counts.Delayed, "message")} delayed{first}";
     }
 
     private static string? Parked(string queue, QueueCounts counts, JsonElement info) =>
         counts.Parked == 0 ? null
-        : $"{MessageCount.Of(counts.Parked)} parked, because {WhyParked(info)}; to see them: "
+        : $"{Plural.Of(counts.Parked, "message")} parked, because {WhyParked(info)}; to see them: "
             + $"raftmq peek {queue} --state parked; when the cause is fixed: raftmq queue redrive {queue}";
 
     /// <summary>The API does not say why, so this names what the settings allow.</summary>
@@ -86,9 +88,9 @@ internal static class QueueExplanation
     private static string Empty(QueueCounts counts) => counts switch
     {
         { Published: 0 } => "the queue is empty: no message has reached it yet",
-        { Expired: > 0 } => $"the queue is empty; {MessageCount.Of(counts.Expired)} removed after their time to live",
-        { Dropped: > 0 } => $"the queue is empty; {MessageCount.Of(counts.Dropped)} removed, because the queue was full",
-        _ => $"the queue is empty: nothing is left of {MessageCount.Of(counts.Published)}",
+        { Expired: > 0 } => $"the queue is empty; {Plural.Of(counts.Expired, "message")} removed after their time to live",
+        { Dropped: > 0 } => $"the queue is empty; {Plural.Of(counts.Dropped, "message")} removed, because the queue was full",
+        _ => $"the queue is empty: nothing is left of {Plural.Of(counts.Published, "message")}",
     };
 
     /// <summary>A mistake in a routing key causes no error: the message is dropped.</summary>

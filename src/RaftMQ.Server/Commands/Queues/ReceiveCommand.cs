@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Operation.Messages;
 
@@ -53,7 +54,7 @@ internal static class ReceiveCommand
             if (receiver.Late > 0)
             {
                 await Console.Error.WriteLineAsync(
-                    $"{MessageCount.Of(receiver.Late)} written too late: somebody else gets them, too");
+                    $"{Plural.Of(receiver.Late, "message")} written too late: somebody else gets them, too");
             }
         });
     }

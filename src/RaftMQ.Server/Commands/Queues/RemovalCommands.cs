@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using RaftMQ.Broker;
 
 namespace RaftMQ.Server.Commands.Queues;
 
@@ -22,11 +23,11 @@ internal static class RemovalCommands
             {
                 long messages = await CountAsync(call, path, "ready", "held", "delayed", "parked");
                 Confirmation.OfProcess().Require(
-                    $"the queue {call.Get(queue)} and its {MessageCount.Of(messages)} will be deleted");
+                    $"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted");
             }
 
             JsonElement answer = await call.SendAsync(HttpMethod.Delete, path);
-            call.Print(answer, $"deleted, with {MessageCount.Of(answer)}");
+            call.Print(answer, $"deleted, with {Plural.Of(answer.GetProperty("messages").GetInt64(), "message")}");
         });
     }
 
@@ -43,11 +44,12 @@ internal static class RemovalCommands
             if (!call.Get(yes))
             {
                 long messages = await CountAsync(call, path, "ready", "delayed");
-                Confirmation.OfProcess().Require($"{MessageCount.Of(messages)} of the queue {call.Get(queue)} will be removed");
+                Confirmation.OfProcess().Require(
+                    $"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
             }
 
             JsonElement answer = await call.PostOnceAsync($"{path}/purge");
-            call.Print(answer, $"{MessageCount.Of(answer)} removed");
+            call.Print(answer, $"{Plural.Of(answer.GetProperty("messages").GetInt64(), "message")} removed");
         });
     }
 
@@ -69,11 +71,11 @@ internal static class RemovalCommands
                 JsonElement bound = await call.SendAsync(HttpMethod.Get, $"{path}/bindings");
                 int bindings = bound.GetProperty("bindings").GetArrayLength();
                 Confirmation.OfProcess().Require(
-                    $"the exchange {call.Get(exchange)} and its {bindings} bindings will be deleted");
+                    $"the exchange {call.Get(exchange)} and its {Plural.Of(bindings, "binding")} will be deleted");
             }
 
             JsonElement answer = await call.SendAsync(HttpMethod.Delete, path);
-            call.Print(answer, $"deleted, with {answer.GetProperty("bindings").GetInt64()} bindings");
+            call.Print(answer, $"deleted, with {Plural.Of(answer.GetProperty("bindings").GetInt64(), "binding")}");
         });
     }
 

@@ -39,7 +39,7 @@ internal sealed class BatchResult(ApiReply reply, long first, int count)
     public static string Progress(long next, long? lastUnknown)
     {
         string stored = next == 1 ? "no line is stored"
-            : $"the first {next - 1} lines are stored (continue with tail -n +{next})";
+            : $"the first {(next == 2 ? "line is" : $"{next - 1} lines are")} stored (continue with tail -n +{next})";
         string unknown = lastUnknown is { } last ? $"{LineRanges.Of(next, last)} may be stored or not" : "";
         return lastUnknown is null ? stored : next == 1 ? unknown : $"{stored}, and {unknown}";
     }
