@@ -22,11 +22,11 @@ internal sealed class PassphraseSource(string? file)
     /// <summary>The option or variable that gives a passphrase, or null.</summary>
     public string? GivenBy => file is not null ? OptionName : _variable is not null ? Variable : null;
 
-    /// <summary><c>--passphrase-file PATH</c></summary>
+    /// <summary><c>--passphrase-file FILE</c></summary>
     public static Option<string> Option() => new(OptionName)
     {
         Description = $"A file with the passphrase in its first line. [default: {Variable}, or the command asks]",
-        HelpName = "PATH",
+        HelpName = "FILE",
     };
 
     /// <summary>Returns the passphrase for a new backup. A person types it twice.</summary>
@@ -47,7 +47,7 @@ internal sealed class PassphraseSource(string? file)
     /// <exception cref="CommandFailedException">There is none, or it is invalid.</exception>
     public string Read()
     {
-        string passphrase = file is not null ? FirstLineOf(file) : _variable ?? Ask("Passphrase: ");
+        string passphrase = file is not null ? SecretFile.FirstLineOf(file, OptionName) : _variable ?? Ask("Passphrase: ");
         return passphrase.Length is > 0 and <= MaxLength && passphrase.All(IsText) ? passphrase
             : throw Invalid(
                 $"the passphrase from {GivenBy ?? "the terminal"} is empty, has more than {MaxLength} characters, or is not "
@@ -56,20 +56,6 @@ internal sealed class PassphraseSource(string? file)
 
     /// <summary>The decoder turns all invalid bytes into U+FFFD, which weakens a key.</summary>
     private static bool IsText(char character) => !char.IsControl(character) && character != '\uFFFD';
-
-    private static string FirstLineOf(string path)
-    {
-        try
-        {
-            using var reader = new StreamReader(path);
-            char[] text = new char[MaxLength + 2];
-            return new string(text, 0, reader.ReadBlock(text)).Split('\n')[0].TrimEnd('\r');
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw Invalid($"{OptionName}: {failure.Message.TrimEnd('.')}; name a file that this user can read");
-        }
-    }
 
     private static string Ask(string question) => PasswordPrompt.Ask(question)
         ?? throw Invalid($"a passphrase is needed, and there is no terminal to ask for it; set {Variable}, or use {OptionName}");

@@ -12,11 +12,19 @@ namespace RaftMQ.Server.Commands;
 /// </summary>
 internal sealed class LoginOptions
 {
+    private const string PasswordFile = "--password-file";
+
     private readonly Option<string> _user = new("--user")
     {
-        Description = $"Log in as this user (or {ClientVariables.User}). The password is asked for, or read from "
-            + $"{ClientVariables.Password}. For a token, set {ClientVariables.Token} instead.",
+        Description = $"Log in as this user (or {ClientVariables.User}). For a token, set {ClientVariables.Token} instead.",
         HelpName = "NAME",
+    };
+
+    private readonly Option<string> _passwordFile = new(PasswordFile)
+    {
+        Description = "A file with the password for the login in its first line. "
+            + $"[default: {ClientVariables.Password}, or the command asks]",
+        HelpName = "FILE",
     };
 
     private readonly Option<string> _authorities = new("--ca")
@@ -41,6 +49,7 @@ internal sealed class LoginOptions
     public LoginOptions(Command command)
     {
         command.Add(_user);
+        command.Add(_passwordFile);
         command.Add(_authorities);
         command.Add(_certificate);
         command.Add(_allowInsecure);
@@ -58,10 +67,7 @@ internal sealed class LoginOptions
             Authorities = authorities is not null ? ClientFiles.ReadAuthorities(authorities)
                 : folder is null ? null : ClientFiles.FindAuthorities(folder),
             AllowsInsecure = arguments.GetValue(_allowInsecure) || IsTrue(ClientVariables.AllowInsecure),
-
-            // A node prefers the header to a certificate. But an option overrides variables.
-            Authorization = arguments.GetValue(_user) is { } user ? PasswordOf(user)
-                : arguments.GetValue(_certificate) is null ? AuthorizationOfVariables() : null,
+            Authorization = AuthorizationOf(arguments),
         };
     }
 
@@ -78,16 +84,28 @@ internal sealed class LoginOptions
                 : throw Wrong($"{ClientVariables.Password} is set, but no user; give --user NAME or set {ClientVariables.User}"),
         };
 
-    private static AuthenticationHeaderValue PasswordOf(string user)
+    private AuthenticationHeaderValue? AuthorizationOf(ParseResult arguments) =>
+        (arguments.GetValue(_user), arguments.GetValue(_passwordFile)) switch
+        {
+            ({ } user, var file) => PasswordOf(user, file),
+            (null, { } file) => Variable(ClientVariables.User) is { } user ? PasswordOf(user, file)
+                : throw Wrong($"{PasswordFile} is for the login, and no user is named; give --user NAME"),
+
+            // A node prefers the header to a certificate. But an option overrides variables.
+            _ => arguments.GetValue(_certificate) is null ? AuthorizationOfVariables() : null,
+        };
+
+    private static AuthenticationHeaderValue PasswordOf(string user, string? file = null)
     {
         if (user.Contains(':'))
         {
             throw Wrong($"the name of a user has no colon; give the name alone, and the password in {ClientVariables.Password}");
         }
 
-        string password = Variable(ClientVariables.Password) ?? PasswordPrompt.Ask($"password of {user}: ")
-            ?? throw Wrong(
-                $"the password of {user} is missing, and standard input is not a terminal; set {ClientVariables.Password}");
+        string password = file is not null ? SecretFile.FirstLineOf(file, PasswordFile)
+            : Variable(ClientVariables.Password) ?? PasswordPrompt.Ask($"password of {user}: ") ?? throw Wrong(
+                $"the password of {user} is missing, and standard input is not a terminal; set {ClientVariables.Password}, "
+                + $"or use --user with {PasswordFile}");
         return ClientCredentials.Basic(user, password);
     }
 

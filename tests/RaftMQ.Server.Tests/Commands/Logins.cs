@@ -1,5 +1,6 @@
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Operation.Login;
+using RaftMQ.Server.Tests.Configuration;
 
 namespace RaftMQ.Server.Tests.Commands;
 
@@ -24,6 +25,22 @@ public sealed class Logins
     }
 
     [Theory]
+    [InlineData("RAFTMQ_PASSWORD=other", "--user anna")]
+    [InlineData("RAFTMQ_USER=anna", "")]
+    public async Task The_password_is_the_first_line_of_the_password_file(string variables, string options)
+    {
+        using FakeApi api = new FakeApi().On("GET /v1/vhosts", NoHosts);
+        using var file = new ConfigurationFile("sécret\r\nsecond line\n");
+
+        (await Shell.RunWithAsync(Words(variables), Words($"vhost list --url {api.Url} {options} --password-file {file.Path}")))
+            .ShouldBe((0, "", ""));
+
+        api.Logins.ShouldBe(["Basic YW5uYTpzw6ljcmV0"]);
+    }
+
+    [Theory]
+    [InlineData("", "user add shop --password-file file", "--password-file is for the login, and no user is named")]
+    [InlineData("", "top --user anna --password-file .", "name a file that this user can read")]
     [InlineData("", "vhost list --user anna", "standard input is not a terminal; set RAFTMQ_PASSWORD")]
     [InlineData("", "vhost list --user anna:secret", "the name of a user has no colon")]
     [InlineData("RAFTMQ_USER=anna RAFTMQ_TOKEN=secret", "vhost list", "are both set; unset one")]
