@@ -274,6 +274,14 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again when they respond; GET /v1/cluster shows which members do not",
         RetryAfterSeconds: 1);
 
+    /// <summary>Not done: no node could take over the leadership at the moment.</summary>
+    public static readonly Reason TransferFailed = new(
+        "transfer-failed",
+        503,
+        "the leadership could not be transferred at the moment",
+        "send it again; GET /v1/cluster shows which members are behind or do not respond",
+        RetryAfterSeconds: 1);
+
     /// <summary>The body is not JSON.</summary>
     public static readonly Reason BadJson = new("bad-json", 400, "the body is not JSON", "send one JSON object in UTF-8");
 
@@ -428,6 +436,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         ChangeRefused,
         ChangeUnderWay,
         TooFewVoters,
+        TransferFailed,
         BadJson,
         MissingField,
         UnknownField,

@@ -53,8 +53,10 @@ internal sealed record ForwardedChange(string Kind, uint Node, string Client = "
 /// <summary>How a change has ended.</summary>
 /// <param name="Outcome">The outcome.</param>
 /// <param name="Why">Why it was refused, in words; otherwise null.</param>
-internal sealed record ChangeVerdict(ChangeOutcome Outcome, string? Why)
+/// <param name="IsFailedTransfer">Whether it is a transfer that may succeed later.</param>
+internal sealed record ChangeVerdict(ChangeOutcome Outcome, string? Why, bool IsFailedTransfer = false)
 {
-    public static ChangeVerdict Of(ChangeResult result) =>
-        new(result.Outcome, result.Reason is { } reason ? ChangeRefusalText.Describe(reason) : null);
+    public static ChangeVerdict Of(ChangeResult result) => new(
+        result.Outcome, result.Reason is { } reason ? ChangeRefusalText.Describe(reason) : null,
+        result.Reason is TransferTargetNotReady or TransferTimedOut);
 }

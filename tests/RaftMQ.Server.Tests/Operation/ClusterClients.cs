@@ -151,6 +151,26 @@ public sealed class ClusterClients : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(false, "node 2 does not answer at the moment")]
+    [InlineData(true, "no node took over")]
+    public async Task A_transfer_is_repeated_until_the_target_takes_over(bool hasTimedOut, string words)
+    {
+        Say(_one, node: 1, leader: 1);
+        ChangeRefusal refusal = hasTimedOut ? new TransferTimedOut() : new TransferTargetNotReady(new NodeId(2));
+        _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Refused, refusal, null);
+        using var cluster = new ClusterClient([new Uri($"http://{_one.Address}")], "name another", text =>
+        {
+            _heard.Add(text);
+            _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Done, null, null);
+        });
+
+        await cluster.TransferAsync(2, Cancelled);
+
+        _heard.ShouldHaveSingleItem().ShouldContain(words);
+        _one.Node.Changes.Count.ShouldBe(2);
+    }
+
+    [Theory]
     [InlineData("http", "is it the address for clients?; name another")]
     [InlineData("https", "if the node has no TLS, write http://; otherwise, is it the address for clients?; name another")]
     public async Task A_port_that_does_not_speak_HTTP_is_reported(string scheme, string words)
