@@ -70,6 +70,9 @@ public interface IListedClient
     /// <summary>The numbers of its channels.</summary>
     IReadOnlyList<int> Channels { get; }
 
+    /// <summary>Whether it has published with neither a confirm nor a transaction.</summary>
+    bool PublishesWithoutConfirms { get; }
+
     /// <summary>Closes the connection.</summary>
     /// <param name="reason">What the client is told.</param>
     void Close(string reason);

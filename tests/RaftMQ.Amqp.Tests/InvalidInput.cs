@@ -22,7 +22,7 @@ public sealed class InvalidInput
             (await RawClient.SendAsync(cluster, Changed(session, random))).ShouldNotContain("INTERNAL_ERROR");
         }
 
-        cluster.Logs.Lines.ShouldBeEmpty();
+        cluster.Logs.Lines.ShouldAllBe(line => line.Contains("without confirms"));
         await using IConnection connection = await cluster.ConnectAsync();
         connection.IsOpen.ShouldBeTrue();
     }

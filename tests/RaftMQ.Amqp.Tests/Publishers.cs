@@ -1,4 +1,6 @@
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
@@ -19,6 +21,40 @@ public sealed class Publishers : ChannelTest
         await FillAsync("a", 2);
 
         await TestCluster.EventuallyAsync(() => isBlocked && Connection.CloseReason?.ReplyCode == 506);
+    }
+
+    [Fact]
+    public async Task A_publisher_without_confirms_is_logged_once_and_marked()
+    {
+        await FillAsync("a", 2);
+        await WhenReadyAsync("a", 2);
+
+        IListedClient client = Cluster.Clients.All.ShouldHaveSingleItem();
+        client.PublishesWithoutConfirms.ShouldBeTrue();
+        Cluster.Logs.Lines.ShouldHaveSingleItem().ShouldContain($"{client.Remote} (user guest) publishes without confirms");
+    }
+
+    [Fact]
+    public async Task Confirms_transactions_and_direct_replies_cause_no_warning()
+    {
+        await DeclareAsync("a");
+        IChannel confirming = await Connection.CreateChannelAsync(new CreateChannelOptions(true, false));
+        IChannel transacting = await Connection.CreateChannelAsync();
+        IChannel asking = await Connection.CreateChannelAsync();
+        await transacting.TxSelectAsync();
+        await asking.BasicConsumeAsync("amq.rabbitmq.reply-to", autoAck: true, new AsyncEventingBasicConsumer(asking));
+
+        await Channel.BasicPublishAsync("", "amq.rabbitmq.reply-to.1.gone", "reply"u8.ToArray());
+        foreach (IChannel channel in new[] { confirming, transacting, asking })
+        {
+            await channel.BasicPublishAsync("", "a", "one"u8.ToArray());
+        }
+
+        await transacting.TxCommitAsync();
+        await WhenReadyAsync("a", 3);
+
+        Cluster.Clients.All.ShouldHaveSingleItem().PublishesWithoutConfirms.ShouldBeFalse();
+        Cluster.Logs.Lines.ShouldBeEmpty();
     }
 
     [Fact]

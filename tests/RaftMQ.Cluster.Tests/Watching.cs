@@ -56,7 +56,7 @@ public sealed class Watching
         string[] listed = [];
         await Eventually.TrueAsync(
             async () => (listed = (await ListAsync("bill")).TrimEnd().Split('\t'))
-                is [_, _, "billing", "guest", "/", "1", "1", "1"],
+                is [_, _, "billing", "guest", "/", "1", "1", "1", "false"],
             () => string.Join(' ', listed));
         listed[0].ShouldStartWith($"{consumer[1]}-");
         listed[0].ShouldStartWith($"{node}-");

@@ -5,6 +5,7 @@ using RaftMQ.Node;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
 
@@ -131,13 +132,19 @@ internal sealed class Publisher(AmqpChannel channel, Confirms confirms, ChannelT
 
     private ValueTask PublishPermittedAsync(Publish operation)
     {
-        if (!transaction.IsOn)
+        if (transaction.IsOn)
         {
-            return confirms.PublishAsync(operation);
+            transaction.Add(operation);
+            return ValueTask.CompletedTask;
         }
 
-        transaction.Add(operation);
-        return ValueTask.CompletedTask;
+        // A client that waits for a direct reply notices if its request or the reply is lost.
+        if (!confirms.IsOn && !channel.Replies.IsOn && !DirectReply.HasPrefix(operation.Content.RoutingKey.Span))
+        {
+            channel.Session.RecordUnconfirmedPublish();
+        }
+
+        return confirms.PublishAsync(operation);
     }
 
     /// <summary>The body counts as unfinished until the publish window counts it.</summary>

@@ -39,6 +39,7 @@ internal sealed class AmqpConnection : IDisposable
         {
             Close = Close,
             Fail = Fail,
+            WarnOfNoConfirms = () => shares.Unconfirmed.Warn(_listed!, logger),
             Unfinished = shares.Unfinished,
             MaxUnsettledGets = options.MaxUnsettledGets,
         };

@@ -69,8 +69,24 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <summary>Closes the connection because of an internal error.</summary>
     public required Action<Exception> Fail { get; init; }
 
+    /// <summary>Writes to the log that the client publishes without confirms.</summary>
+    public required Action WarnOfNoConfirms { private get; init; }
+
+    /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
+    public bool PublishesWithoutConfirms { get; private set; }
+
     /// <summary>A number for a session or a consumer. No process uses one twice.</summary>
     public static uint NextNumber() => (uint)Interlocked.Increment(ref _lastNumber);
+
+    /// <summary>The client has published without a confirm. The first time, this warns.</summary>
+    public void RecordUnconfirmedPublish()
+    {
+        if (!PublishesWithoutConfirms)
+        {
+            PublishesWithoutConfirms = true;
+            WarnOfNoConfirms();
+        }
+    }
 
     /// <summary>The name of a queue in the virtual host of the client.</summary>
     public QueueName QueueNamed(ReadOnlyMemory<byte> name) => new(name, VirtualHost.Number);

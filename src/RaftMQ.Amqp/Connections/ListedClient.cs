@@ -57,6 +57,8 @@ internal sealed class ListedClient : IListedClient
 
     public IReadOnlyList<int> Channels => [.. _channels.All.Select(channel => (int)channel.Number).Order()];
 
+    public bool PublishesWithoutConfirms => _session.PublishesWithoutConfirms;
+
     public void Close(string reason) => _session.Close(new AmqpException(ReplyCode.ConnectionForced, reason));
 
     /// <summary>Only the reader of the frames may end a channel, so this wakes it.</summary>

@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Logging;
 
 namespace RaftMQ.Amqp.Connections;
@@ -7,4 +8,11 @@ internal static partial class Log
 {
     [LoggerMessage(LogLevel.Error, "An AMQP connection was closed because of an internal error")]
     public static partial void Defect(ILogger logger, Exception defect);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the AMQP client at {Remote} (user {User}) publishes without confirms, so it can lose messages without an error when a "
+        + "node crashes; turn on publisher confirms in the client (docs/guides/moving-from-rabbitmq.md; "
+        + "{Suppressed} similar lines were left out before this one)")]
+    public static partial void WithoutConfirms(ILogger logger, EndPoint remote, string user, int suppressed);
 }

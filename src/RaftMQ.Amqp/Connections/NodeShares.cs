@@ -13,6 +13,8 @@ internal sealed class NodeShares(AmqpOptions options, AccessControl access)
 
     public PublishWindow Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes);
 
+    public UnconfirmedPublishers Unconfirmed { get; } = new();
+
     public BodyBudget Unfinished { get; } = new(options.MaxUnfinishedBytes);
 
     public UnfinishedHandshakes Handshakes { get; } = new(() => options.MaxHandshakes);

@@ -72,7 +72,7 @@ internal sealed class NodeConnections(HttpService service)
             IdOf(client), $"{Node}-{client.Session}", Node, client.Name, TextOf(properties["connection_name"]),
             TextOf(properties["product"]), client.Caller.Login.User, client.VirtualHost.Name.ToString(), client.IsEncrypted,
             client.ConnectedAt.ToUnixTimeMilliseconds(), channels.Count, [.. channels.Take(MostChannels)], use.Consumers,
-            use.Held);
+            use.Held, client.PublishesWithoutConfirms);
     }
 
     private static string? TextOf(JsonNode? value) => value is JsonValue some && some.TryGetValue(out string? text)

@@ -18,6 +18,9 @@ public readonly record struct DirectReply(uint Node, Utf8Text Name, MessageConte
     /// <summary>The routing key that leads to a client.</summary>
     public static string KeyOf(uint node, string name) => $"{Prefix}{node}.{name}";
 
+    /// <summary>Whether a routing key begins with <see cref="Prefix"/>.</summary>
+    public static bool HasPrefix(ReadOnlySpan<byte> routingKey) => routingKey.StartsWith("amq.rabbitmq.reply-to."u8);
+
     /// <summary>Reads a routing key of the default exchange.</summary>
     /// <param name="content">The message that was published.</param>
     /// <param name="reply">Where it goes.</param>
@@ -26,7 +29,7 @@ public readonly record struct DirectReply(uint Node, Utf8Text Name, MessageConte
     {
         ReadOnlyMemory<byte> rest = content.RoutingKey;
         reply = default;
-        if (!rest.Span.StartsWith("amq.rabbitmq.reply-to."u8))
+        if (!HasPrefix(rest.Span))
         {
             return false;
         }

@@ -30,7 +30,7 @@ internal static class ConnectionCommand
                     HttpMethod.Get, $"connections?limit={MostListed}&search={Uri.EscapeDataString(call.Get(search) ?? "")}");
                 Table table = Rows.Of(
                     answer.GetProperty("connections"), "id", "name", "clientName", "user", "vhost", "channelCount", "consumers",
-                    "held");
+                    "held", "withoutConfirms");
                 call.Print(answer, table, "no connections");
                 foreach (JsonElement node in answer.GetProperty("unreachable").EnumerateArray())
                 {
