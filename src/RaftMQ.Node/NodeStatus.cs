@@ -98,6 +98,12 @@ public sealed record NodeStatus
     /// </summary>
     public long? CaughtUpAtMs { get; init; }
 
+    /// <summary>
+    /// Add <see cref="Environment.TickCount64"/> to estimate the log time now. Null unless
+    /// <see cref="IsCaughtUp"/>.
+    /// </summary>
+    public long? LogTimeOffsetMs { get; init; }
+
     /// <summary>The hash of the state at <see cref="AppliedIndex"/>.</summary>
     public ulong StateHash { get; init; }
 

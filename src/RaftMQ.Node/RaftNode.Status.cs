@@ -56,6 +56,7 @@ public sealed partial class RaftNode
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
                 CaughtUpAtMs = before.IsCaughtUp ? Environment.TickCount64 : before.CaughtUpAtMs,
+                LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - Environment.TickCount64 : null,
                 StateHash = isNews || before.AppliedIndex != replica.AppliedIndex ? replica.Machine.StateHash : before.StateHash,
                 MessageCount = replica.Machine.MessageCount,
                 Membership = core.Membership,

@@ -199,6 +199,15 @@ public sealed class QueueEngine
     /// </summary>
     public long UnusedMsOf(QueueName name) => _state.NowMs - _state.Queues.Find(name)?.UsedAtMs ?? 0;
 
+    /// <summary>
+    /// The queues with consumers that have held messages since a log time and settled none, in any
+    /// order, and how many messages these consumers hold. Apply nothing while you read them.
+    /// </summary>
+    public IEnumerable<(QueueName Name, long Held)> StalledSince(long timeMs) => _state.Consumers.Unordered
+        .Where(consumer => consumer.Held > 0 && consumer.ProgressAtMs <= timeMs)
+        .GroupBy(consumer => consumer.Queue, consumer => (long)consumer.Held)
+        .Select(queue => (_state.Queues.Find(queue.Key)!.Name, queue.Sum()));
+
     /// <summary>The counters of the queues that were deleted.</summary>
     public MessageCounts CountsOfDeleted => new() { Counters = _state.Deleted, Delivered = _state.DeliveredByDeleted };
 

@@ -16,6 +16,9 @@ public sealed partial class QueueReplica
     /// <summary>The state machine. Only for reading.</summary>
     public QueueEngine Machine => _context.Machine;
 
+    /// <summary>The log time now. It also advances while no entry is appended.</summary>
+    public LogTime Now => _context.Clock.Now;
+
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
     public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, _capacity.RefusalOfPublish(0) is not null);
 

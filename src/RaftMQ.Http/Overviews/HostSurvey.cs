@@ -6,6 +6,9 @@ namespace RaftMQ.Http.Overviews;
 /// <param name="host">The virtual host.</param>
 internal sealed class HostSurvey(VirtualHostInfo host)
 {
+    /// <summary>Until then, a consumer that settles nothing may just have a long job.</summary>
+    public const int StalledMs = 5 * 60_000;
+
     /// <summary>Fewer waiting messages are no problem, even if nobody receives them.</summary>
     private const int UnreadMessages = 1_000;
 
@@ -23,7 +26,10 @@ internal sealed class HostSurvey(VirtualHostInfo host)
     /// <summary>Queues with many ready messages that nobody receives.</summary>
     public WorstQueues Unread { get; } = new();
 
-    public void Add(QueueName name, in MessageCounts counts, QueueEngine queues)
+    /// <summary>Queues with consumers that hold messages and settle none.</summary>
+    public WorstQueues Stalled { get; } = new();
+
+    public void Add(QueueName name, in MessageCounts counts, QueueEngine queues, long idleMs)
     {
         Counts = Counts.Plus(counts);
         if (counts.FullQueues > 0)
@@ -36,7 +42,7 @@ internal sealed class HostSurvey(VirtualHostInfo host)
             Parked.Add(name, counts.Parked);
         }
 
-        if (counts is { Ready: >= UnreadMessages, Consumers: 0, Held: 0 } && queues.UnusedMsOf(name) >= UnreadMs)
+        if (counts is { Ready: >= UnreadMessages, Consumers: 0, Held: 0 } && queues.UnusedMsOf(name) + idleMs >= UnreadMs)
         {
             Unread.Add(name, counts.Ready);
         }

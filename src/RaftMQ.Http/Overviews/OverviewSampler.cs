@@ -57,7 +57,8 @@ internal sealed class OverviewSampler(HttpService service)
     private async Task<OverviewSample> SampleAsync()
     {
         long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(QueueSurvey.Of);
+        long? logTimeMs = service.Queues.Status.LogTimeOffsetMs + Environment.TickCount64;
+        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs));
         (uint Node, PeerAnswer Answer)[] answers = await service.Peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
         ReadResult<QueueSurvey>? read = await reading;
         QueueSurvey? queues = read?.Value;

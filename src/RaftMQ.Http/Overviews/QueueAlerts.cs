@@ -21,6 +21,11 @@ internal static class QueueAlerts
             "no-consumer", host => host.Unread, "have many messages that nobody receives", "ready",
             messages => $"has {Plural.Of(messages, "ready message")}, and nobody has received one for over a minute",
             queue => $"start a consumer; for details: raftmq queue explain {queue}"),
+        new(
+            "stalled-consumer", host => host.Stalled, "have consumers that settle no messages", "held",
+            messages => $"has {Plural.Of(messages, "message")} held by consumers that have settled none for over five minutes",
+            queue => "check that they acknowledge and do not hang; closing their connections returns the messages; to see "
+                + $"them: raftmq queue consumers {queue}"),
     ];
 
     /// <summary>The worst queues of each kind, and one line for the others.</summary>

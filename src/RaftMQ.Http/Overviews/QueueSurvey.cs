@@ -10,13 +10,22 @@ namespace RaftMQ.Http.Overviews;
 /// <param name="Timestamp">When it was read, on the clock of <see cref="Stopwatch"/>.</param>
 internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, long Timestamp)
 {
-    /// <summary>Reads each queue once, and allocates nothing for it.</summary>
-    public static QueueSurvey Of(QueueEngine queues)
+    /// <summary>Reads each queue and consumer once, and allocates only for problems.</summary>
+    /// <param name="queues">The queues.</param>
+    /// <param name="logTimeMs">The log time now, if it is known. The time of the queues stands
+    /// still while the cluster is idle.</param>
+    public static QueueSurvey Of(QueueEngine queues, long? logTimeMs)
     {
+        long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
         var hosts = queues.VirtualHosts().ToDictionary(host => host.Number, host => new HostSurvey(host));
         foreach ((QueueName name, MessageCounts counts) in queues.Counts())
         {
-            hosts[name.VirtualHost].Add(name, counts, queues);
+            hosts[name.VirtualHost].Add(name, counts, queues, idleMs);
+        }
+
+        foreach ((QueueName name, long held) in queues.StalledSince(queues.LastTimeMs + idleMs - HostSurvey.StalledMs))
+        {
+            hosts[name.VirtualHost].Stalled.Add(name, held);
         }
 
         return new QueueSurvey(hosts, queues.CountsOfDeleted, Stopwatch.GetTimestamp());

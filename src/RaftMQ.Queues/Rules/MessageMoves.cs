@@ -28,6 +28,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
 
         Consumer consumer = state.Consumers.Find(stored.Holder)!;
         consumer.Held--;
+        consumer.ProgressAtMs = state.NowMs;
         consumer.HoldsAlone = false;
         if (consumer.Held == 0 && !consumer.IsSubscribed)
         {
@@ -81,6 +82,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         queue.Messages.AddHeld(stored.Position, message, holder, untilMs);
         if (consumer is not null)
         {
+            consumer.ProgressAtMs = consumer.Held == 0 ? state.NowMs : consumer.ProgressAtMs;
             consumer.Held++;
             consumer.HoldsAlone = message.IsAlone;
             queue.Consumers.Update(consumer);

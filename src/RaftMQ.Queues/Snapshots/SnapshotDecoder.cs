@@ -110,6 +110,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
             if (_state.Consumers.Find(holder) is { } consumer)
             {
                 consumer.Held++;
+                consumer.ProgressAtMs = _state.NowMs;
                 consumer.HoldsAlone = message.IsAlone;
             }
         }

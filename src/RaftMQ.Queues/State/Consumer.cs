@@ -37,6 +37,12 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// <summary>Whether its only message was handed out alone; derived.</summary>
     public bool HoldsAlone { get; set; }
 
+    /// <summary>
+    /// The log time at which it settled a message last, or began to hold some. It is not
+    /// replicated: after a snapshot is restored, it is the time of the snapshot.
+    /// </summary>
+    public long ProgressAtMs { get; set; }
+
     /// <summary>In which sets of <see cref="QueueConsumers"/> it is; derived.</summary>
     public ConsumerStates States { get; set; }
 

@@ -57,6 +57,9 @@ internal sealed class ConsumerTable(EngineMemory memory)
 
     public CapturedPages<ulong, ConsumerRecord> Capture() => _records.Capture();
 
+    /// <summary>All consumers in any order. Nothing replicated may depend on that order.</summary>
+    public IEnumerable<Consumer> Unordered => _byId.Values;
+
     /// <summary>All consumers in a fixed order.</summary>
     public IEnumerable<Consumer> InOrder() => _bySession.Pairs().Select(pair => _byId[pair.Second]);
 }

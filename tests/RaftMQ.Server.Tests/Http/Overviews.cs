@@ -3,6 +3,8 @@ using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Tests.Security;
 
@@ -115,6 +117,47 @@ public sealed class Overviews
     }
 
     [Fact]
+    public async Task Only_a_consumer_that_has_settled_nothing_for_five_minutes_is_stalled()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await FillAsync(service, "hung", 3);
+        await FillAsync(service, "slow", 3);
+        await service.Put("/v1/queues/idle");
+        await service.Put("/v1/queues/late");
+        foreach ((int index, string queue) in new[] { "slow", "hung", "idle", "late" }.Index())
+        {
+            await SubmitAsync(service, new Subscribe(QueueName.Of(queue), (uint)index + 1, Session: 1, Credit: 5));
+        }
+
+        service.Node.Advance(299_000);
+        await FillAsync(service, "hung", 1);
+        await FillAsync(service, "late", 1);
+        await AcceptFirstAsync(service, QueueName.Of("slow"));
+        service.Node.Advance(1_000);
+
+        Alert problem = (await GetAsync(service)).Problems.Where(problem => problem.Node is null).ShouldHaveSingleItem();
+
+        (problem.Code, problem.Text).ShouldBe(
+            ("stalled-consumer", "hung has 4 messages held by consumers that have settled none for over five minutes"));
+        problem.Advice.ShouldEndWith("raftmq queue consumers hung");
+    }
+
+    [Fact]
+    public async Task Queues_are_reported_although_an_idle_cluster_appends_no_entries()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        await FillAsync(service, "unread", 1_000);
+        await FillAsync(service, "hung", 1);
+        await SubmitAsync(service, new Subscribe(QueueName.Of("hung"), Consumer: 1, Session: 1, Credit: 5));
+        long lastMs = (await service.Node.ReadLocalAsync(queues => queues.LastTimeMs, CancellationToken.None)).Value;
+
+        service.Node.Status = service.Node.Status with { LogTimeOffsetMs = lastMs + 300_000 - Environment.TickCount64 };
+
+        (await GetAsync(service)).Problems.Where(problem => problem.Node is null).Select(problem => problem.Code)
+            .ShouldBe(["no-consumer", "stalled-consumer"]);
+    }
+
+    [Fact]
     public async Task A_queue_is_full_when_a_message_of_its_mean_size_does_not_fit()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
@@ -174,6 +217,20 @@ public sealed class Overviews
 
     private static async Task<Overview> GetAsync(Service service) =>
         (await service.Get("/v1/overview")).Json.Deserialize(OverviewJson.Default.Overview)!;
+
+    private static async Task SubmitAsync<T>(Service service, T operation)
+        where T : IOperation =>
+        (await service.Node.SubmitAsync(QueueRequest.Of(operation), CancellationToken.None)).Reply.Refusal.ShouldBe(Refusal.None);
+
+    private static async Task AcceptFirstAsync(Service service, QueueName queue)
+    {
+        ReadResult<Settle> settle = await service.Node.ReadLocalAsync(
+            queues => new Settle(
+                queues.FindQueue(queue)!.Number, SettleOutcome.Accept,
+                ReceiptList.Of(new Receipt(queues.Messages(queue, MessageState.Held).First().Position, HandOut: 1))),
+            CancellationToken.None);
+        await SubmitAsync(service, settle.Value);
+    }
 
     private static async Task FillAsync(Service service, string queue, int count, string query = "")
     {
