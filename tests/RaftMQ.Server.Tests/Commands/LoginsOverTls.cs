@@ -47,6 +47,13 @@ public sealed class LoginsOverTls : NodeProcessTests
             .GetProperty("leader").GetInt32().ShouldBe(follower);
         (int code, _, string error) = await Shell.RunWithAsync([NodeCertificate], "backup", "--from", UrlOf(1), $"{_secrets}/b");
         code.ShouldBe(0, error);
+
+        // Node 3 is gone already, so this is a repeated replacement, which needs no third process.
+        (code, _, error) = await RunAsync(
+            admin, $"cluster replace 3 2 --client 127.0.0.1:{_ports[1].Client} --peer 127.0.0.1:{_ports[1].Peer}");
+        code.ShouldBe(0, error);
+        error.ShouldContain("the certificate of node 3 still gives full control");
+        error.ShouldContain("raftmq secure authority add");
     }
 
     /// <returns>The password of the administrator.</returns>

@@ -92,6 +92,22 @@ public sealed class Overviews
     }
 
     [Fact]
+    public async Task The_advice_for_a_snapshot_without_space_names_the_node_whose_folder_to_empty()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        nodes.Follower.Node.Status = nodes.Follower.Node.Status with { AcceptsPublishes = false };
+        nodes.Leader.Node.Status = nodes.Leader.Node.Status with
+        {
+            Followers = [new FollowerProgress(new NodeId(2), new LogIndex(1), SnapshotBytes: 0, null, AcceptsPublishes: false)],
+        };
+
+        Alert problem = (await GetAsync(nodes.Leader)).Problems.ShouldHaveSingleItem();
+
+        problem.Code.ShouldBe("member-full");
+        problem.Advice.ShouldContain("stop node 2 and empty its data folder");
+    }
+
+    [Fact]
     public async Task Full_parked_and_unread_queues_are_reported_the_worst_first()
     {
         await using Service service = await Service.StartAsync(new EngineLimits());
