@@ -12,9 +12,9 @@ data:
       "peerListen": "[::]:7001",
       "amqpListen": "[::]:5671",
       "members": [
-        { "id": 1, "client": "raftmq-1.raftmq:8080", "peer": "raftmq-1.raftmq:7001" },
-        { "id": 2, "client": "raftmq-2.raftmq:8080", "peer": "raftmq-2.raftmq:7001" },
-        { "id": 3, "client": "raftmq-3.raftmq:8080", "peer": "raftmq-3.raftmq:7001" }
+        { "node": 1, "client": "raftmq-1.raftmq:8080", "peer": "raftmq-1.raftmq:7001" },
+        { "node": 2, "client": "raftmq-2.raftmq:8080", "peer": "raftmq-2.raftmq:7001" },
+        { "node": 3, "client": "raftmq-3.raftmq:8080", "peer": "raftmq-3.raftmq:7001" }
       ]
     }
 ---

@@ -197,7 +197,7 @@ internal sealed class ServeCluster : IDisposable
             : Nodes.Where(node => isInitialMember ? node.Id <= _initialMembers : node.Id == id);
         var named = known.Select(node => new
         {
-            id = node.Id,
+            node = node.Id,
             client = _machines[node.Id - 1].Client.ToString(),
             peer = _machines[node.Id - 1].Peer.ToString(),
         });

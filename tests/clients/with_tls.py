@@ -84,7 +84,7 @@ with tempfile.TemporaryDirectory() as temporary:
         admin_password = file.read().strip()
     create_certificates()
     with open("node.json", "w") as file:
-        member = {"id": 1, "client": f"127.0.0.1:{HTTP_PORT}", "peer": f"127.0.0.1:{PEER_PORT}"}
+        member = {"node": 1, "client": f"127.0.0.1:{HTTP_PORT}", "peer": f"127.0.0.1:{PEER_PORT}"}
         json.dump({"nodeId": 1, "dataFolder": "data", "amqpListen": f"127.0.0.1:{AMQP_PORT}", "members": [member]}, file)
     serve = [*RAFTMQ, "serve", "--config", "node.json", "--tls-folder", "secrets/localhost"]
     node = subprocess.Popen(serve, stderr=subprocess.DEVNULL)

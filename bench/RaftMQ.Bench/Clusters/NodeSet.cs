@@ -88,7 +88,7 @@ internal sealed class NodeSet : IStarted
             .Range(1, count)
             .Select(id => new
             {
-                id,
+                node = id,
                 client = $"127.0.0.1:{ports.Ports[id - 1]}",
                 peer = $"127.0.0.1:{ports.Ports[count + id - 1]}",
             })

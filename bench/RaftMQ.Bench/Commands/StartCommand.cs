@@ -69,7 +69,7 @@ internal static class StartCommand
         string configuration = Path.Combine(folder, "node.json");
         var member = new
         {
-            id = 1,
+            node = 1,
             client = $"127.0.0.1:{port}",
             peer = $"127.0.0.1:{port + 1}",
         };

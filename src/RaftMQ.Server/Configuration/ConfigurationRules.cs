@@ -30,10 +30,10 @@ internal static class ConfigurationRules
 
     private static void CheckMembers(ServeConfiguration configuration)
     {
-        Require(configuration.NodeId != 0, "", "the key \"nodeId\" is missing: the number of this node, one of the members' ids");
+        Require(configuration.NodeId != 0, "", "the key \"nodeId\" is missing: the number of this node, as in members");
         Require(
             configuration.Members.Count > 0, "", "the key \"members\" is missing: the list of all nodes, for example "
-            + """[{"id": 1, "client": "127.0.0.1:8080", "peer": "127.0.0.1:7001"}]""");
+            + """[{"node": 1, "client": "127.0.0.1:8080", "peer": "127.0.0.1:7001"}]""");
         Require(configuration.DataFolder.Length > 0, "", "the key \"dataFolder\" is missing: the folder for this node's log");
 
         var used = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -42,7 +42,7 @@ internal static class ConfigurationRules
             MemberAddresses member = configuration.Members[i];
             string place = $"{Settings.Members}[{i}]";
             int first = configuration.Members.ToList().FindIndex(other => other.Id == member.Id);
-            Require(first == i, $"{place}.id", $"{member.Id} is also the id of members[{first}]; every node has its own");
+            Require(first == i, $"{place}.node", $"{member.Id} is also the number of members[{first}]; every node has its own");
             RequireUnused(used, $"{place}.client", member.Client);
             RequireUnused(used, $"{place}.peer", member.Peer);
         }
@@ -50,7 +50,7 @@ internal static class ConfigurationRules
         IEnumerable<long> ids = configuration.Members.Select(member => member.Id);
         Require(
             ids.Contains(configuration.NodeId), "nodeId",
-            $"{configuration.NodeId} is not among the members' ids: {string.Join(", ", ids)}");
+            $"{configuration.NodeId} is not among the members: {string.Join(", ", ids)}");
     }
 
     private static void CheckTls(ServeConfiguration configuration)

@@ -6,12 +6,12 @@ using RaftMQ.Http.Fields;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// Reads the list of members: <c>[{"id": 1, "client": "host:port", "peer": "host:port"}, …]</c>.
+/// Reads the members: <c>[{"node": 1, "client": "host:port", "peer": "host:port"}, …]</c>.
 /// </summary>
 internal static class MembersReader
 {
     /// <summary>The keys of a member, all required.</summary>
-    public static readonly IReadOnlyList<string> Keys = ["id", "client", "peer"];
+    public static readonly IReadOnlyList<string> Keys = ["node", "client", "peer"];
 
     /// <exception cref="ConfigurationException">The list is invalid. The message names the
     /// place.</exception>
@@ -44,7 +44,7 @@ internal static class MembersReader
         {
             throw new ConfigurationException(
                 place, $"{JsonKind.Describe(element)} instead of a member, for example " +
-                """{"id": 1, "client": "10.0.0.1:8080", "peer": "10.0.0.1:7001"}""");
+                """{"node": 1, "client": "10.0.0.1:8080", "peer": "10.0.0.1:7001"}""");
         }
 
         ConfigurationKeys.Check(element, place, Keys);
@@ -54,11 +54,11 @@ internal static class MembersReader
 
     private static long ReadId(JsonElement member, string place)
     {
-        JsonElement id = Required(member, place, "id");
+        JsonElement id = Required(member, place, "node");
         return id.ValueKind == JsonValueKind.Number && id.TryGetUInt32(out uint number) && number >= 1
             ? number
             : throw new ConfigurationException(
-                $"{place}.id", $"{id.GetRawText()} is not a whole number from 1 to {uint.MaxValue}");
+                $"{place}.node", $"{id.GetRawText()} is not a whole number from 1 to {uint.MaxValue}");
     }
 
     private static HostPort ReadAddress(JsonElement member, string place, string key)
@@ -82,5 +82,5 @@ internal static class MembersReader
     private static JsonElement Required(JsonElement member, string place, string key) =>
         member.TryGetProperty(key, out JsonElement value)
             ? value
-            : throw new ConfigurationException(place, $"the key \"{key}\" is missing; a member has id, client and peer");
+            : throw new ConfigurationException(place, $"the key \"{key}\" is missing; a member has node, client and peer");
 }

@@ -76,7 +76,7 @@ internal static class DevPlanFile
         foreach (DevNode member in plan.Nodes)
         {
             json.WriteStartObject();
-            json.WriteNumber("id", member.Number);
+            json.WriteNumber("node", member.Number);
             json.WriteString("client", plan.ClientAddress(member.Number));
             json.WriteString("peer", member.PeerAddress);
             json.WriteEndObject();

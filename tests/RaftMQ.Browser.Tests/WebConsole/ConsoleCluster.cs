@@ -43,7 +43,7 @@ public sealed class ConsoleCluster : IDisposable
         {
             ["nodeId"] = node,
             ["dataFolder"] = Path.Combine(Folder, $"data{node}"),
-            ["members"] = members.Select(id => new { id, client = Client(id), peer = Peer(id) }),
+            ["members"] = members.Select(id => new { node = id, client = Client(id), peer = Peer(id) }),
             ["amqpListen"] = $"127.0.0.1:{AmqpPort(node)}",
             ["limits"] = new { maxQueues = 20_000 },
             ["security"] = new { guest = node == 1 ? "loopback" : "off" },

@@ -139,7 +139,7 @@ public sealed class CommandLines
         using var file = new ConfigurationFile(
             $$"""
             {"nodeId": 1, "dataFolder": "data", "clientListen": "{{client}}", "peerListen": "{{peer}}",
-             "members": [{"id": 1, "client": "127.0.0.1:8080", "peer": "127.0.0.1:7001"}]}
+             "members": [{"node": 1, "client": "127.0.0.1:8080", "peer": "127.0.0.1:7001"}]}
             """);
 
         (int code, _, string error) = await Shell.RunAsync("serve", "--config", file.Path);
@@ -163,7 +163,7 @@ public sealed class CommandLines
             ? $"\"client\": \"127.0.0.1:{port}\", \"peer\": \"127.0.0.1:1025\""
             : $"\"client\": \"127.0.0.1:1025\", \"peer\": \"127.0.0.1:{port}\"";
         using var file = new ConfigurationFile(
-            $$"""{"nodeId": 1, "dataFolder": "data", "members": [{"id": 1, {{addresses}}}]}""");
+            $$"""{"nodeId": 1, "dataFolder": "data", "members": [{"node": 1, {{addresses}}}]}""");
 
         (int code, _, string error) = await Shell.RunAsync("serve", "--config", file.Path, "--supervised");
 

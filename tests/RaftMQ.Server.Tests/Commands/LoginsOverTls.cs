@@ -63,7 +63,7 @@ public sealed class LoginsOverTls : NodeProcessTests
         string password = Path.Combine(_secrets, "password");
         await Shell.RunAsync("secure", "init", "localhost,127.0.0.1", "--secrets", _secrets, "--password-file", password);
         string members = string.Join(',', _ports.Select((ports, index) =>
-            $$"""{"id": {{index + 1}}, "client": "127.0.0.1:{{ports.Client}}", "peer": "127.0.0.1:{{ports.Peer}}"}"""));
+            $$"""{"node": {{index + 1}}, "client": "127.0.0.1:{{ports.Client}}", "peer": "127.0.0.1:{{ports.Peer}}"}"""));
         for (int node = 1; node <= _ports.Length; node++)
         {
             ConfigurationFile file = FileOf($$"""

@@ -36,7 +36,7 @@ public sealed class NodeAddresses : NodeProcessTests
 
         Process node = Start("serve", "--config", FileOf($$"""
             {"nodeId": 1, "dataFolder": "data",
-             "members": [{"id": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{port}}"}]}
+             "members": [{"node": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{port}}"}]}
             """).Path);
 
         (await UntilSaid(node, "waiting")).ShouldContain($"port {port} of 127.0.0.1");
@@ -54,7 +54,7 @@ public sealed class NodeAddresses : NodeProcessTests
     {
         string file = FileOf($$"""
             {"nodeId": 1, "dataFolder": "data",
-             "members": [{"id": 1, "client": "{{host}}:{{ClientPort}}", "peer": "{{host}}:{{PeerPort}}"}]}
+             "members": [{"node": 1, "client": "{{host}}:{{ClientPort}}", "peer": "{{host}}:{{PeerPort}}"}]}
             """).Path;
 
         Process node = Start("serve", "--config", file, "--allow-insecure");

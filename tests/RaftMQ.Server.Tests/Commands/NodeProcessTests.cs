@@ -43,7 +43,7 @@ public abstract class NodeProcessTests : IAsyncLifetime
 
     private protected ConfigurationFile ServeFile() => FileOf($$"""
         {"nodeId": 1, "dataFolder": "data",
-         "members": [{"id": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{PeerPort}}"}]}
+         "members": [{"node": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{PeerPort}}"}]}
         """);
 
     private protected ConfigurationFile FileOf(string json)

@@ -37,7 +37,7 @@ public sealed class Nodes : NodeProcessTests
         await UntilLeader();
         using var elsewhere = new ConfigurationFile($$"""
             {"nodeId": 1, "dataFolder": "{{Path.Combine(file.Folder, "data")}}",
-             "members": [{"id": 1, "client": "127.0.0.1:{{FreePorts.Take()}}", "peer": "127.0.0.1:{{FreePorts.Take()}}"}]}
+             "members": [{"node": 1, "client": "127.0.0.1:{{FreePorts.Take()}}", "peer": "127.0.0.1:{{FreePorts.Take()}}"}]}
             """);
 
         Process second = Start("serve", "--config", elsewhere.Path);

@@ -32,9 +32,9 @@ public sealed class ConfigurationFiles
 {
     private const string Members = """
         "members": [
-          {"id": 1, "client": "127.0.0.1:8081", "peer": "127.0.0.1:7001"},
-          {"id": 2, "client": "127.0.0.1:8082", "peer": "127.0.0.1:7002"},
-          {"id": 3, "client": "127.0.0.1:8083", "peer": "127.0.0.1:7003"}]
+          {"node": 1, "client": "127.0.0.1:8081", "peer": "127.0.0.1:7001"},
+          {"node": 2, "client": "127.0.0.1:8082", "peer": "127.0.0.1:7002"},
+          {"node": 3, "client": "127.0.0.1:8083", "peer": "127.0.0.1:7003"}]
         """;
 
     private const string Good = $$"""{"nodeId": 1, "dataFolder": "data", {{Members}}}""";
@@ -132,30 +132,31 @@ public sealed class ConfigurationFiles
     [InlineData("""{"nodeId": 1, "members": 3}""", "config.json: members: a number instead of a list of members")]
     [InlineData("""{"nodeId": 1, "members": []}""", "config.json: members: 0 members are listed; a cluster has 1 to 9")]
     [InlineData("""{"nodeId": 1, "members": ["a"]}""", "config.json: members[0]: a string instead of a member")]
-    [InlineData("""{"members": [{"id": 1, "client": "h:1"}]}""", "config.json: members[0]: the key \"peer\" is missing")]
-    [InlineData("""{"members": [{"id": 1, "adress": "h:1"}]}""",
+    [InlineData("""{"members": [{"node": 1, "client": "h:1"}]}""", "config.json: members[0]: the key \"peer\" is missing")]
+    [InlineData("""{"members": [{"node": 1, "adress": "h:1"}]}""",
         "config.json: members[0]: the key \"adress\" is not known; the nearest is")]
-    [InlineData("""{"members": [{"id": 0, "client": "h:1", "peer": "h:2"}]}""",
-        "config.json: members[0].id: 0 is not a whole number from 1")]
-    [InlineData("""{"members": [{"id": 1, "client": 1, "peer": "h:2"}]}""",
+    [InlineData("""{"members": [{"node": 0, "client": "h:1", "peer": "h:2"}]}""",
+        "config.json: members[0].node: 0 is not a whole number from 1")]
+    [InlineData("""{"members": [{"node": 1, "client": 1, "peer": "h:2"}]}""",
         "config.json: members[0].client: a number instead of an address in quotes")]
     [InlineData(
-        """{"members": [{"id": 1, "client": "h:1", "peer": "h:2"}, {"id": 2, "client": "h:3", "peer": "10.0.0.2"}]}""",
+        """{"members": [{"node": 1, "client": "h:1", "peer": "h:2"}, {"node": 2, "client": "h:3", "peer": "10.0.0.2"}]}""",
         "config.json: members[1].peer: \"10.0.0.2\" has no port; write it as host:port, for example 10.0.0.2:7001")]
-    [InlineData("""{"members": [{"id": 1, "client": "", "peer": "h:2"}]}""", "members[0].client: the address is empty")]
-    [InlineData("""{"members": [{"id": 1, "client": "h:0", "peer": "h:2"}]}""", "members[0].client: \"0\" is not a port")]
-    [InlineData("""{"members": [{"id": 1, "client": "h:65536", "peer": "h:2"}]}""", "members[0].client: \"65536\" is not a port")]
-    [InlineData("""{"members": [{"id": 1, "client": "h:x", "peer": "h:2"}]}""", "members[0].client: \"x\" is not a port")]
-    [InlineData("""{"members": [{"id": 1, "client": "http://h:80", "peer": "h:2"}]}""",
+    [InlineData("""{"members": [{"node": 1, "client": "", "peer": "h:2"}]}""", "members[0].client: the address is empty")]
+    [InlineData("""{"members": [{"node": 1, "client": "h:0", "peer": "h:2"}]}""", "members[0].client: \"0\" is not a port")]
+    [InlineData("""{"members": [{"node": 1, "client": "h:65536", "peer": "h:2"}]}""",
+        "members[0].client: \"65536\" is not a port")]
+    [InlineData("""{"members": [{"node": 1, "client": "h:x", "peer": "h:2"}]}""", "members[0].client: \"x\" is not a port")]
+    [InlineData("""{"members": [{"node": 1, "client": "http://h:80", "peer": "h:2"}]}""",
         "\"http://h:80\" is a URL; write it as host:port, without http://, for example")]
-    [InlineData("""{"members": [{"id": 1, "client": "::1:80", "peer": "h:2"}]}""",
+    [InlineData("""{"members": [{"node": 1, "client": "::1:80", "peer": "h:2"}]}""",
         "looks like an IPv6 address; write it as [address]:port")]
-    [InlineData("""{"members": [{"id": 1, "client": "[::1]", "peer": "h:2"}]}""", "\"[::1]\" has no port")]
-    [InlineData("""{"members": [{"id": 1, "client": "[x]:80", "peer": "h:2"}]}""", "is not an IPv6 address in brackets")]
-    [InlineData("""{"members": [{"id": 1, "client": "http//a:80", "peer": "h:2"}]}""", "is not a host name or IP address")]
-    [InlineData("""{"members": [{"id": 1, "client": "0.0.0.0:80", "peer": "h:2"}]}""",
+    [InlineData("""{"members": [{"node": 1, "client": "[::1]", "peer": "h:2"}]}""", "\"[::1]\" has no port")]
+    [InlineData("""{"members": [{"node": 1, "client": "[x]:80", "peer": "h:2"}]}""", "is not an IPv6 address in brackets")]
+    [InlineData("""{"members": [{"node": 1, "client": "http//a:80", "peer": "h:2"}]}""", "is not a host name or IP address")]
+    [InlineData("""{"members": [{"node": 1, "client": "0.0.0.0:80", "peer": "h:2"}]}""",
         "members[0].client: nobody can reach a member at 0.0.0.0:80")]
-    [InlineData("""{"members": [{"id": 1, "client": "h:80", "peer": "[::]:2"}]}""",
+    [InlineData("""{"members": [{"node": 1, "client": "h:80", "peer": "[::]:2"}]}""",
         "members[0].peer: nobody can reach a member at [::]:2")]
     [InlineData("""{"dataFolder": ""}""", "config.json: dataFolder: the path is empty")]
     [InlineData("""{"allowInsecure": "yes"}""", "config.json: allowInsecure: a string instead of true or false")]
@@ -183,7 +184,7 @@ public sealed class ConfigurationFiles
     }
 
     [Theory]
-    [InlineData("\"nodeId\": 4", "nodeId: 4 is not among the members' ids: 1, 2, 3")]
+    [InlineData("\"nodeId\": 4", "nodeId: 4 is not among the members: 1, 2, 3")]
     [InlineData("\"nodeId\": 1, \"timeouts\": {\"electionMs\": 100}", "timeouts.electionMs: 100 is less than 4 heartbeats")]
     [InlineData(
         "\"nodeId\": 1, \"timeouts\": {\"maxElectionMs\": 199}",
@@ -214,7 +215,7 @@ public sealed class ConfigurationFiles
     }
 
     [Theory]
-    [InlineData("127.0.0.1:8082", "127.0.0.1:7002", 1, "members[1].id: 1 is also the id of members[0]")]
+    [InlineData("127.0.0.1:8082", "127.0.0.1:7002", 1, "members[1].node: 1 is also the number of members[0]")]
     [InlineData(
         "127.0.0.1:8081", "127.0.0.1:7002", 2, "members[1].client: 127.0.0.1:8081 is also the address at members[0].client")]
     [InlineData(
@@ -223,8 +224,8 @@ public sealed class ConfigurationFiles
     {
         using var file = new ConfigurationFile($$"""
             {"nodeId": 1, "dataFolder": "d", "members": [
-              {"id": 1, "client": "127.0.0.1:8081", "peer": "127.0.0.1:7001"},
-              {"id": {{id}}, "client": "{{client}}", "peer": "{{peer}}"}]}
+              {"node": 1, "client": "127.0.0.1:8081", "peer": "127.0.0.1:7001"},
+              {"node": {{id}}, "client": "{{client}}", "peer": "{{peer}}"}]}
             """);
 
         Should.Throw<ConfigurationException>(() => file.Load()).Message.ShouldContain(message);

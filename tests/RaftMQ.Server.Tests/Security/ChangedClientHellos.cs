@@ -65,7 +65,7 @@ public sealed class ChangedClientHellos : NodeProcessTests
     {
         ConfigurationFile file = FileOf($$"""
             {"nodeId": 1, "dataFolder": "data", "amqpListen": "127.0.0.1:{{_amqpPort}}",
-             "members": [{"id": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{PeerPort}}"}]}
+             "members": [{"node": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{PeerPort}}"}]}
             """);
         string folder = _authority.WriteFolder(Path.Combine(file.Folder, "tls"), _authority.Node());
         Process node = Start("serve", "--config", file.Path, "--tls-folder", folder);
