@@ -13,16 +13,18 @@ internal sealed class MomentTimer(long startMs)
     /// <summary>The length of a moment.</summary>
     public const int MomentMs = 50;
 
-    private const int MomentsPerSecond = 1_000 / MomentMs;
+    private const int IdleMs = 1_000;
 
     private long _lastMs = startMs;
-    private long _momentsWithoutWork;
+    private long _lastWorkMs = startMs;
+    private int _momentsOwed;
+    private volatile bool _isIdle;
 
     /// <summary>Whether the thread sleeps long. May be read from any thread.</summary>
-    public bool IsIdle => Volatile.Read(ref _momentsWithoutWork) >= MomentsPerSecond;
+    public bool IsIdle => _isIdle;
 
     /// <summary>How long the thread waits for work, in milliseconds.</summary>
-    public int WaitMs => !IsIdle ? MomentMs : _momentsWithoutWork % MomentsPerSecond == 0 ? MomentsPerSecond * MomentMs : 0;
+    public int WaitMs => _momentsOwed > 0 ? 0 : _isIdle ? IdleMs : MomentMs;
 
     /// <summary>Call this after each wait.</summary>
     /// <param name="nowMs">The time, in monotonic milliseconds.</param>
@@ -30,9 +32,15 @@ internal sealed class MomentTimer(long startMs)
     /// <returns>Whether a moment has passed.</returns>
     public bool Update(long nowMs, bool hasWork)
     {
-        bool isMoment = nowMs - _lastMs >= MomentMs || (IsIdle && !hasWork);
-        _lastMs = isMoment ? nowMs : _lastMs;
-        Volatile.Write(ref _momentsWithoutWork, hasWork ? 0 : _momentsWithoutWork + (isMoment ? 1 : 0));
+        if (nowMs - _lastMs >= MomentMs)
+        {
+            (_lastMs, _momentsOwed) = (nowMs, _isIdle ? IdleMs / MomentMs : 1);
+        }
+
+        _lastWorkMs = hasWork ? nowMs : _lastWorkMs;
+        _isIdle = nowMs - _lastWorkMs >= IdleMs;
+        bool isMoment = _momentsOwed > 0;
+        _momentsOwed = isMoment && _isIdle ? _momentsOwed - 1 : 0;
         return isMoment;
     }
 }

@@ -94,10 +94,10 @@ public sealed partial class QueueReplica
     internal int HandOverMs => Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
 
     /// <summary>Whether all nodes are idle, so that this one ticks slowly.</summary>
-    public bool IsClusterIdle => _idle.IsClusterIdle;
+    public bool IsClusterIdle => _reports.Idle.IsClusterIdle;
 
     /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
-    internal int TickMs => _idle.TickMs;
+    internal int TickMs => _reports.Idle.TickMs;
 
     /// <summary>
     /// The nodes to which this one keeps a connection, and their addresses. A change replaces the

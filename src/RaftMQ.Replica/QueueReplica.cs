@@ -33,7 +33,6 @@ public sealed partial class QueueReplica
     private readonly EntrySources _entries;
     private readonly RequestTracker _requests;
     private readonly StatusReports _reports;
-    private readonly IdleDetector _idle;
     private readonly PeerMessageRouter _messages;
     private readonly PeerDirectory _peers;
     private readonly PeerLinks _links;
@@ -79,8 +78,7 @@ public sealed partial class QueueReplica
         _peers = new PeerDirectory(_context);
         _entries = new EntrySources(_context, _capacity, _peers);
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
-        _idle = new IdleDetector(_context);
-        _reports = new StatusReports(_context, _capacity, _requests.Operations, _idle);
+        _reports = new StatusReports(_context, _capacity, _requests.Operations);
         _bootstrap = new Bootstrap(_context, _peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, _peers, _snapshots);
@@ -98,7 +96,7 @@ public sealed partial class QueueReplica
     /// <summary>Handles one input. <see cref="EndTurn"/> does what follows from it.</summary>
     public void Handle(ReplicaInput input)
     {
-        _idle.OnInput(input);
+        _reports.Idle.OnInput(input);
         switch (input)
         {
             case RequestInput { Request: var request }:
@@ -264,8 +262,7 @@ public sealed partial class QueueReplica
 
     private void OnTick(TickInput tick)
     {
-        _context.Ticks++;
-        _context.UpdateTime(tick);
+        _context.OnTick(tick);
         Core.Tick();
         _bootstrap.OnTick();
         _membership.OnTick();
@@ -277,7 +274,6 @@ public sealed partial class QueueReplica
         _persister.OnTick();
         _requests.OnTick();
         _entries.OnTick();
-        _idle.OnTick();
         _reports.OnTick();
         if (IsHandingOver)
         {

@@ -98,7 +98,7 @@ internal sealed class ReplicaContext(
     }
 
     /// <summary>The ticks since the start. There are none while the process is suspended.</summary>
-    public long Ticks { get; set; }
+    public long Ticks { get; private set; }
 
     /// <summary>When the disk got the oldest batch that is not durable yet, if any.</summary>
     public long? WritingSinceMs { get; set; }
@@ -127,6 +127,12 @@ internal sealed class ReplicaContext(
 
     /// <summary>In this time a disk writes a batch, and a leader repeats a lost entry.</summary>
     private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
+
+    public void OnTick(TickInput tick)
+    {
+        Ticks++;
+        UpdateTime(tick);
+    }
 
     public void UpdateTime(ClockInput now)
     {

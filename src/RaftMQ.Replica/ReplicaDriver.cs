@@ -27,7 +27,7 @@ public sealed class ReplicaDriver(QueueReplica replica, long firstTickMs)
     /// <summary>Is called before each input and each tick.</summary>
     public Action<ReplicaInput>? OnInput { get; init; }
 
-    /// <summary>When the next tick is due, in monotonic milliseconds. A turn may change it.</summary>
+    /// <summary>When the next tick is due, in monotonic milliseconds.</summary>
     public long NextTickMs => _lastTickMs + replica.TickMs;
 
     /// <summary>Whether the replica was asked to stop.</summary>

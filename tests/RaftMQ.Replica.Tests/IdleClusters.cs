@@ -134,6 +134,24 @@ public sealed class IdleClusters
     }
 
     [Fact]
+    public void A_late_answer_wakes_the_leader_so_that_it_measures_the_network_again()
+    {
+        _cluster.Changes = message => message is RaftPeerMessage { Message: AppendEntriesResponse } ? [] : [message];
+
+        _cluster.Until(() => !_leader.Replica.IsClusterIdle, atMostTicks: 65);
+    }
+
+    [Fact]
+    public void A_follower_that_gets_no_reports_wakes_the_leader()
+    {
+        _cluster.Changes = message => message is StatusReport && message.To.Node.Value == _follower.Id ? [] : [message];
+
+        Consensus.Messages.Message[] sent = RaftMessagesDuring(() => _cluster.Until(() => NoneIsIdle, atMostTicks: 220));
+
+        sent.OfType<RequestVote>().ShouldBeEmpty();
+    }
+
+    [Fact]
     public void The_first_request_gets_the_exact_time_and_the_next_tick_comes_early()
     {
         var driver = new ReplicaDriver(_leader.Replica, _cluster.NowMs);

@@ -17,13 +17,13 @@ internal sealed class IdleDetector(ReplicaContext context)
     /// <summary>Longer ticks cost little, and would make deadlines too late.</summary>
     private const int LongestTickMs = 20;
 
-    /// <summary>Reports come every second. A node that misses two may have failed.</summary>
+    /// <summary>Reports come every second. Without one, its node may have failed.</summary>
     private const int ReportValidMs = 2_000;
 
     /// <summary>So long before a message is due, the node is no longer idle.</summary>
     private const int TimerLeadMs = 1_000;
 
-    private readonly Dictionary<ServerId, long> _reportedIdleMs = [];
+    private readonly Dictionary<NodeId, long> _reportedIdleMs = [];
     private long _busyMs = context.NowMs;
 
     /// <summary>Whether this node is idle, and the nodes that report to it say so, too.</summary>
@@ -35,8 +35,8 @@ internal sealed class IdleDetector(ReplicaContext context)
     /// <summary>The time until the next tick, in milliseconds.</summary>
     public int TickMs => context.Options.TickMilliseconds * (IsClusterIdle ? Slowdown : 1);
 
-    private bool IsNodeIdle =>
-        context.NowMs - _busyMs >= context.Options.IdleAfterMilliseconds && context.Options.TickMilliseconds <= LongestTickMs;
+    private bool IsNodeIdle => context.Options is { IdleAfterMilliseconds: { } afterMs, TickMilliseconds: <= LongestTickMs }
+        && context.NowMs - _busyMs >= afterMs;
 
     public void OnInput(ReplicaInput input)
     {
@@ -53,33 +53,36 @@ internal sealed class IdleDetector(ReplicaContext context)
     {
         if (report.IsIdle)
         {
-            _reportedIdleMs[report.From] = context.NowMs;
+            _reportedIdleMs[report.From.Node] = context.NowMs;
         }
         else
         {
-            _reportedIdleMs.Remove(report.From);
+            _reportedIdleMs.Remove(report.From.Node);
             IsClusterIdle = false;
         }
     }
 
     public void OnTick()
     {
-        if (!context.IsCaughtUp || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds + TimerLeadMs)
+        bool areOthersIdle = context.Core.Role == Role.Leader ? MayLeaderIdle() : IsIdle(context.Core.Leader);
+        bool isDueSoon = context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds + TimerLeadMs;
+        if (!context.IsCaughtUp || isDueSoon || (IsClusterIdle && !areOthersIdle))
         {
             _busyMs = context.NowMs;
         }
 
-        IsClusterIdle = IsNodeIdle && (context.Core.Role == Role.Leader ? MayLeaderIdle() : IsIdle(context.Core.Leader));
+        IsClusterIdle = IsNodeIdle && areOthersIdle;
     }
 
     /// <summary>
-    /// The leader measures response times in ticks (docs/decisions/0012). Slow ticks would make it
-    /// forget that its network needs a longer election timeout.
+    /// The leader measures response times in ticks (docs/decisions/0012). Slow ticks would hide a
+    /// network that needs a longer election timeout. So every answer must come before the next
+    /// tick.
     /// </summary>
     private bool MayLeaderIdle() =>
         context.Core.ElectionTimeoutTicks == context.Options.ElectionTimeoutTicks
-        && context.Core.Peers.All(peer => IsIdle(peer.Server));
+        && context.Core.Peers.All(peer => IsIdle(peer.Server) && (!IsClusterIdle || peer.WaitingTicks <= 1));
 
     private bool IsIdle(ServerId? server) =>
-        server is { } id && _reportedIdleMs.TryGetValue(id, out long reportedMs) && context.NowMs - reportedMs < ReportValidMs;
+        server?.Node is { } node && _reportedIdleMs.TryGetValue(node, out long atMs) && context.NowMs - atMs < ReportValidMs;
 }

@@ -12,8 +12,7 @@ namespace RaftMQ.Replica.Peers;
 /// <param name="context">What all parts of the replica share.</param>
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="operations">Whether clients wait for messages.</param>
-/// <param name="idle">Whether this node and the others are idle.</param>
-internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacity, OperationTracker operations, IdleDetector idle)
+internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacity, OperationTracker operations)
 {
     private const int IntervalMs = 1_000;
 
@@ -23,7 +22,7 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
     /// <summary>Log time follows smaller differences by running a bit faster or slower.</summary>
     private const int JumpMs = 10_000;
 
-    private readonly Dictionary<ServerId, (StatusReport Report, long ReceivedMs)> _received = [];
+    private readonly Dictionary<NodeId, (StatusReport Report, long ReceivedMs)> _received = [];
     private Status _sent;
     private long _nextMs;
 
@@ -32,6 +31,9 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     private readonly record struct Status(
         ServerId? Leader, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages, bool IsIdle);
+
+    /// <summary>Whether this node and the others are idle.</summary>
+    public IdleDetector Idle { get; } = new(context);
 
     /// <summary>
     /// The leader tells the nodes whose clients wait for messages at once what is committed. The
@@ -48,7 +50,7 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
         foreach (PeerProgress peer in context.Core.Peers)
         {
-            if (_received.TryGetValue(peer.Server, out (StatusReport Report, long) last) && last.Report.AwaitsMessages)
+            if (_received.TryGetValue(peer.Server.Node, out (StatusReport Report, long) last) && last.Report.AwaitsMessages)
             {
                 context.Core.AwaitCommit(peer.Server, context.Core.CommitIndex);
             }
@@ -57,12 +59,14 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     public void OnTick()
     {
+        Idle.OnTick();
+
         // Workers wait again and again. A short pause between two waits does not count.
         _awaitedMs = operations.AwaitsMessages ? context.NowMs : _awaitedMs;
         bool leads = context.Core.Role == Role.Leader;
         var status = new Status(
             context.Core.Leader, leads ? capacity.RefusalOfPublish(0) ?? default : default,
-            !leads && context.NowMs - _awaitedMs < IntervalMs, idle.ReportsIdle);
+            !leads && context.NowMs - _awaitedMs < IntervalMs, Idle.ReportsIdle);
         if (context.NowMs >= _nextMs || status != _sent)
         {
             (_nextMs, _sent) = (context.NowMs + IntervalMs, status);
@@ -77,10 +81,10 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     public void OnReport(StatusReport report)
     {
-        idle.OnReport(report);
+        Idle.OnReport(report);
         if (context.Core.Role == Role.Leader)
         {
-            _received[report.From] = (report, context.NowMs);
+            _received[report.From.Node] = (report, context.NowMs);
         }
         else if (report.From == context.Core.Leader)
         {
@@ -134,8 +138,8 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
             return LogTimeOf(context.WallMs);
         }
 
-        bool isFresh = _received.TryGetValue(server, out (StatusReport Report, long ReceivedMs) last)
-            && context.NowMs - last.ReceivedMs < FreshMs;
+        bool isFresh = _received.TryGetValue(server.Node, out (StatusReport Report, long ReceivedMs) last)
+            && last.Report.From == server && context.NowMs - last.ReceivedMs < FreshMs;
         return isFresh ? LogTimeOf(last.Report.WallMs + context.NowMs - last.ReceivedMs) : 0;
     }
 

@@ -5,7 +5,8 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 
 /// <summary>
 /// After a partial failure starts, the reachable majority follows one leader within two election
-/// timeouts. After it ends, all nodes do. Then nothing changes any more.
+/// timeouts. After it ends, all nodes do. Then nothing changes any more. An idle cluster may first
+/// need two seconds to wake up (docs/decisions/0029).
 /// </summary>
 public sealed class PartialFailures
 {
@@ -48,13 +49,15 @@ public sealed class PartialFailures
             SimulatedNode victim = fault.ToString().Contains("Leader") ? leader : cluster.Nodes.First(node => node != leader);
 
             Term term = leader.Replica!.Core.CurrentTerm;
+            bool mayBeIdle = cluster.Plan.Replica.IdleAfterMilliseconds is not null;
+            double most = MostTimeouts + (mayBeIdle ? 2.0 * Second / TimeoutUs(cluster) : 0);
 
             Strike(cluster, fault, victim, 1);
             double unrestWithIt = UnrestIn(cluster, [.. Going(cluster, fault, victim)], LengthOf(fault));
             Strike(cluster, fault, victim, -1);
             double unrestAfterIt = UnrestIn(cluster, [.. cluster.Nodes], StableTimeouts * TimeoutUs(cluster));
 
-            unrestWithIt.ShouldBeLessThanOrEqualTo(MostTimeouts, $"seed {seed}");
+            unrestWithIt.ShouldBeLessThanOrEqualTo(most, $"seed {seed}");
             unrestAfterIt.ShouldBeLessThanOrEqualTo(MostTimeouts, $"seed {seed}");
             if (fault is Fault.LeaderIsABridge or Fault.FollowerIsABridge)
             {
