@@ -10,7 +10,7 @@ public sealed class Backups : IDisposable
 
     private string BackupPath => Path.Combine(_folder, "orders.backup");
 
-    [Fact]
+    [CiFact]
     public async Task A_backup_under_load_restores_every_waiting_message()
     {
         using var cluster = new ServeCluster(
@@ -73,7 +73,7 @@ public sealed class Backups : IDisposable
         (await restored[2].PopAsync("orders")).Message.ShouldBe("even more");
     }
 
-    [Fact]
+    [CiFact]
     public async Task An_incomplete_backup_is_refused_and_leaves_no_files()
     {
         using var cluster = new ServeCluster(1);

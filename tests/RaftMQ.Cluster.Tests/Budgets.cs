@@ -20,7 +20,7 @@ public sealed class Budgets
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
-    [Theory]
+    [CiTheory]
     [InlineData(1)]
     [InlineData(3, Explicit = true)]
     public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
@@ -80,7 +80,7 @@ public sealed class Budgets
         ServeCluster.FolderBytesOf(unbounded.DataOf(1)).ShouldBeLessThanOrEqualTo(DiskBudget);
     }
 
-    [Fact]
+    [CiFact]
     public async Task An_exhausted_memory_budget_refuses_publishes_but_not_pops()
     {
         // The smallest budget that is allowed: 8 MiB for requests, 8 MiB for uncommitted entries, 8

@@ -16,7 +16,7 @@ public sealed class Classroom : IDisposable
     private readonly List<RaftMqProcess?> _processes = [];
     private Node[] _nodes = [];
 
-    [Theory]
+    [CiTheory]
     [InlineData(1, true)]
     [InlineData(2, false, Explicit = true)]
     [InlineData(3, true)]
@@ -42,7 +42,7 @@ public sealed class Classroom : IDisposable
         (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Answer.Status.ShouldBe(HttpStatusCode.Created);
     }
 
-    [Fact]
+    [CiFact]
     public async Task Followers_refuse_requests_and_name_the_leader()
     {
         await StartAllAsync(3);
@@ -63,7 +63,7 @@ public sealed class Classroom : IDisposable
         }
     }
 
-    [Fact]
+    [CiFact]
     public async Task The_state_survives_a_kill_but_not_a_regular_stop()
     {
         await StartAllAsync(3);

@@ -50,7 +50,7 @@ public sealed class Compaction
         await cluster.UntilEqualAsync();
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_node_that_lost_its_disk_receives_a_snapshot_and_is_promoted()
     {
         using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);

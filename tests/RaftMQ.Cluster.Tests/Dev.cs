@@ -13,7 +13,7 @@ public sealed class Dev : IDisposable
 {
     private readonly DevRun _run = new();
 
-    [Fact]
+    [CiFact]
     public async Task The_piped_output_is_plain_text_with_nodes_and_example_commands()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -27,7 +27,7 @@ public sealed class Dev : IDisposable
         (await second.CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_taken_AMQP_port_is_named_and_another_one_is_used()
     {
         int port = DevRun.ConsecutivePorts(2);
@@ -44,7 +44,7 @@ public sealed class Dev : IDisposable
         dev.Output.ShouldContain($"amqp://127.0.0.1:{chosen.Groups[1].Value}");
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_killed_node_is_restarted_and_a_suspended_node_is_reported()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -66,7 +66,7 @@ public sealed class Dev : IDisposable
             Eventually.TrueAsync(() => dev.Output.Contains(text, StringComparison.Ordinal), () => dev.Output);
     }
 
-    [Fact]
+    [CiFact]
     public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
     {
         using Process dev = RaftMqProcess.StartUnread(
@@ -85,7 +85,7 @@ public sealed class Dev : IDisposable
         dev.ExitCode.ShouldBe(0);
     }
 
-    [Fact]
+    [CiFact]
     public async Task All_nodes_end_when_the_supervisor_is_killed()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -98,7 +98,7 @@ public sealed class Dev : IDisposable
                 "orphans: " + string.Join(", ", nodes.Where(pid => !DevRun.HasEnded(pid))));
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_signal_to_the_supervisor_stops_all_nodes_and_keeps_their_data()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -118,7 +118,7 @@ public sealed class Dev : IDisposable
         (await _run[3].TopicsAsync()).Body.ShouldContain("orders");
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_second_interrupt_does_not_wait_for_a_suspended_node()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -150,7 +150,7 @@ public sealed class Dev : IDisposable
         first.HasExited.ShouldBeTrue();
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_node_that_cannot_recover_alone_is_not_restarted()
     {
         RaftMqProcess dev = await _run.StartAsync();
@@ -172,7 +172,7 @@ public sealed class Dev : IDisposable
         await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "member" }, () => again.Output);
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_second_supervisor_on_the_same_folder_or_port_is_refused()
     {
         await _run.StartAsync();
@@ -192,7 +192,7 @@ public sealed class Dev : IDisposable
         (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 
-    [Fact]
+    [CiFact]
     public async Task Different_options_for_an_existing_folder_are_refused()
     {
         RaftMqProcess dev = await _run.StartAsync();

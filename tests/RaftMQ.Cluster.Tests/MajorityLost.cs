@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests;
 [Collection("cluster")]
 public sealed class MajorityLost
 {
-    [Fact]
+    [CiFact]
     public async Task A_single_remaining_folder_becomes_a_new_cluster_with_all_its_messages()
     {
         using var cluster = new ServeCluster(
@@ -66,7 +66,7 @@ public sealed class MajorityLost
         (await node.PublishAsync("orders", "more")).IsDone.ShouldBeTrue();
     }
 
-    [Fact]
+    [CiFact]
     public async Task Recovery_refuses_folders_that_do_not_belong_to_a_member()
     {
         using var cluster = new ServeCluster(1);

@@ -4,7 +4,7 @@ namespace RaftMQ.Cluster.Tests;
 [Collection("cluster")]
 public sealed class QueueCommands
 {
-    [Fact]
+    [CiFact]
     public async Task Messages_can_be_handled_with_commands_only()
     {
         using var cluster = new ServeCluster(1);
@@ -30,7 +30,7 @@ public sealed class QueueCommands
         (await RunAsync(node, "queue", "list")).ShouldBe((0, ""));
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_receiver_that_is_stopped_loses_no_message()
     {
         using var cluster = new ServeCluster(1);

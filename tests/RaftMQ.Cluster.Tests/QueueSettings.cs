@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests;
 [Collection("cluster")]
 public sealed class QueueSettings
 {
-    [Fact]
+    [CiFact]
     public async Task Settings_apply_on_every_node_and_survive_a_restart()
     {
         using var cluster = new ServeCluster(3);

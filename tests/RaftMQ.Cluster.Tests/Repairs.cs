@@ -17,7 +17,7 @@ public sealed class Repairs
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
-    [Theory]
+    [CiTheory]
     [InlineData("*.wal")]
     [InlineData("*.snapshot", Explicit = true)]
     public async Task A_follower_with_a_damaged_folder_is_restored_by_the_others(string pattern)

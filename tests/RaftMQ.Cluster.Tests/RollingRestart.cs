@@ -15,7 +15,7 @@ public sealed class RollingRestart
     private readonly ConcurrentQueue<string> _failures = [];
     private int _done;
 
-    [Fact]
+    [CiFact]
     public async Task A_rolling_restart_fails_no_request()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);

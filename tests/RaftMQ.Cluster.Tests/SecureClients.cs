@@ -13,7 +13,7 @@ public sealed class SecureClients
 {
     private const string Password = "correct horse";
 
-    [Fact]
+    [CiFact]
     public async Task Users_log_in_with_a_password_a_token_or_a_certificate_also_after_all_nodes_were_killed()
     {
         using SecureCluster secure = await SecureCluster.StartAsync();

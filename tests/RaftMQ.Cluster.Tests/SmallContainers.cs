@@ -21,7 +21,7 @@ public sealed class SmallContainers
         ["RAFTMQ_TIMEOUTS_REQUEST_MS"] = "5000",
     };
 
-    [Fact]
+    [CiFact]
     public async Task A_burst_of_large_messages_does_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
@@ -39,7 +39,7 @@ public sealed class SmallContainers
         await Eventually.TrueAsync(async () => (await leader.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
     }
 
-    [Fact]
+    [CiFact]
     public async Task Clients_that_do_not_read_large_messages_do_not_end_a_node()
     {
         const int Clients = 40;
@@ -72,7 +72,7 @@ public sealed class SmallContainers
         await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsDone, cluster.Outputs);
     }
 
-    [Fact]
+    [CiFact]
     public async Task Clients_that_pipeline_large_requests_do_not_end_a_node()
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];

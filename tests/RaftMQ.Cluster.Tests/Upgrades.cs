@@ -17,7 +17,7 @@ public sealed class Upgrades
     /// </summary>
     private const int RequestsPerSecond = 100;
 
-    [Fact(Explicit = true)]
+    [CiFact]
     public async Task A_rolling_upgrade_raises_the_cluster_version_without_a_failed_request()
     {
         using var cluster = new ServeCluster(4, initialMembers: 3, timeouts: ServeCluster.LongTimeouts);

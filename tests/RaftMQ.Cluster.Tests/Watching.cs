@@ -13,7 +13,7 @@ public sealed class Watching
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [CiFact]
     public async Task One_node_shows_the_whole_cluster_also_when_the_others_die()
     {
         int[] ports = FreePorts.Take(9);

@@ -16,7 +16,7 @@ public sealed class Workers
     private const int Jobs = 300;
     private const int Kills = 4;
 
-    [Fact]
+    [CiFact]
     public async Task A_message_whose_consumer_dies_goes_to_another()
     {
         using var cluster = new ServeCluster(3);
@@ -34,7 +34,7 @@ public sealed class Workers
         (await SettleAsync(follower, again.Receipt)).ShouldBe(["done"]);
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_waiting_receive_outlives_its_leader()
     {
         using var cluster = new ServeCluster(3);
@@ -54,7 +54,7 @@ public sealed class Workers
         (await waiting).Single().Body.ShouldBe("late", cluster.Outputs());
     }
 
-    [Fact]
+    [CiFact]
     public async Task Nothing_is_lost_while_nodes_and_consumers_die()
     {
         using var cluster = new ServeCluster(3);

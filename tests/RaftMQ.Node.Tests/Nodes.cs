@@ -166,7 +166,7 @@ public sealed class Nodes
     [Fact]
     public async Task A_read_ends_without_a_cluster_and_on_a_stopped_node()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new TestCluster(3, options => options with { LeaderWaitMilliseconds = 200 });
         RaftNode alone = cluster.Start(2);
 
         (await ReadAsync(alone, "orders")).Outcome.ShouldBe(RequestOutcome.NoLeader);

@@ -15,7 +15,7 @@ public sealed class FaultsUnderLoad : IDisposable
     private TestBed? _testBed;
     private long _began;
 
-    [Fact(Explicit = true)]
+    [CiFact]
     public async Task Every_kind_of_fault_loses_no_message()
     {
         if (ChaosSettings.PlanFile is { } file)

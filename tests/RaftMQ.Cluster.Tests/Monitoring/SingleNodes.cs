@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Monitoring;
 [Collection("cluster")]
 public sealed class SingleNodes
 {
-    [Fact]
+    [CiFact]
     public async Task A_node_without_a_leader_answers_and_has_not_loaded_OpenTelemetry()
     {
         using var cluster = new ServeCluster(3);
@@ -23,7 +23,7 @@ public sealed class SingleNodes
         mapped.ShouldNotContain("OpenTelemetry");
     }
 
-    [Fact]
+    [CiFact]
     public async Task The_default_protocol_is_gRPC()
     {
         await using var collector = new OtlpReceiver(isGrpc: true);
@@ -37,7 +37,7 @@ public sealed class SingleNodes
         collector.Metrics["raftmq.messages"]["service.name"].ShouldBe("raftmq");
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_node_reports_a_missing_collector_and_stops_in_order()
     {
         using ServeCluster cluster = OneNode(
@@ -49,7 +49,7 @@ public sealed class SingleNodes
         await cluster.StopAsync(1);
     }
 
-    [Fact]
+    [CiFact]
     public async Task The_metrics_can_be_turned_off()
     {
         using ServeCluster cluster = OneNode(("RAFTMQ_METRICS_ENABLED", "false"));

@@ -13,7 +13,7 @@ public sealed class FileModes : NodeProcessTests
     private const UnixFileMode OfFiles = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode OfFolders = OfFiles | UnixFileMode.UserExecute;
 
-    [Fact]
+    [CiFact]
     public async Task Every_file_and_folder_is_for_its_owner_only_even_with_umask_000()
     {
         ConfigurationFile classroom = FileOf($$"""{"addresses":[{"ip":"http://127.0.0.1/","port":{{ClientPort}}}]}""");
@@ -38,7 +38,7 @@ public sealed class FileModes : NodeProcessTests
         Directory.GetDirectories(root, "raftmq-classroom-*").ShouldHaveSingleItem();
     }
 
-    [Theory]
+    [CiTheory]
     [InlineData(OfFolders, false)]
     [InlineData(OfFolders | UnixFileMode.GroupRead, true)]
     [InlineData(OfFolders | UnixFileMode.OtherExecute, true)]

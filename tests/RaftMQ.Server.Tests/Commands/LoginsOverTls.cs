@@ -15,7 +15,7 @@ public sealed class LoginsOverTls : NodeProcessTests
 
     private string NodeCertificate => $"RAFTMQ_CERTIFICATE={_secrets}/localhost";
 
-    [Fact]
+    [CiFact]
     public async Task Commands_work_with_a_password_a_token_and_a_certificate()
     {
         string first = await StartClusterAsync();

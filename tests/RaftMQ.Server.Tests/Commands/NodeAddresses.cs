@@ -10,7 +10,7 @@ namespace RaftMQ.Server.Tests.Commands;
 /// </summary>
 public sealed class NodeAddresses : NodeProcessTests
 {
-    [Fact]
+    [CiFact]
     public async Task A_node_waits_for_a_client_port_in_use()
     {
         using var other = new TcpListener(IPAddress.Loopback, ClientPort);
@@ -25,7 +25,7 @@ public sealed class NodeAddresses : NodeProcessTests
         await UntilLeader();
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_node_waits_for_a_peer_port_used_by_an_outgoing_connection()
     {
         using var far = new TcpListener(IPAddress.Loopback, 0);
@@ -47,7 +47,7 @@ public sealed class NodeAddresses : NodeProcessTests
         await UntilLeader();
     }
 
-    [Theory]
+    [CiTheory]
     [InlineData("192.0.2.1", "no network interface of this machine has 192.0.2.1")]
     [InlineData("unknown.invalid", "the name unknown.invalid is not known")]
     public async Task A_node_waits_for_an_address_that_the_machine_does_not_have_yet(string host, string reason)

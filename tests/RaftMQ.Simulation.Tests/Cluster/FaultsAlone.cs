@@ -7,7 +7,7 @@ public sealed class FaultsAlone
 {
     public static TheoryData<FaultKind> Kinds => [.. Enum.GetValues<FaultKind>()];
 
-    [Theory]
+    [CiTheory]
     [MemberData(nameof(Kinds))]
     public void A_run_with_one_kind_of_fault_succeeds(FaultKind kind)
     {
@@ -20,7 +20,7 @@ public sealed class FaultsAlone
         }
     }
 
-    [Theory]
+    [CiTheory]
     [InlineData(Profile.Any)]
     [InlineData(Profile.Formation)]
     [InlineData(Profile.Disks)]

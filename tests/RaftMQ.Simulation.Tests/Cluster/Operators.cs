@@ -10,7 +10,7 @@ public sealed class Operators
 {
     private static readonly FaultKind[] _kinds = [FaultKind.Membership, FaultKind.Crash, FaultKind.Partition, FaultKind.Delay];
 
-    [Fact]
+    [CiFact]
     public void Every_kind_of_change_and_every_kind_of_result_happens()
     {
         List<string> lines = [];

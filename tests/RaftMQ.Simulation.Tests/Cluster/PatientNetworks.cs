@@ -34,7 +34,7 @@ public sealed class PatientNetworks
         LossPerMillion = 100_000,
     };
 
-    [Fact]
+    [CiFact]
     public void A_cluster_on_a_slow_network_starts_and_keeps_its_leader()
     {
         foreach (SimulatedCluster cluster in LedClustersOn(s_wan, comesUpWithin: 15 * Second))
@@ -46,7 +46,7 @@ public sealed class PatientNetworks
         }
     }
 
-    [Fact]
+    [CiFact]
     public void A_cluster_on_a_lossy_network_has_no_unnecessary_elections()
     {
         foreach (SimulatedCluster cluster
@@ -58,7 +58,7 @@ public sealed class PatientNetworks
         }
     }
 
-    [Fact]
+    [CiFact]
     public void The_election_timeout_falls_again_when_the_network_is_fast()
     {
         foreach (SimulatedCluster cluster in LedClustersOn(s_wan, comesUpWithin: 15 * Second))

@@ -29,7 +29,7 @@ public sealed class ReplacementsUnderKills
         where !(leaderLeaves && role == Role.Leaves)
         select (role, leaderLeaves));
 
-    [Theory(Explicit = true)]
+    [CiTheory]
     [MemberData(nameof(Victims))]
     public void The_other_nodes_continue_and_the_change_is_completed(Role victim, bool leaderLeaves)
     {

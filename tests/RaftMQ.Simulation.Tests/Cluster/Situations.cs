@@ -5,7 +5,7 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 /// <summary>A situation is counted only if it really happened.</summary>
 public sealed class Situations
 {
-    [Fact]
+    [CiFact]
     public void The_end_of_a_process_never_separates_a_term_from_its_log_entries()
     {
         // Written data survives the end of the process, and a term is written together with its log
@@ -13,7 +13,7 @@ public sealed class Situations
         Reaches(FaultKind.Crash, Situation.CrashBetweenTermAndLog, firstSeed: 1, seeds: 40).ShouldBeFalse();
     }
 
-    [Fact]
+    [CiFact]
     public void A_power_failure_can_separate_a_term_from_its_log_entries()
     {
         // If messages are lost, a node often learns of a term together with its first entries.

@@ -1,0 +1,26 @@
+using System.Runtime.CompilerServices;
+using Xunit.v3;
+
+namespace RaftMQ.Server.Tests;
+
+/// <summary>
+/// A long test that CI runs, with <c>scripts/long-tests --ci</c>. <c>dotnet test</c> leaves it out.
+/// </summary>
+public sealed class CiFactAttribute : FactAttribute, ITraitAttribute
+{
+    internal static readonly KeyValuePair<string, string>[] Traits = [new("Category", "CI")];
+
+    public CiFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+        : base(sourceFilePath, sourceLineNumber) => Explicit = true;
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Traits;
+}
+
+/// <summary>A <see cref="CiFactAttribute"/> with rows of data.</summary>
+public sealed class CiTheoryAttribute : TheoryAttribute, ITraitAttribute
+{
+    public CiTheoryAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+        : base(sourceFilePath, sourceLineNumber) => Explicit = true;
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => CiFactAttribute.Traits;
+}
