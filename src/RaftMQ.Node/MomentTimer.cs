@@ -32,14 +32,15 @@ internal sealed class MomentTimer(long startMs)
     /// <returns>Whether a moment has passed.</returns>
     public bool Update(long nowMs, bool hasWork)
     {
-        if (nowMs - _lastMs >= MomentMs)
+        if (_momentsOwed == 0 && nowMs - _lastMs >= MomentMs)
         {
-            (_lastMs, _momentsOwed) = (nowMs, _isIdle ? IdleMs / MomentMs : 1);
+            _momentsOwed = _isIdle ? IdleMs / MomentMs : 1;
         }
 
         _lastWorkMs = hasWork ? nowMs : _lastWorkMs;
         _isIdle = nowMs - _lastWorkMs >= IdleMs;
         bool isMoment = _momentsOwed > 0;
+        _lastMs = isMoment ? nowMs : _lastMs;
         _momentsOwed = isMoment && _isIdle ? _momentsOwed - 1 : 0;
         return isMoment;
     }

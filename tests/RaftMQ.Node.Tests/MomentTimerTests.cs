@@ -15,6 +15,14 @@ public sealed class MomentTimerTests
     }
 
     [Fact]
+    public void An_idle_thread_also_sleeps_if_its_disk_is_slow()
+    {
+        RunWithoutWork(moments: 20);
+
+        RunWithoutWork(moments: 200, msPerMoment: 60).ShouldBe(10);
+    }
+
+    [Fact]
     public void Work_ends_the_long_sleeps()
     {
         RunWithoutWork(moments: 40);
@@ -25,7 +33,7 @@ public sealed class MomentTimerTests
     }
 
     /// <returns>How often the thread has slept.</returns>
-    private int RunWithoutWork(int moments)
+    private int RunWithoutWork(int moments, int msPerMoment = 0)
     {
         int sleeps = 0;
         for (int i = 0; i < moments; i++)
@@ -33,6 +41,7 @@ public sealed class MomentTimerTests
             sleeps += _timer.WaitMs > 0 ? 1 : 0;
             _nowMs += _timer.WaitMs;
             _timer.Update(_nowMs, hasWork: false).ShouldBeTrue();
+            _nowMs += msPerMoment;
         }
 
         return sleeps;
