@@ -22,7 +22,7 @@ public sealed class Budgets
 
     [CiTheory]
     [InlineData(1)]
-    [InlineData(3, Explicit = true)]
+    [InlineData(3)]
     public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
     {
         using var cluster = new ServeCluster(nodes, wal: FrequentSnapshots, budgets: new { diskBytes = DiskBudget });
@@ -34,7 +34,7 @@ public sealed class Budgets
         for (int round = 0; round < 2; round++)
         {
             await Eventually.TrueAsync(
-                async () => await LeastRoomAsync(cluster) >= LeastTaken * (MessageBytes + 1_000), cluster.Outputs);
+                async () => await LeastSpaceAsync(cluster) >= LeastTaken * (MessageBytes + 1_000), cluster.Outputs);
             int taken = await FillAsync(cluster, asked);
             taken.ShouldBeInRange(LeastTaken, 160, $"round {round}\n{cluster.Outputs()}");
             for (int i = 0; i < taken; i++)
@@ -133,7 +133,7 @@ public sealed class Budgets
     }
 
     /// <summary>The smallest free space that a node reports.</summary>
-    private static async Task<long> LeastRoomAsync(ServeCluster cluster)
+    private static async Task<long> LeastSpaceAsync(ServeCluster cluster)
     {
         long least = long.MaxValue;
         foreach (Node node in cluster.Nodes)

@@ -16,17 +16,21 @@ public sealed class Classroom : IDisposable
     private readonly List<RaftMqProcess?> _processes = [];
     private Node[] _nodes = [];
 
+    [Theory(Explicit = true)]
+    [InlineData(2, false)]
+    [InlineData(4, true)]
+    [InlineData(6, false)]
+    [InlineData(7, true)]
+    [InlineData(8, false)]
+    [InlineData(9, true)]
+    public Task A_leader_is_elected_in_time_with_any_other_number_of_nodes(int count, bool ownPeerPorts) =>
+        A_leader_is_elected_within_two_seconds_after_the_last_node_listens(count, ownPeerPorts);
+
     [CiTheory]
     [InlineData(1, true)]
-    [InlineData(2, false, Explicit = true)]
     [InlineData(3, true)]
     [InlineData(3, false)]
-    [InlineData(4, true, Explicit = true)]
     [InlineData(5, true)]
-    [InlineData(6, false, Explicit = true)]
-    [InlineData(7, true, Explicit = true)]
-    [InlineData(8, false, Explicit = true)]
-    [InlineData(9, true, Explicit = true)]
     public async Task A_leader_is_elected_within_two_seconds_after_the_last_node_listens(int count, bool ownPeerPorts)
     {
         Configure(count, ownPeerPorts);

@@ -14,14 +14,14 @@ public sealed class LongAbsence
     private const int AcknowledgedMeanwhile = 10;
     private const long MostMemoryBytes = 600_000_000;
 
-    private static readonly object RoomForAll = new { maxBytes = 8L << 30 };
+    private static readonly object SpaceForAll = new { maxBytes = 8L << 30 };
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 4 * 1024 * 1024 };
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
     [Fact(Explicit = true)]
     public async Task The_leader_stays_fast_while_a_follower_receives_a_snapshot()
     {
-        using var cluster = new ServeCluster(3, RoomForAll, FrequentSnapshots);
+        using var cluster = new ServeCluster(3, SpaceForAll, FrequentSnapshots);
         Node leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         Node away = cluster.Nodes.First(node => node != leader);

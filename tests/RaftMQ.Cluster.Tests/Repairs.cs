@@ -17,9 +17,12 @@ public sealed class Repairs
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
+    [Fact(Explicit = true)]
+    public Task A_follower_with_a_damaged_snapshot_is_restored_by_the_others() =>
+        A_follower_with_a_damaged_folder_is_restored_by_the_others("*.snapshot");
+
     [CiTheory]
     [InlineData("*.wal")]
-    [InlineData("*.snapshot", Explicit = true)]
     public async Task A_follower_with_a_damaged_folder_is_restored_by_the_others(string pattern)
     {
         using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);

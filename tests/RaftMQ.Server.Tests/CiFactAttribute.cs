@@ -15,12 +15,3 @@ public sealed class CiFactAttribute : FactAttribute, ITraitAttribute
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Traits;
 }
-
-/// <summary>A <see cref="CiFactAttribute"/> with rows of data.</summary>
-public sealed class CiTheoryAttribute : TheoryAttribute, ITraitAttribute
-{
-    public CiTheoryAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => Explicit = true;
-
-    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => CiFactAttribute.Traits;
-}
