@@ -275,10 +275,10 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         RetryAfterSeconds: 1);
 
     /// <summary>Not done: no node could take over the leadership at the moment.</summary>
-    public static readonly Reason TransferFailed = new(
-        "transfer-failed",
+    public static readonly Reason TargetNotReady = new(
+        "target-not-ready",
         503,
-        "the leadership could not be transferred at the moment",
+        "no node can take over the leadership at the moment; nothing was done",
         "send it again; GET /v1/cluster shows which members are behind or do not respond",
         RetryAfterSeconds: 1);
 
@@ -436,7 +436,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         ChangeRefused,
         ChangeUnderWay,
         TooFewVoters,
-        TransferFailed,
+        TargetNotReady,
         BadJson,
         MissingField,
         UnknownField,

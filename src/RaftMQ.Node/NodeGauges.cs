@@ -11,10 +11,10 @@ namespace RaftMQ.Node;
 /// <param name="UncommittedBytes">Their bytes.</param>
 /// <param name="MemoryBytes">The memory in use (<see cref="QueueReplica.MemoryBytes"/>).</param>
 /// <param name="FolderBytes">The size of the data folder.</param>
-/// <param name="RoomBytes">The remaining space for log entries.</param>
+/// <param name="FreeBytes">The remaining space for log entries.</param>
 public readonly record struct NodeGauges(
     int Queues, long Bytes, int RequestKeys, int UncommittedEntries, long UncommittedBytes,
-    long MemoryBytes, long FolderBytes, long RoomBytes)
+    long MemoryBytes, long FolderBytes, long FreeBytes)
 {
     internal static NodeGauges Of(QueueReplica replica, long folderBytes)
     {

@@ -30,7 +30,7 @@ public sealed partial class RaftNode
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last
             || before.Gauges.MemoryBytes / GaugeStepBytes != replica.MemoryBytes / GaugeStepBytes
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
-            || before.Gauges.RoomBytes != replica.Space.FreeBytes
+            || before.Gauges.FreeBytes != replica.Space.FreeBytes
             || before.Gauges.FolderBytes != disk.FolderBytes
             || before.ElectionTimeoutMs != core.ElectionTimeoutTicks * _options.TickMilliseconds
             || phase == NodePhase.Uninitialised || !before.Followers.SequenceEqual(followers)

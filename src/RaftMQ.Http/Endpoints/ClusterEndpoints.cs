@@ -127,7 +127,7 @@ internal sealed class ClusterEndpoints(HttpService service)
         Problem? problem = verdict.Outcome switch
         {
             ChangeOutcome.Done => null,
-            ChangeOutcome.Refused when verdict.IsFailedTransfer => Problem.Of(Reason.TransferFailed, verdict.Why!),
+            ChangeOutcome.Refused when verdict.IsTargetNotReady => Problem.Of(Reason.TargetNotReady, verdict.Why!),
             ChangeOutcome.Refused => Problem.Of(Reason.ChangeRefused, verdict.Why!),
             ChangeOutcome.Busy => new Problem(Reason.ChangeUnderWay),
             ChangeOutcome.TooFewVoters => Problem.Of(Reason.TooFewVoters, verdict.Why!),

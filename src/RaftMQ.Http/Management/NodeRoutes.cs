@@ -196,7 +196,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
             json["mem_used"] = Environment.WorkingSet;
             json["mem_limit"] = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
             json["mem_alarm"] = false;
-            json["disk_free"] = status.Gauges.RoomBytes;
+            json["disk_free"] = status.Gauges.FreeBytes;
             json["disk_free_alarm"] = !status.AcceptsPublishes;
             json["sockets_used"] = Service.Connections.Count + Service.Clients.All.Count;
         }

@@ -58,7 +58,7 @@ internal sealed class StatusMetrics(HttpService service, Meter meter)
     private void AddResources()
     {
         Gauge("raftmq.disk.usage", "By", "Size of the data folder", () => Status.Gauges.FolderBytes);
-        Gauge("raftmq.disk.free", "By", "Space that is left for publishes", () => Status.Gauges.RoomBytes);
+        Gauge("raftmq.disk.free", "By", "Space that is left for publishes", () => Status.Gauges.FreeBytes);
         Gauge("raftmq.memory.usage", "By", "Memory that counts against budgets.memoryBytes", () => Status.Gauges.MemoryBytes);
         Gauges("raftmq.limit.used", null, "Use of each limit, in the unit of its setting", () =>
             Limits().Select(limit => Of(limit.Used, "limit", limit.Name)));

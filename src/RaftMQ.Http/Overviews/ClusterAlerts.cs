@@ -75,10 +75,10 @@ internal static class ClusterAlerts
         }
 
         if (facts is { AcceptsPublishes: true, Gauges: { FolderBytes: > 0 } used }
-            && used.FolderBytes >= ((double)used.FolderBytes + used.RoomBytes) * NearlyFull)
+            && used.FolderBytes >= ((double)used.FolderBytes + used.FreeBytes) * NearlyFull)
         {
             yield return new(
-                Alert.Warning, "disk", $"node {member.Node} has {used.RoomBytes >> 20:N0} MiB left on its disk", FreeSpace);
+                Alert.Warning, "disk", $"node {member.Node} has {used.FreeBytes >> 20:N0} MiB left on its disk", FreeSpace);
         }
 
         if (facts?.CertificateDaysLeft is { } days and < CertificateWarningDays)

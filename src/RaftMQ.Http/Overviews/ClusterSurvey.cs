@@ -33,7 +33,7 @@ internal sealed record ClusterSurvey(NodeFacts Own, IReadOnlyDictionary<uint, No
             Term = facts?.Cluster.Term,
             LagEntries = LagOf(member),
             DiskBytes = facts?.Gauges.FolderBytes,
-            DiskFreeBytes = facts?.Gauges.RoomBytes,
+            DiskFreeBytes = facts?.Gauges.FreeBytes,
             MemoryBytes = facts?.Gauges.MemoryBytes,
             MemoryBudgetBytes = facts?.MemoryBudgetBytes,
             ProcessBytes = facts?.ProcessBytes,

@@ -53,10 +53,11 @@ internal sealed record ForwardedChange(string Kind, uint Node, string Client = "
 /// <summary>How a change has ended.</summary>
 /// <param name="Outcome">The outcome.</param>
 /// <param name="Why">Why it was refused, in words; otherwise null.</param>
-/// <param name="IsFailedTransfer">Whether it is a transfer that may succeed later.</param>
-internal sealed record ChangeVerdict(ChangeOutcome Outcome, string? Why, bool IsFailedTransfer = false)
+/// <param name="IsTargetNotReady">Whether a transfer was not begun, and may be repeated at no
+/// cost. One that has timed out is not repeated, because each attempt stops all writes.</param>
+internal sealed record ChangeVerdict(ChangeOutcome Outcome, string? Why, bool IsTargetNotReady = false)
 {
     public static ChangeVerdict Of(ChangeResult result) => new(
         result.Outcome, result.Reason is { } reason ? ChangeRefusalText.Describe(reason) : null,
-        result.Reason is TransferTargetNotReady or TransferTimedOut);
+        result.Reason is TransferTargetNotReady);
 }

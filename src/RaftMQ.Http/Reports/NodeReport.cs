@@ -104,7 +104,7 @@ internal sealed record NodeReport
         StateHash = Hex(status.StateHash),
         Messages = status.MessageCount,
         AcceptsPublishes = status.AcceptsPublishes,
-        DiskFreeBytes = status.Gauges.RoomBytes,
+        DiskFreeBytes = status.Gauges.FreeBytes,
         LogSyncs = status.LogSyncs,
         Limits = limits,
         WaitingFor = [.. status.WaitingFor.Select(node => node.Value)],

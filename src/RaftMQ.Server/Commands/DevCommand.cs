@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Logging;
@@ -114,7 +115,8 @@ internal static class DevCommand
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"the cluster in {folder} has {last.Nodes.Count} nodes, not {count}; leave --nodes out, start it, and use "
+                $"the cluster in {folder} has {Plural.Of(last.Nodes.Count, "node")}, not {count}; "
+                + $"leave --nodes out, start it, and use "
                 + $"`{InShell("add", folder)}` or `{InShell("remove", folder)}`; or begin a new one with --data");
         }
 

@@ -41,6 +41,8 @@ public sealed class Logins
     [Theory]
     [InlineData("", "user add shop --password-file file", "--password-file is for the login, and no user is named")]
     [InlineData("", "top --user anna --password-file .", "name a file that this user can read")]
+    [InlineData("", "top --user anna --password-file /dev/null", "the first line of /dev/null is empty")]
+    [InlineData("", "top --user anna --password-file /dev/zero", "the first line of /dev/zero is too long")]
     [InlineData("", "vhost list --user anna", "standard input is not a terminal; set RAFTMQ_PASSWORD")]
     [InlineData("", "vhost list --user anna:secret", "the name of a user has no colon")]
     [InlineData("RAFTMQ_USER=anna RAFTMQ_TOKEN=secret", "vhost list", "are both set; unset one")]

@@ -21,7 +21,7 @@ public sealed class Overviews
         {
             CommitIndex = new LogIndex(50),
             Followers = [new FollowerProgress(new NodeId(2), new LogIndex(47), null, null, AcceptsPublishes: true)],
-            Gauges = new NodeGauges { FolderBytes = 300, RoomBytes = 4_000, MemoryBytes = 20 },
+            Gauges = new NodeGauges { FolderBytes = 300, FreeBytes = 4_000, MemoryBytes = 20 },
         };
 
         Overview overview = await GetAsync(nodes.Follower);
@@ -71,7 +71,7 @@ public sealed class Overviews
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         nodes.Follower.Node.Status = nodes.Follower.Node.Status with
         {
-            Gauges = new NodeGauges { FolderBytes = 95 << 20, RoomBytes = 5 << 20, MemoryBytes = 6_500_000 },
+            Gauges = new NodeGauges { FolderBytes = 95 << 20, FreeBytes = 5 << 20, MemoryBytes = 6_500_000 },
             IsCaughtUp = false,
         };
         nodes.Leader.Node.Status = nodes.Leader.Node.Status with

@@ -24,7 +24,7 @@ public sealed class PeerFormat
                "newestClusterVersion":1,"snapshotBytes":null,"silentMs":null,"acceptsPublishes":true,"olderCopy":false}]},
            "role":"leader","isCurrent":true,"acceptsPublishes":true,
            "gauges":{"queues":1,"bytes":2,"requestKeys":3,"uncommittedEntries":4,"uncommittedBytes":5,"memoryBytes":6,
-             "folderBytes":7,"roomBytes":8},
+             "folderBytes":7,"freeBytes":8},
            "memoryBudgetBytes":9,"processBytes":10,"connections":1,"version":"0.1.0","certificateDaysLeft":null},
          "connections":{"total":1,"connections":[{"id":"1-5-0","session":"1-5","node":1,"name":"a:9 -> a:5672",
            "clientName":"billing","product":null,"user":"guest","vhost":"/","tls":false,"connectedMs":0,"channelCount":1,
@@ -51,7 +51,7 @@ public sealed class PeerFormat
     {
         PeerAnswer answer = JsonSerializer.Deserialize(Answer, PeerJson.Default.PeerAnswer)!;
 
-        (answer.Facts!.Cluster.Members[0].MatchIndex, answer.Facts.Gauges.RoomBytes).ShouldBe((47ul, 8L));
+        (answer.Facts!.Cluster.Members[0].MatchIndex, answer.Facts.Gauges.FreeBytes).ShouldBe((47ul, 8L));
         answer.Connections!.Connections.ShouldHaveSingleItem().Held.ShouldBe(3);
         (answer.Closed, answer.Change!.Outcome).ShouldBe((true, ChangeOutcome.Busy));
     }

@@ -150,14 +150,11 @@ public sealed class ClusterClients : IAsyncLifetime
             .ShouldBe((askedOne, askedTwo), "to ask a named successor again does no harm");
     }
 
-    [Theory]
-    [InlineData(false, "node 2 does not answer at the moment")]
-    [InlineData(true, "no node took over")]
-    public async Task A_transfer_is_repeated_until_the_target_takes_over(bool hasTimedOut, string words)
+    [Fact]
+    public async Task A_transfer_is_repeated_until_the_target_is_ready()
     {
         Say(_one, node: 1, leader: 1);
-        ChangeRefusal refusal = hasTimedOut ? new TransferTimedOut() : new TransferTargetNotReady(new NodeId(2));
-        _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Refused, refusal, null);
+        _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Refused, new TransferTargetNotReady(new NodeId(2)), null);
         using var cluster = new ClusterClient([new Uri($"http://{_one.Address}")], "name another", text =>
         {
             _heard.Add(text);
@@ -166,7 +163,7 @@ public sealed class ClusterClients : IAsyncLifetime
 
         await cluster.TransferAsync(2, Cancelled);
 
-        _heard.ShouldHaveSingleItem().ShouldContain(words);
+        _heard.ShouldHaveSingleItem().ShouldContain("node 2 does not answer at the moment");
         _one.Node.Changes.Count.ShouldBe(2);
     }
 
