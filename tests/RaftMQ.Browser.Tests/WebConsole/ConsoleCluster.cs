@@ -23,6 +23,9 @@ public sealed class ConsoleCluster : IDisposable
     /// <summary>A temporary folder.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("raftmq-console-").FullName;
 
+    /// <summary>How long requests wait for a leader, from the next start on.</summary>
+    public int LeaderWaitMs { get; set; } = 10_000;
+
     public string Client(int node) => $"127.0.0.1:{_ports[node - 1]}";
 
     public string Peer(int node) => $"127.0.0.1:{_ports[MostNodes + node - 1]}";
@@ -49,7 +52,7 @@ public sealed class ConsoleCluster : IDisposable
             ["security"] = new { guest = node == 1 ? "loopback" : "off" },
 
             // A browser on a busy machine must not cause an election.
-            ["timeouts"] = new { electionMs = 2_500, leaderWaitMs = 10_000, requestMs = 15_000 },
+            ["timeouts"] = new { electionMs = 2_500, leaderWaitMs = LeaderWaitMs, requestMs = 15_000 },
         };
         if (node > 3)
         {

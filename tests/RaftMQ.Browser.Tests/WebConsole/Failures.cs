@@ -46,6 +46,8 @@ public sealed class Failures(Chromium chromium) : IDisposable
     [BrowserFact]
     public async Task Every_page_explains_an_empty_cluster_and_one_without_a_majority_and_a_login_still_works()
     {
+        // Each page waits this long for its refusal.
+        _cluster.LeaderWaitMs = 1_000;
         await _cluster.StartAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1));
         await Expect(tab.Page.Locator(".health")).ToContainTextAsync(new Regex("All is well.*no queues yet"));
