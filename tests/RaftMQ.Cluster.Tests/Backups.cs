@@ -41,7 +41,7 @@ public sealed class Backups : IDisposable
             TestContext.Current.CancellationToken);
         Node follower = cluster.Nodes.First(node => node != leader);
         await cluster.UntilAppliedAsync(follower, (await leader.ReportAsync())!.AppliedIndex);
-        (await RunAsync("backup", "--from", follower.Url.ToString(), BackupPath)).ShouldBe(0);
+        (await RunAsync("backup", "--url", follower.Url.ToString(), BackupPath)).ShouldBe(0);
         await stop.CancelAsync();
         await load;
 
@@ -80,8 +80,8 @@ public sealed class Backups : IDisposable
         Node node = await cluster.StartAllAsync();
         await node.CreateAsync("orders");
         (await node.PublishAsync("orders", MessageOf(1))).IsDone.ShouldBeTrue();
-        (await RunAsync("backup", "--from", node.Url.ToString(), BackupPath)).ShouldBe(0);
-        (await RunAsync("backup", "--from", node.Url.ToString(), BackupPath)).ShouldBe(2, "a file is never replaced");
+        (await RunAsync("backup", "--url", node.Url.ToString(), BackupPath)).ShouldBe(0);
+        (await RunAsync("backup", "--url", node.Url.ToString(), BackupPath)).ShouldBe(2, "a file is never replaced");
         byte[] whole = await File.ReadAllBytesAsync(BackupPath, TestContext.Current.CancellationToken);
 
         await RefusesAsync(whole[..^1], "incomplete");
@@ -94,8 +94,8 @@ public sealed class Backups : IDisposable
 
         (await RunAsync("restore", BackupPath, "--data", cluster.DataOf(1))).ShouldBe(3, "a folder is never replaced");
         (await RunAsync("restore", Path.Combine(_folder, "missing"), "--data", Path.Combine(_folder, "x"))).ShouldBe(2);
-        (await RunAsync("backup", "--from", "http://127.0.0.1:1", Path.Combine(_folder, "y"))).ShouldBe(6);
-        (await RunAsync("backup", "--from", "nowhere", Path.Combine(_folder, "y"))).ShouldBe(2);
+        (await RunAsync("backup", "--url", "http://127.0.0.1:1", Path.Combine(_folder, "y"))).ShouldBe(6);
+        (await RunAsync("backup", "--url", "nowhere", Path.Combine(_folder, "y"))).ShouldBe(2);
         Directory.GetFiles(_folder).ShouldBe([BackupPath, Path.Combine(_folder, "wrong.backup")], ignoreOrder: true);
     }
 
@@ -110,12 +110,12 @@ public sealed class Backups : IDisposable
             (await node.PublishAsync("orders", MessageOf(i))).IsDone.ShouldBeTrue();
         }
 
-        (await RunAsync("backup", "--from", node.Url.ToString(), BackupPath)).ShouldBe(0);
+        (await RunAsync("backup", "--url", node.Url.ToString(), BackupPath)).ShouldBe(0);
         string digits = (await node.ReportAsync())!.Cluster![..8];
         using MountedDisk disk = MountedDisk.InMemory(1024 * 1024);
         string data = Path.Combine(disk.Path, "data");
 
-        (await RunAsync("backup", "--from", node.Url.ToString(), Path.Combine(disk.Path, "backup"))).ShouldBe(5);
+        (await RunAsync("backup", "--url", node.Url.ToString(), Path.Combine(disk.Path, "backup"))).ShouldBe(5);
         cluster.Kill(1);
         (await RunAsync("restore", BackupPath, "--data", data)).ShouldBe(5);
         (await RunAsync("recover", cluster.DataOf(1), "--data", data, "--confirm", digits)).ShouldBe(5);
@@ -130,7 +130,7 @@ public sealed class Backups : IDisposable
         cluster.Start(1);
         await cluster.UntilPhaseAsync(1, "uninitialised");
 
-        using RaftMqProcess process = RaftMqProcess.Start("backup", "--from", cluster[1].Url.ToString(), BackupPath);
+        using RaftMqProcess process = RaftMqProcess.Start("backup", "--url", cluster[1].Url.ToString(), BackupPath);
 
         (await process.ExitAsync()).ShouldBe(6, process.Output);
         process.Output.ShouldContain("answered 503");

@@ -13,22 +13,20 @@ internal static class BackupCommand
 {
     public static Command Build()
     {
-        Option<Uri> from = SharedOptions.Url("--from");
-        from.Required = true;
+        Option<Uri> url = SharedOptions.Url();
         var file = new Argument<string>("FILE")
         {
             Description = "The backup file to create. An existing file is not overwritten.",
         };
         var encrypt = new Option<bool>("--encrypt") { Description = "Encrypt the file with a passphrase." };
         Option<string> passphraseFile = PassphraseSource.Option();
-        var command = new CommandWithExample(
-            "backup", "Back up a running cluster to a file.", "raftmq backup --from http://127.0.0.1:8081 orders.backup")
+        var command = new CommandWithExample("backup", "Back up a running cluster to a file.", "raftmq backup orders.backup")
         {
-            from, file, encrypt, passphraseFile,
+            url, file, encrypt, passphraseFile,
         };
         var login = new LoginOptions(command);
         command.SetAction((arguments, cancellation) => RunAsync(
-            arguments.GetRequiredValue(from), login.Read(arguments), arguments.GetRequiredValue(file),
+            arguments.GetRequiredValue(url), login.Read(arguments), arguments.GetRequiredValue(file),
             PassphraseFor(arguments.GetValue(encrypt), new PassphraseSource(arguments.GetValue(passphraseFile))), cancellation));
         return command;
     }

@@ -92,20 +92,12 @@ internal static class SharedOptions
     };
 
     /// <summary><c>--url URL</c></summary>
-    public static Option<Uri> Url()
-    {
-        Option<Uri> url = Url("--url");
-        url.DefaultValueFactory = _ => new Uri(DefaultUrl);
-        return url;
-    }
-
-    /// <summary>The address of a node, without a default.</summary>
-    /// <param name="name">The name of the option.</param>
-    public static Option<Uri> Url(string name) => new(name)
+    public static Option<Uri> Url() => new("--url")
     {
         Description = "Client address of any node of the cluster.",
         HelpName = "URL",
-        CustomParser = result => UrlOf(result.Tokens[0].Value, name, result),
+        DefaultValueFactory = _ => new Uri(DefaultUrl),
+        CustomParser = result => UrlOf(result.Tokens[0].Value, result),
     };
 
     /// <summary><c>--url URL</c>, which may be there several times.</summary>
@@ -114,7 +106,7 @@ internal static class SharedOptions
         Description = "Client address of any node. Repeat it to name nodes that are asked if the first one fails.",
         HelpName = "URL",
         DefaultValueFactory = _ => [new Uri(DefaultUrl)],
-        CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, "--url", result)).OfType<Uri>()],
+        CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, result)).OfType<Uri>()],
     };
 
     /// <summary><c>--client HOST:PORT</c></summary>
@@ -161,7 +153,7 @@ internal static class SharedOptions
         }
     }
 
-    private static Uri? UrlOf(string text, string option, ArgumentResult result)
+    private static Uri? UrlOf(string text, ArgumentResult result)
     {
         try
         {
@@ -169,7 +161,7 @@ internal static class SharedOptions
         }
         catch (FormatException wrong)
         {
-            result.AddError($"{option}: {wrong.Message}");
+            result.AddError($"--url: {wrong.Message}");
             return null;
         }
     }

@@ -108,8 +108,8 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw Refused(limit.IsCancellationRequested
-                ? $"has sent nothing for {timeout.TotalSeconds} s; name another node with --from"
-                : $"cannot be asked: {ConnectionText.TimeoutOf(node)}; name another node with --from");
+                ? $"has sent nothing for {timeout.TotalSeconds} s; name another node with --url"
+                : $"cannot be asked: {ConnectionText.TimeoutOf(node)}; name another node with --url");
         }
         catch (HttpRequestException failure)
         {

@@ -25,7 +25,7 @@ public sealed class EncryptedBackups : NodeProcessTests
         await Put("/message", $$"""{"topic":"orders","message":"{{Message}}"}""");
 
         (int code, string output, string error) = await RunAsync(
-            null, "backup", "--from", $"http://127.0.0.1:{ClientPort}", "--encrypt", "--passphrase-file", secret, backup);
+            null, "backup", "--url", $"http://127.0.0.1:{ClientPort}", "--encrypt", "--passphrase-file", secret, backup);
 
         code.ShouldBe(0, error);
         byte[] bytes = await File.ReadAllBytesAsync(backup, Cancelled);
@@ -69,7 +69,7 @@ public sealed class EncryptedBackups : NodeProcessTests
     public async Task A_refused_backup_leaves_no_file(string? passphrase, string options, int exitCode, string text)
     {
         ConfigurationFile file = FileOf("");
-        string[] arguments = ["backup", "--from", "http://127.0.0.1:1", Path.Combine(file.Folder, "backup")];
+        string[] arguments = ["backup", "--url", "http://127.0.0.1:1", Path.Combine(file.Folder, "backup")];
 
         (int code, _, string error) = await RunAsync(
             passphrase, [.. arguments, .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);

@@ -31,7 +31,7 @@ public sealed class BackupCommands : IDisposable
     {
         await File.WriteAllTextAsync(PartPath, "precious", Cancelled);
 
-        (int code, _, string error) = await Shell.RunAsync("backup", "--from", Nobody, BackupPath);
+        (int code, _, string error) = await Shell.RunAsync("backup", "--url", Nobody, BackupPath);
 
         code.ShouldBe(2);
         error.ShouldBe(
@@ -49,7 +49,7 @@ public sealed class BackupCommands : IDisposable
         {
             string path = Path.Combine(folder, "x");
 
-            (await Shell.RunAsync("backup", "--from", Nobody, path))
+            (await Shell.RunAsync("backup", "--url", Nobody, path))
                 .ShouldBe((2, "", $"raftmq: there is no folder {folder} for {path}; make it first, or name another file\n"));
         }
     }
@@ -59,7 +59,7 @@ public sealed class BackupCommands : IDisposable
     {
         Task answering = AnswerAsync(
             "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 1000000\r\n\r\nRAFT");
-        using Process backup = Shell.Start("backup", "--from", Url, BackupPath);
+        using Process backup = Shell.Start("backup", "--url", Url, BackupPath);
         await answering;
         File.Exists(PartPath).ShouldBeTrue();
 
@@ -73,11 +73,11 @@ public sealed class BackupCommands : IDisposable
     [Fact]
     public async Task A_backup_from_a_silent_node_fails_and_names_the_node()
     {
-        (int code, _, string error) = await Shell.RunAsync("backup", "--from", Url, BackupPath);
+        (int code, _, string error) = await Shell.RunAsync("backup", "--url", Url, BackupPath);
 
         code.ShouldBe(6);
         error.ShouldBe(
-            $"raftmq: the backup failed: {Url} has sent nothing for 5 s; name another node with --from; nothing was written to "
+            $"raftmq: the backup failed: {Url} has sent nothing for 5 s; name another node with --url; nothing was written to "
             + $"{BackupPath}\n");
         Directory.GetFiles(_folder).ShouldBeEmpty();
     }
@@ -87,7 +87,7 @@ public sealed class BackupCommands : IDisposable
     {
         Task hangingUp = HangUpAsync();
 
-        (int code, _, string error) = await Shell.RunAsync("backup", "--from", Url, BackupPath);
+        (int code, _, string error) = await Shell.RunAsync("backup", "--url", Url, BackupPath);
 
         code.ShouldBe(6);
         error.ShouldContain($"{Url} cannot be asked: ");

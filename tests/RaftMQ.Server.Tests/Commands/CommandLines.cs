@@ -98,8 +98,8 @@ public sealed class CommandLines
 
     /// <summary>A script passes an empty text when a variable is not set.</summary>
     [Theory]
-    [InlineData("--from", "backup", "--from", "", "x")]
-    [InlineData("FILE", "backup", "--from", "http://127.0.0.1:1", "")]
+    [InlineData("--url", "backup", "--url", "", "x")]
+    [InlineData("FILE", "backup", "--url", "http://127.0.0.1:1", "")]
     [InlineData("FILE", "restore", "", "--data", "x")]
     [InlineData("DIR", "recover", "", "--data", "x")]
     [InlineData("--data", "recover", "x", "--data", "")]

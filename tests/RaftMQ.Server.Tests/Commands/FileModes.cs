@@ -25,7 +25,7 @@ public sealed class FileModes : NodeProcessTests
         await UntilLeader();
         await Put("/topic", """{"topic":"orders"}""");
         string cluster = (await Client.GetFromJsonAsync<JsonElement>("/v1/cluster", Cancelled)).GetProperty("cluster").ToString();
-        await RunInAsync(root, $"backup --from {url} backup");
+        await RunInAsync(root, $"backup --url {url} backup");
         RequireOwnerOnly(root, "dev.json", "pid", "log", "backup");
         await Stop(dev);
         await EndOf(dev);

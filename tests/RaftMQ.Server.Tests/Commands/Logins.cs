@@ -51,7 +51,7 @@ public sealed class Logins
     [InlineData("RAFTMQ_ALLOW_INSECURE=yes", "vhost list", "RAFTMQ_ALLOW_INSECURE is true or false")]
     [InlineData("", "vhost list --url https://anna:secret@127.0.0.1:1", "must not contain a user or a password")]
     [InlineData("", "cluster status --url anna:secret@127.0.0.1:1", "must not contain a user or a password")]
-    [InlineData("", "backup x --from http://anna:secret/@127.0.0.1:1", "must not contain a user or a password")]
+    [InlineData("", "backup x --url http://anna:secret/@127.0.0.1:1", "must not contain a user or a password")]
     [InlineData("", "vhost list --ca missing.crt", "there is no file missing.crt")]
     [InlineData("RAFTMQ_CA=.", "vhost list", ". is a folder")]
     [InlineData("RAFTMQ_CERTIFICATE=missing", "cluster status", "there is no file missing/tls.crt")]
@@ -92,7 +92,7 @@ public sealed class Logins
             .On("GET /v1/vhosts", problem, status).On("GET /v1/cluster", problem, status).On("GET /v1/node", problem, status);
         string file = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
 
-        foreach (string command in new[] { "vhost list --url", "cluster transfer --url", $"backup {file} --from" })
+        foreach (string command in new[] { "vhost list --url", "cluster transfer --url", $"backup {file} --url" })
         {
             (int code, _, string error) = await Shell.RunWithAsync([Token], Words($"{command} {api.Url}"));
 

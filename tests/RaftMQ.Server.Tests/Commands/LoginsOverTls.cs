@@ -45,7 +45,7 @@ public sealed class LoginsOverTls : NodeProcessTests
         (await OutputAsync(admin, $"cluster transfer {follower}", follower)).ShouldBe($"node {follower} leads");
         JsonElement.Parse(await OutputAsync(admin, $"cluster transfer {follower} --json", follower))
             .GetProperty("leader").GetInt32().ShouldBe(follower);
-        (int code, _, string error) = await Shell.RunWithAsync([NodeCertificate], "backup", "--from", UrlOf(1), $"{_secrets}/b");
+        (int code, _, string error) = await Shell.RunWithAsync([NodeCertificate], "backup", "--url", UrlOf(1), $"{_secrets}/b");
         code.ShouldBe(0, error);
 
         // Node 3 is gone already, so this is a repeated replacement, which needs no third process.

@@ -121,7 +121,7 @@ public sealed class Nodes : NodeProcessTests
         await UntilLeader();
         await Put("/topic", """{"topic":"orders"}""");
 
-        (int code, _, string error) = await Shell.RunAsync("backup", "--from", $"http://127.0.0.1:{ClientPort}", backup);
+        (int code, _, string error) = await Shell.RunAsync("backup", "--url", $"http://127.0.0.1:{ClientPort}", backup);
 
         code.ShouldBe(0, error);
         string[] written = [backup, .. Directory.GetFiles(data)];

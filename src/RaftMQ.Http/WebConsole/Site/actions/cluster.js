@@ -67,7 +67,7 @@ export function downloadBackup() {
         text: 'The file has all messages and the hashes of all passwords, and is not encrypted. The browser saves it only '
             + 'when it is complete. For a large or an encrypted backup, use the command.',
         request: () => ({ path: '/v1/backup', file }),
-        command: () => raftmq('backup', [file], {}, 'from'),
+        command: () => raftmq('backup', [file]),
         send: async request => (await open(request)).blob().catch(() => {
             throw new ApiError(500, 'The backup is incomplete, and was not saved', 'Try again, or use the command.');
         }),

@@ -12,9 +12,8 @@ export const hostOption = () => (route.value.vhost === '/' ? {} : { vhost: route
  * A `raftmq` command. `options` have the names of the API: `{maxFailures: 3}` is
  * `--max-failures 3`. True is a flag, null is `none`, and an array repeats the option.
  */
-export function raftmq(command, values = [], options = {}, urlOption = 'url') {
-    const isDefault = urlOption === 'url' && location.origin === DEFAULT_URL;
-    const target = { [urlOption]: isDefault ? undefined : location.origin, user: userName() };
+export function raftmq(command, values = [], options = {}) {
+    const target = { url: location.origin === DEFAULT_URL ? undefined : location.origin, user: userName() };
     const named = Object.entries({ ...options, ...target })
         .flatMap(([name, value]) => [value].flat().flatMap(each => option(name, each)));
     const texts = values.map(String);
