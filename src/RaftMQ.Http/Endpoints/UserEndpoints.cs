@@ -41,7 +41,7 @@ internal sealed class UserEndpoints(HttpService service)
         Caller caller = context.Caller();
         return JsonAnswer.SendAsync(context, 0, writer =>
         {
-            writer.WriteString("name", caller.Login.User);
+            writer.WriteString("user", caller.Login.User);
             writer.WriteString("role", UserRules.NameOf(caller.Role ?? UserRole.None));
         });
     }
@@ -123,7 +123,7 @@ internal sealed class UserEndpoints(HttpService service)
 
     private static void Write(Utf8JsonWriter writer, User user, IEnumerable<Permission> all, Dictionary<uint, string> hosts)
     {
-        writer.WriteString("name", user.Name);
+        writer.WriteString("user", user.Name);
         writer.WriteString("role", UserRules.NameOf(user.Role));
         writer.WriteBoolean("hasPassword", user.PasswordHash.Length > 0);
         writer.WriteStartArray("permissions");

@@ -9,10 +9,10 @@ public sealed class UserCommands
     private const string Path = "/v1/users/shop";
     private const string Missing = """{"title":"No such user","code":"no-such-user"}""";
     private const string Unknown = """{"title":"The outcome is unknown","code":"outcome-unknown"}""";
-    private const string Bare = """{"name":"shop","role":"none","hasPassword":true,"permissions":[]}""";
+    private const string Bare = """{"user":"shop","role":"none","hasPassword":true,"permissions":[]}""";
 
     private const string Permitted = """
-        {"name":"shop","role":"none","hasPassword":true,"permissions":[
+        {"user":"shop","role":"none","hasPassword":true,"permissions":[
         {"vhost":"test","configure":"x","write":"x","read":""},{"vhost":"/","configure":"c","write":"w","read":"r"}]}
         """;
 

@@ -19,15 +19,15 @@ public sealed class Users : IAsyncLifetime
     public async Task A_user_is_created_changed_and_deleted()
     {
         (await Admin.Put("/v1/users/shop", "{}"))
-            .ShouldAnswer(201, """{"name":"shop","role":"none","hasPassword":false,"permissions":[]}""");
+            .ShouldAnswer(201, """{"user":"shop","role":"none","hasPassword":false,"permissions":[]}""");
         (await Admin.Put("/v1/users/shop", "{}")).ShouldBeProblem(Reason.UserExists, "shop");
         (await _node.As("shop", "").Get("/v1/whoami")).Status.ShouldBe(401);
         await Admin.Put("/v1/users/shop/permissions/%2F", """{"read": "^a"}""");
         (await Admin.Patch("/v1/users/shop", """{"password": "pass:wörd 1"}""")).ShouldAnswer(200, """
-            {"name":"shop","role":"none","hasPassword":true,"permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}]}
+            {"user":"shop","role":"none","hasPassword":true,"permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}]}
             """);
         await Admin.Patch("/v1/users/shop", """{"role": "monitor"}""");
-        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldAnswer(200, """{"name":"shop","role":"monitor"}""");
+        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldAnswer(200, """{"user":"shop","role":"monitor"}""");
 
         await Admin.Patch("/v1/users/shop", """{"password": "password 2"}""");
         (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).Status.ShouldBe(401);

@@ -17,7 +17,7 @@ internal static class UserText
         foreach (JsonElement user in users.EnumerateArray())
         {
             string[] start =
-                [TextOf(user, "name"), TextOf(user, "role"), user.GetProperty("hasPassword").GetBoolean() ? "yes" : "no"];
+                [TextOf(user, "user"), TextOf(user, "role"), user.GetProperty("hasPassword").GetBoolean() ? "yes" : "no"];
             IEnumerable<string[]> hosts = user.GetProperty("permissions").EnumerateArray()
                 .Select(host => Patterns.Prepend("vhost").Select(field => TextOf(host, field)).ToArray());
             foreach (string[] host in hosts.DefaultIfEmpty([Field.None, Field.None, Field.None, Field.None]))
@@ -36,7 +36,7 @@ internal static class UserText
     /// <param name="generated">The password, if the command has generated it.</param>
     public static void Print(ApiCall call, JsonElement user, string done, string? generated)
     {
-        string name = TextOf(user, "name");
+        string name = TextOf(user, "user");
         if (generated is null)
         {
             call.Print(user, done);

@@ -24,10 +24,10 @@ export const addUser = () => ({
     request: ({ name = 'NAME', ...body }) => ({ method: 'PUT', path: path`/v1/users/${name}`, body }),
     command: ({ name = 'NAME', role, password }) =>
         raftmq('user add', [name], { role, [password ? 'passwordStdin' : 'noPassword']: true }),
-    done: ({ name, role }) => `Added ${name}.${role === 'admin' ? '' : ' It needs a permission to use queues.'}`,
+    done: ({ user, role }) => `Added ${user}.${role === 'admin' ? '' : ' It needs a permission to use queues.'}`,
 });
 
-export const changeUser = ({ name, role: current }) => ({
+export const changeUser = ({ user: name, role: current }) => ({
     title: `Change ${name}`,
     verb: 'Save',
     fields: [roleField(current), passwordField('New password', 'Empty keeps the password. A new one ends its logins.')],

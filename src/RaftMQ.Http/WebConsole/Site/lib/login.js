@@ -79,7 +79,8 @@ async function exchangeForToken() {
 }
 
 async function identify() {
-    login.update({ user: await send({ path: '/v1/whoami' }), isKnown: true, notice: null });
+    const { user: name, role } = await send({ path: '/v1/whoami' });
+    login.update({ user: { name, role }, isKnown: true, notice: null });
 }
 
 function forget(notice) {

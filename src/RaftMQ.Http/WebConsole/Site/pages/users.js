@@ -13,12 +13,12 @@ const pattern = (title, id) =>
     ({ title, cell: each => (each[id] ? html`<code>${each[id]}</code>` : html`<span class="faint">nothing</span>`) });
 
 const USERS = [
-    { title: 'Name', cell: ({ name }) => name },
+    { title: 'Name', cell: ({ user }) => user },
     { title: 'Role', cell: ({ role }) => html`<${Badge} tone=${role === 'admin' ? 'accent' : ''}>${role}<//>` },
     { title: 'Password', cell: ({ hasPassword }) => (hasPassword ? 'yes' : 'no') },
 ];
 const PERMISSIONS = [
-    { title: 'User', cell: ({ name }) => name },
+    { title: 'User', cell: ({ user }) => user },
     { title: 'Virtual host', cell: ({ vhost }) => vhost },
     pattern('Configure', 'configure'),
     pattern('Write', 'write'),
@@ -31,14 +31,14 @@ const TOKENS = [
     { title: 'Expires', cell: ({ expiresMs }) => time(expiresMs) },
 ];
 
-const userButtons = user => html`
-    <${ActionButton} kind="quiet" of=${user.name} action=${() => changeUser(user)}>Change<//>
-    <${ActionButton} kind="quiet" of=${user.name} action=${() => setPermission(user.name)}>Permit<//>
-    <${ActionButton} kind="quiet risky" of=${user.name} action=${() => removeUser(user.name)}>Remove<//>`;
+const userButtons = each => html`
+    <${ActionButton} kind="quiet" of=${each.user} action=${() => changeUser(each)}>Change<//>
+    <${ActionButton} kind="quiet" of=${each.user} action=${() => setPermission(each.user)}>Permit<//>
+    <${ActionButton} kind="quiet risky" of=${each.user} action=${() => removeUser(each.user)}>Remove<//>`;
 const permissionButtons = each => html`
-    <${ActionButton} kind="quiet" of="${each.name} in ${each.vhost}" action=${() => setPermission(each.name, each)}>Change<//>
-    <${ActionButton} kind="quiet risky" of="${each.name} in ${each.vhost}"
-        action=${() => revokePermission(each.name, each.vhost)}>Revoke<//>`;
+    <${ActionButton} kind="quiet" of="${each.user} in ${each.vhost}" action=${() => setPermission(each.user, each)}>Change<//>
+    <${ActionButton} kind="quiet risky" of="${each.user} in ${each.vhost}"
+        action=${() => revokePermission(each.user, each.vhost)}>Revoke<//>`;
 const tokenButtons = token =>
     html`<${ActionButton} kind="quiet risky" of="token ${token.id}" action=${() => revokeToken(token)}>Revoke<//>`;
 
@@ -46,9 +46,9 @@ export function UsersPage() {
     const { search, offset, limit } = useListParameters();
     const users = useResource('/v1/users', { refreshMs: REFRESH_MS });
     const tokens = useResource('/v1/tokens', { refreshMs: REFRESH_MS });
-    const found = users.data?.users.filter(({ name }) => name.includes(search)) ?? [];
+    const found = users.data?.users.filter(({ user }) => user.includes(search)) ?? [];
     const shown = found.slice(offset, offset + limit);
-    const permissions = shown.flatMap(({ name, permissions: own }) => own.map(permission => ({ ...permission, name })));
+    const permissions = shown.flatMap(({ user, permissions: own }) => own.map(permission => ({ ...permission, user })));
     return html`
         <${Heading} title="Users">
             <${Search} label="Search users" />
@@ -57,18 +57,18 @@ export function UsersPage() {
         <${Loaded} resource=${users}>
             ${() => html`
                 <div class="card">
-                    <${Table} rows=${shown} rowKey=${user => user.name} columns=${USERS} buttons=${userButtons}
+                    <${Table} rows=${shown} rowKey=${each => each.user} columns=${USERS} buttons=${userButtons}
                         empty=${search ? `No user has "${search}" in its name.` : 'No users are stored. The guest needs none.'} />
                     <${Pager} total=${found.length} />
                 </div>
                 <${Card} title="Permissions" hint="An administrator needs none.">
-                    <${Table} rows=${permissions} rowKey=${each => `${each.name}:${each.vhost}`} columns=${PERMISSIONS}
+                    <${Table} rows=${permissions} rowKey=${each => `${each.user}:${each.vhost}`} columns=${PERMISSIONS}
                         buttons=${permissionButtons} empty="These users have no permissions." />
                 <//>
                 <${Card} title="Tokens" hint=${html`To create one for a program: <code>raftmq token create USER</code>`}>
                     <${Loaded} resource=${tokens}>
                         ${data => html`
-                            <${Table} rows=${data.tokens.filter(token => shown.some(user => user.name === token.user))}
+                            <${Table} rows=${data.tokens.filter(token => shown.some(each => each.user === token.user))}
                                 rowKey=${token => token.id} columns=${TOKENS} buttons=${tokenButtons}
                                 empty="These users have no tokens." />`}
                     <//>
