@@ -120,7 +120,7 @@ internal sealed class InspectionText(TextWriter output)
             yield break;
         }
 
-        yield return ["node", "suffrage", "incarnation", "peers", "clients"];
+        yield return ["node", "suffrage", "incarnation", "peer", "client"];
         foreach (Member member in membership.Members)
         {
             string incarnation = member.Incarnation == 0 ? "" : Hex(member.Incarnation);

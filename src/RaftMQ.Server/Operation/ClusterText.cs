@@ -39,10 +39,10 @@ internal static class ClusterText
             return text.ToString().TrimEnd();
         }
 
-        text.AppendLine("node  role      clients                peers");
+        text.AppendLine("node  role      client                 peer");
         foreach (ClusterMember member in report.Members)
         {
-            string role = member.Node == report.Leader ? "leader" : member.Suffrage;
+            string role = RoleOf(member, report);
             text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {role,-9} {member.Client,-22} {member.Peer}");
             text.AppendLine(StatusText.RemarkFor(member, report));
         }
@@ -117,6 +117,18 @@ internal static class ClusterText
     /// <summary>The last line of a replacement, in the same way.</summary>
     public static string Replaced(ClusterReport before, uint leaves, uint comes) =>
         Has(before, leaves) || !Has(before, comes) ? Done : $"node {leaves} is no member, and node {comes} is one already";
+
+    /// <summary>
+    /// Only the leader knows that a voter follows it, and only while the voter answers. Any other
+    /// voter may be a candidate, or down.
+    /// </summary>
+    private static string RoleOf(ClusterMember member, ClusterReport report) => member switch
+    {
+        _ when member.Node == report.Leader => "leader",
+        { Suffrage: "voter", SilentMs: null, OlderCopy: not true }
+            when report.Node == report.Leader && StatusText.IsLinked(member, report) => "follower",
+        _ => member.Suffrage,
+    };
 
     /// <summary>
     /// Whether the change is complete. Until then, the replaced node may still be needed.

@@ -9,8 +9,8 @@ namespace RaftMQ.Server.Tests.Commands;
 public sealed class ClusterTexts
 {
     [Theory]
-    [InlineData(1, new[] { 1, 1, 1 }, "3     voter")]
-    [InlineData(2, new[] { 2, 2, 2 }, "3     voter")]
+    [InlineData(1, new[] { 1, 1, 1 }, "3     follower")]
+    [InlineData(2, new[] { 2, 2, 2 }, "3     follower")]
     [InlineData(2, new[] { 2, 2, 0 }, "3     voter")]
     [InlineData(1, new[] { 2, 2, 2 }, "version 2 will be activated soon: every member supports it")]
     [InlineData(1, new[] { 2, 1, 2 }, "version 2 waits for node 2, whose program supports 1")]
@@ -105,8 +105,8 @@ public sealed class ClusterTexts
         lines[2..].ShouldBe(
         [
             "1     leader    c:1                    p:1",
-            "2     voter     c:1                    p:1  1,345 entries behind",
-            "3     voter     c:1                    p:1",
+            "2     follower  c:1                    p:1  1,345 entries behind",
+            "3     follower  c:1                    p:1",
         ]);
     }
 
@@ -165,6 +165,20 @@ public sealed class ClusterTexts
     [Fact]
     public void A_removed_leader_is_not_shown_as_the_leader_of_the_members() =>
         ClusterText.Members(ReportOf(1, [1, 1, 1]) with { Leader = 4 }).ShouldBe("members: 1, 2, 3; no leader at the moment");
+
+    [Fact]
+    public void A_node_that_is_not_the_leader_calls_no_voter_a_follower()
+    {
+        ClusterReport report = ReportOf(1, [1, 1, 1]) with { Node = 2 };
+
+        ClusterText.Table(report).Split(Environment.NewLine)[^4..].ShouldBe(
+        [
+            "node  role      client                 peer",
+            "1     leader    c:1                    p:1",
+            "2     voter     c:1                    p:1",
+            "3     voter     c:1                    p:1",
+        ]);
+    }
 
     /// <summary>A learner may be connected or not while it catches up.</summary>
     [Theory]
@@ -237,7 +251,7 @@ public sealed class ClusterTexts
 
         ClusterText.Table(report).Split(Environment.NewLine)[3..].ShouldBe(
         [
-            $"2     voter     c:1                    p:1  {Full}",
+            $"2     follower  c:1                    p:1  {Full}",
             $"3     learner   c:1                    p:1  receives a snapshot: 8 MiB so far  {Full}  replaces node 2",
             "4     voter     c:1                    p:1  no link with node 1",
             "5     voter     c:1                    p:1  has not answered for 5.0 s",

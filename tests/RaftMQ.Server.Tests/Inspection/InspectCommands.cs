@@ -161,7 +161,7 @@ public sealed class InspectCommands : IDisposable
         output.ShouldContain(
             "\n  entries     24: 37@1 to 60@1\n  written     0 bootstraps, 0 no-ops, 24 commands, 0 memberships; ");
         output.ShouldContain(
-            "\nmembers, by entry 1\n  node  suffrage  incarnation       peers           clients\n  1     voter     "
+            "\nmembers, by entry 1\n  node  suffrage  incarnation       peer            client\n  1     voter     "
             + "0000000000000007  ");
         output.ShouldContain(
             "\nbodies\n"
