@@ -29,9 +29,9 @@ public sealed class TopCommands
             WARNING: a\u001Bb has 2 parked messages
               look
 
-            node  role                   term  lag    disk   free     memory  connections
-            1     leader                 3     0      2 MiB  3.0 GiB  90 MiB  4
-            2     unreachable (learner)  -     1,200  -      -        -       -
+            node  role                   term  lag    disk   free     resident  connections
+            1     leader                 3     0      2 MiB  3.0 GiB  90 MiB    4
+            2     unreachable (learner)  -     1,200  -      -        -         -
 
             queues  consumers  ready   held  delayed  parked  size
             3       1          10,000  1     0        2       2 KiB

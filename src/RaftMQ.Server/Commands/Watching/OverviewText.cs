@@ -39,7 +39,7 @@ internal static class OverviewText
 
     private static string Nodes(IReadOnlyList<OverviewNode> nodes)
     {
-        var table = new Table("node", "role", "term", "lag", "disk", "free", "memory", "connections");
+        var table = new Table("node", "role", "term", "lag", "disk", "free", "resident", "connections");
         foreach (OverviewNode node in nodes)
         {
             table.Add(
