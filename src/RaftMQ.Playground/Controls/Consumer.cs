@@ -10,7 +10,7 @@ namespace RaftMQ.Playground.Controls;
 
 /// <summary>
 /// Receives one message at a time, like <c>basic.get</c> of AMQP. It holds the message until it
-/// acknowledges it or its connection ends. Each message has its own session.
+/// accepts it or its connection ends. Each message has its own session.
 /// </summary>
 /// <param name="index">0 for consumer A, 1 for B.</param>
 /// <param name="cluster">The cluster.</param>
@@ -23,7 +23,7 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
 
     public string Name { get; } = NameOf((uint)index);
 
-    /// <summary>"idle", "receiving", "holding", "acknowledging" or "dead".</summary>
+    /// <summary>"idle", "receiving", "holding", "accepting" or "dead".</summary>
     public string State { get; private set; } = "idle";
 
     public TakenMessage? Held { get; private set; }
@@ -44,13 +44,13 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
         }
     }
 
-    public void Acknowledge()
+    public void Accept()
     {
         if (State == "holding" && Held is { } held)
         {
-            State = "acknowledging";
+            State = "accepting";
             var settle = new Settle(held.Delivery.Queue, SettleOutcome.Accept, ReceiptList.Of(held.Receipt));
-            Send(QueueRequest.Of(settle), "ack", _ => "done", _ => Finish("idle", $"has acknowledged {Body}"));
+            Send(QueueRequest.Of(settle), "acc", _ => "done", _ => Finish("idle", $"has accepted {Body}"));
         }
     }
 

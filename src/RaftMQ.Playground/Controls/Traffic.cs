@@ -2,7 +2,7 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Controls;
 
-/// <summary>Lets the clients publish, receive and acknowledge by themselves, in turns.</summary>
+/// <summary>Lets the clients publish, receive and accept by themselves, in turns.</summary>
 internal sealed class Traffic(SimulatedCluster cluster, Publisher publisher, Consumer[] consumers)
 {
     private const long IntervalUs = 60_000;
@@ -40,7 +40,7 @@ internal sealed class Traffic(SimulatedCluster cluster, Publisher publisher, Con
                 consumer.Receive();
                 break;
             case 2:
-                Array.ForEach(consumers, each => each.Acknowledge());
+                Array.ForEach(consumers, each => each.Accept());
                 break;
             default:
                 break;

@@ -50,8 +50,8 @@ internal static class QueueStories
             .Claim(
                 "B has the second delivery of m1",
                 scene => scene.B is { Body: "m1", Held.Delivery.Message: { HandOuts: 2, IsRedelivered: true } }),
-        new Step("Only when B acknowledges m1 does it leave the queue.")
-            .Do("ack.B")
+        new Step("m1 leaves the queue only when B accepts it.")
+            .Do("accept.B")
             .Watch(scene => scene.B.State == "idle")
             .Claim("m1 is done, and m2 is left", scene => scene.Queue.Done == 1 && scene.Messages == "m2"));
 }

@@ -69,7 +69,7 @@ internal sealed class EntryTexts(SimulatedCluster cluster)
         Publish publish => NameOf(publish.Content.Body.Span) is { } name ? (name, $"publish {name}") : ("pub", "publish"),
         Take take when cluster.Plan.Clients == 0 => ("get", $"give a message to consumer {Consumer.NameOf(take.Session)}"),
         Take => ("get", "give out messages"),
-        Settle settle => ("ack", settle.Outcome == SettleOutcome.Accept ? "acknowledge" : $"settle: {settle.Outcome}"),
+        Settle settle => ("acc", settle.Outcome == SettleOutcome.Accept ? "accept" : $"settle: {settle.Outcome}"),
         DeclareQueue declare => ("new", $"create the queue {declare.Queue}"),
         EndSession => ("end", "a consumer's connection has ended"),
         OpenRun => ("run", "a node begins to send requests"),

@@ -16,7 +16,7 @@ public sealed class PlaygroundControls(Chromium chromium, PlaygroundServer serve
         await PressAsync("#receive-A", ".queue li.held");
         await PressAsync("#kill-A", ".queue li.ready");
         await PressAsync("#receive-B", ".client.holding");
-        await PressAsync("#ack-B", ".queue :text('1 done')");
+        await PressAsync("#accept-B", ".queue :text('1 done')");
         await PressAsync("#add", ".node.follower[data-node='4']");
         await PressAsync("[data-node='3']", "[data-node='3'][aria-pressed=true]");
         await PressAsync("#pause", ".node.paused");
