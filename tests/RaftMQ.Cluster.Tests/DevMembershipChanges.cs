@@ -96,7 +96,7 @@ public sealed class DevMembershipChanges : IDisposable
         (await SucceedAsync("remove")).ShouldStartWith("node 3 leaves\ndone; members: 1, 2; ");
 
         // The state when an interrupted command is repeated.
-        (await SucceedAsync("remove", "3")).ShouldStartWith("node 3 is no member; members: 1, 2; ");
+        (await SucceedAsync("remove", "3")).ShouldStartWith("node 3 is not a member; members: 1, 2; ");
     }
 
     [Fact(Explicit = true)]

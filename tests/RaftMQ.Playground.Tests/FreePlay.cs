@@ -111,8 +111,8 @@ public sealed class FreePlay
         string[] actions =
         [
             "crash.N", "restart.N", "restart.N", "pause.N", "resume.N", "resume.N", "split.N", "heal", "link.N.3.slow",
-            "link.N.1.oneway", "publish", "publish.N", "receive.A", "accept.A", "kill.A", "receive.B", "kill.B", "add", "remove.N",
-            "traffic.on", "traffic.off",
+            "link.N.1.oneway", "publish", "publish.N", "receive.A", "accept.A", "kill.A", "receive.B", "kill.B", "add",
+            "remove.N", "traffic.on", "traffic.off",
         ];
         for (int seed = 1; seed <= 20; seed++)
         {

@@ -34,12 +34,12 @@ internal static class EventText
             + "and a majority of the nodes has space; consume messages or raise budgets.memoryBytes"),
 
         WaitingToJoin { Cluster.IsSet: true } e => Info(
-            $"this node has no data yet: waiting for the leader of cluster {e.Cluster} to admit it, "
+            $"this node has no data yet: waiting for the leader of cluster {e.Cluster} to send it the log, "
             + "because it was told to join that cluster or its damaged folder was set aside; "
             + "raftmq cluster status shows whether there is a leader"),
         WaitingToJoin => Info(
             "this node has no data, and another member belongs to a cluster: "
-            + "waiting for the leader of that cluster to admit this node; "
+            + "waiting for the leader of that cluster to send the log; "
             + "raftmq cluster status shows whether there is a leader"),
         WaitingForMembers { IsMajorityEnough: true } e => Info(
             $"waiting for {Addresses(e.Missing)}: a cluster is created when a majority of the members is reachable"),

@@ -112,11 +112,13 @@ internal static class ClusterText
     /// </summary>
     /// <param name="before">The members before the change.</param>
     /// <param name="leaves">The removed node.</param>
-    public static string Removed(ClusterReport before, uint leaves) => Has(before, leaves) ? Done : $"node {leaves} is no member";
+    public static string Removed(ClusterReport before, uint leaves) =>
+        Has(before, leaves) ? Done : $"node {leaves} is not a member";
 
     /// <summary>The last line of a replacement, in the same way.</summary>
     public static string Replaced(ClusterReport before, uint leaves, uint comes) =>
-        Has(before, leaves) || !Has(before, comes) ? Done : $"node {leaves} is no member, and node {comes} is one already";
+        Has(before, leaves) || !Has(before, comes) ? Done
+        : $"node {leaves} is not a member, and node {comes} is already a member";
 
     /// <summary>
     /// Only the leader knows that a voter follows it, and only while the voter answers. Any other

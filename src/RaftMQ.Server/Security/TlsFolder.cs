@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using RaftMQ.Broker;
 
 namespace RaftMQ.Server.Security;
 
@@ -102,7 +103,7 @@ internal sealed partial class TlsFolder
         if (DaysLeft < WarningDays && (_warnedAt is null || now - _warnedAt >= TimeSpan.FromDays(1)))
         {
             _warnedAt = now;
-            LogExpiring(_logger, _path, Math.Max(0, (int)DaysLeft), _current.ExpiresAt.UtcDateTime);
+            LogExpiring(_logger, _path, Plural.Of(Math.Max(0, (int)DaysLeft), "day"), _current.ExpiresAt.UtcDateTime);
         }
     }
 
@@ -118,7 +119,7 @@ internal sealed partial class TlsFolder
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "CertificateExpiring",
-        Message = "the certificate in {Folder} or its authority has {Days} days left, until {End:u}; "
+        Message = "the certificate in {Folder} or its authority has {Days} left, until {End:u}; "
             + "after that new connections fail; renew it (docs/guides/secure-a-cluster.md)")]
-    private static partial void LogExpiring(ILogger logger, string folder, int days, DateTime end);
+    private static partial void LogExpiring(ILogger logger, string folder, string days, DateTime end);
 }

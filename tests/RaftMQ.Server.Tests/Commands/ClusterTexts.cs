@@ -276,11 +276,11 @@ public sealed class ClusterTexts
         ClusterReport before = ReportOf(1, [1, 1, 1]);
 
         ClusterText.Removed(before, 3).ShouldBe("done");
-        ClusterText.Removed(before, 9).ShouldBe("node 9 is no member");
+        ClusterText.Removed(before, 9).ShouldBe("node 9 is not a member");
         ClusterText.Replaced(before, 3, 4).ShouldBe("done");
         ClusterText.Replaced(before, 3, 2).ShouldBe("done", "the cluster says what it thinks of it");
         ClusterText.Replaced(before, 9, 4).ShouldBe("done", "the cluster says what it thinks of it");
-        ClusterText.Replaced(before, 9, 2).ShouldBe("node 9 is no member, and node 2 is one already");
+        ClusterText.Replaced(before, 9, 2).ShouldBe("node 9 is not a member, and node 2 is already a member");
     }
 
     /// <summary>

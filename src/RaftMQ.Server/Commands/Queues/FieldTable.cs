@@ -24,8 +24,8 @@ internal static class FieldTable
         Field.Number("maxBytes", "How many bytes the waiting messages may have.", mayBeNone: true),
         Field.Text("overflow", "What a full queue does.", "reject|drop-oldest|dead-letter-oldest"),
         Field.Text(
-            "deadLetterQueue", "The queue for messages that have failed too often. The three dead-letter options are one "
-            + "setting: those that you omit are cleared.", "QUEUE", mayBeNone: true),
+            "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
+            + "The three dead-letter options are one setting: those that you omit are cleared.", "QUEUE", mayBeNone: true),
         Field.Text("deadLetterExchange", "The exchange for these messages, instead of a queue.", "EXCHANGE", mayBeNone: true),
         Field.Text(
             "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",

@@ -4,7 +4,7 @@ import { nodeColumns, summaryOf } from '../components/nodes.js';
 import { Card, Facts, Heading, Loaded } from '../components/parts.js';
 import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
-import { duration, number } from '../lib/format.js';
+import { count, duration, number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
@@ -18,8 +18,8 @@ const COLUMNS = [
     { title: 'Peer address', cell: ({ peer }) => peer },
     {
         title: 'Version',
-        cell: ({ version, certificateDaysLeft: days }) =>
-            html`${version ?? '–'}${days != null && html`<p class="hint">certificate: ${Math.floor(days)} days left</p>`}`,
+        cell: ({ version, certificateDaysLeft: days }) => html`
+            ${version ?? '–'}${days != null && html`<p class="hint">certificate: ${count(Math.floor(days), 'day')} left</p>`}`,
     },
 ];
 
