@@ -21,7 +21,7 @@ const COLUMNS = [
         title: 'Client',
         cell: each => html`
             ${nameOf(each)} ${each.tls && html`<${Badge} tone="good">TLS<//>`}
-            ${each.withoutConfirms && html`<${Badge} tone="warning">publishes without confirms<//>`}
+            ${each.withoutConfirms && html`<${Badge} tone="warning">without confirms<//>`}
             <p class="hint">${each.name.split(' -> ')[0]}, since ${time(each.connectedMs)}</p>`,
     },
     { title: 'User', cell: ({ user, vhost }) => html`${user}<p class="hint">in ${vhost}</p>` },
