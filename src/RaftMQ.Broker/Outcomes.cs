@@ -115,7 +115,8 @@ public static class Outcomes
             Reason.QueueFull, queue, reply,
             $"with this message \"{queue}\" would hold more than {reply.Limit} bytes, its limit (maxBytes)"),
         Refusal.TooManyMessages => OfTheCluster(
-            Reason.ClusterFull, EngineLimit.MaxMessages, reply.Limit, $"{Plural.Of(reply.Limit, "message")} (limits.maxMessages)"),
+            Reason.ClusterFull, EngineLimit.MaxMessages, reply.Limit,
+            $"{Plural.Of(reply.Limit, "message")} (limits.maxMessages)"),
         Refusal.TooManyBytes => OfTheCluster(
             Reason.ClusterFull, EngineLimit.MaxBytes, reply.Limit, $"{reply.Limit} bytes (limits.maxBytes)"),
         Refusal.MessageTooLarge when reply.Setting == QueueSetting.MaxBytes => OfTheQueue(
