@@ -108,15 +108,14 @@ public static class Outcomes
         Refusal.InUse => new Problem(Reason.QueueInUse, $"\"{queue}\"") { Queue = queue },
         Refusal.SingleActiveConsumer => new Problem(Reason.SingleActiveConsumer, $"\"{queue}\"") { Queue = queue },
         Refusal.TooManyQueues => OfTheCluster(
-            Reason.TooManyQueues, EngineLimit.MaxQueues, reply.Limit, $"{Plural.Of(reply.Limit, "queue")} (limits.maxQueues)"),
+            Reason.TooManyQueues, EngineLimit.MaxQueues, reply.Limit, $"{reply.Limit} queues (limits.maxQueues)"),
         Refusal.QueueFull when reply.Setting == QueueSetting.MaxMessages => OfTheQueue(
             Reason.QueueFull, queue, reply, $"\"{queue}\" holds {Plural.Of(reply.Limit, "message")}, its limit (maxMessages)"),
         Refusal.QueueFull => OfTheQueue(
             Reason.QueueFull, queue, reply,
             $"with this message \"{queue}\" would hold more than {reply.Limit} bytes, its limit (maxBytes)"),
         Refusal.TooManyMessages => OfTheCluster(
-            Reason.ClusterFull, EngineLimit.MaxMessages, reply.Limit,
-            $"{Plural.Of(reply.Limit, "message")} (limits.maxMessages)"),
+            Reason.ClusterFull, EngineLimit.MaxMessages, reply.Limit, $"{reply.Limit} messages (limits.maxMessages)"),
         Refusal.TooManyBytes => OfTheCluster(
             Reason.ClusterFull, EngineLimit.MaxBytes, reply.Limit, $"{reply.Limit} bytes (limits.maxBytes)"),
         Refusal.MessageTooLarge when reply.Setting == QueueSetting.MaxBytes => OfTheQueue(

@@ -61,7 +61,7 @@ public sealed class EncryptedBackups : NodeProcessTests
     [InlineData(null, "--encrypt", 2, "a passphrase is needed, and there is no terminal")]
     [InlineData("eleven char", "--encrypt", 2, "the passphrase is too short")]
     [InlineData("a passphrase of\ntwo lines", "--encrypt", 2, "use one line of UTF-8 text")]
-    [InlineData(null, "--encrypt --passphrase-file /dev/zero", 2, "use one line of UTF-8 text")]
+    [InlineData(null, "--encrypt --passphrase-file /dev/zero", 2, "the first line of /dev/zero is too long")]
     [InlineData(null, "--encrypt --passphrase-file missing", 2, "--passphrase-file: Could not find file")]
     [InlineData(null, "--passphrase-file missing", 2, "--passphrase-file gives a passphrase, but --encrypt is missing")]
     [InlineData(Passphrase, "", 2, "RAFTMQ_PASSPHRASE gives a passphrase, but --encrypt is missing")]
