@@ -30,11 +30,11 @@ public sealed class IdleClusters
     private bool NoneIsIdle => !_cluster.Running.Any(node => node.Replica.IsClusterIdle);
 
     [Fact]
-    public void An_idle_leader_sends_two_heartbeats_a_second_and_nobody_campaigns()
+    public void An_idle_leader_sends_one_heartbeat_a_second_and_nobody_campaigns()
     {
         Consensus.Messages.Message[] sent = RaftMessagesDuring(() => _cluster.Pass(6_000));
 
-        sent.Count(message => message is AppendEntries && message.To.Node.Value == _follower.Id).ShouldBe(120);
+        sent.Count(message => message is AppendEntries && message.To.Node.Value == _follower.Id).ShouldBe(60);
         sent.OfType<RequestVote>().ShouldBeEmpty();
     }
 
@@ -43,7 +43,7 @@ public sealed class IdleClusters
     {
         Consensus.Messages.Message[] sent = RaftMessagesDuring(() =>
         {
-            for (int ticks = 0; ticks < 50; ticks++)
+            for (int ticks = 0; ticks < 100; ticks++)
             {
                 _cluster.Pass(ticks);
                 _follower.AskQueues();
@@ -138,7 +138,7 @@ public sealed class IdleClusters
     {
         _cluster.Changes = message => message is RaftPeerMessage { Message: AppendEntriesResponse } ? [] : [message];
 
-        _cluster.Until(() => !_leader.Replica.IsClusterIdle, atMostTicks: 65);
+        _cluster.Until(() => !_leader.Replica.IsClusterIdle, atMostTicks: 125);
     }
 
     [Fact]
@@ -157,7 +157,7 @@ public sealed class IdleClusters
         var driver = new ReplicaDriver(_leader.Replica, _cluster.NowMs);
         ClockInput tick = _leader.Clocks;
         driver.Step([], tick.MonotonicMs, tick.WallMs);
-        driver.NextTickMs.ShouldBe(tick.MonotonicMs + 100);
+        driver.NextTickMs.ShouldBe(tick.MonotonicMs + 200);
 
         var publish = new PendingOperation(Ask.Publish("orders", Ask.Bytes("one")));
         driver.Step(new([new RequestInput(publish)]), tick.MonotonicMs + 7, tick.WallMs + 7);

@@ -5,17 +5,17 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Finds out whether the whole cluster has nothing to do. Then all nodes tick ten times more
-/// slowly, so heartbeats and election timeouts are ten times longer. Only liveness depends on it
+/// Finds out whether the whole cluster has nothing to do. Then all nodes tick 20 times more
+/// slowly, so heartbeats and election timeouts are 20 times longer. Only liveness depends on it
 /// (docs/decisions/0029).
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
 internal sealed class IdleDetector(ReplicaContext context)
 {
-    private const int Slowdown = 10;
+    private const int Slowdown = 20;
 
     /// <summary>Longer ticks cost little, and would make deadlines too late.</summary>
-    private const int LongestTickMs = 20;
+    private const int LongestTickMs = 10;
 
     /// <summary>Reports come every second. Without one, its node may have failed.</summary>
     private const int ReportValidMs = 2_000;
