@@ -65,7 +65,8 @@ public sealed class Watching
         await CloseChannelAsync(asked, connection, listed[0]);
         channel.IsOpen.ShouldBeTrue();
 
-        (await RunAsync("connection", "close", listed[0], "--reason", "enough", "--url", $"{asked.Url}")).ShouldBe("closed\n");
+        string session = listed[0][..listed[0].LastIndexOf('-')];
+        (await RunAsync("connection", "close", session, "--reason", "enough", "--url", $"{asked.Url}")).ShouldBe("closed\n");
 
         await Eventually.TrueAsync(() => connection.CloseReason is not null, () => "the connection is open");
         connection.CloseReason!.ReplyText.ShouldContain("enough");

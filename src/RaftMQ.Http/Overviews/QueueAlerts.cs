@@ -24,8 +24,8 @@ internal static class QueueAlerts
         new(
             "stalled-consumer", host => host.Stalled, "have consumers that settle no messages", "held",
             messages => $"has {Plural.Of(messages, "message")} held by consumers that have settled none for over five minutes",
-            queue => "check that they acknowledge and do not hang; closing their connections returns the messages; to see "
-                + $"them: raftmq queue consumers {queue}"),
+            queue => "check that they acknowledge and do not hang; raftmq connection close SESSION returns the messages; "
+                + $"to see the sessions: raftmq queue consumers {queue}"),
     ];
 
     /// <summary>The worst queues of each kind, and one line for the others.</summary>

@@ -35,7 +35,7 @@ internal sealed class NodeConnections(HttpService service)
     /// <returns>False if there is no such connection or channel.</returns>
     public bool Close(ConnectionClose close)
     {
-        IListedClient? client = service.Clients.All.FirstOrDefault(each => IdOf(each) == close.Id);
+        IListedClient? client = service.Clients.All.FirstOrDefault(each => IdOf(each) == close.Id || SessionOf(each) == close.Id);
         if (close.Channel is { } channel)
         {
             return client?.CloseChannel(channel, close.Reason) ?? false;
@@ -46,7 +46,9 @@ internal sealed class NodeConnections(HttpService service)
     }
 
     /// <summary>With the time, because the next process counts its sessions from 1 again.</summary>
-    private string IdOf(IListedClient client) => $"{Node}-{client.Session}-{client.ConnectedAt.ToUnixTimeMilliseconds()}";
+    private string IdOf(IListedClient client) => $"{SessionOf(client)}-{client.ConnectedAt.ToUnixTimeMilliseconds()}";
+
+    private string SessionOf(IListedClient client) => $"{Node}-{client.Session}";
 
     private bool Matches(IListedClient client, string text)
     {
@@ -69,7 +71,7 @@ internal sealed class NodeConnections(HttpService service)
         JsonObject properties = FieldJson.ToNode(client.Properties);
         IReadOnlyList<int> channels = client.Channels;
         return new ConnectionReport(
-            IdOf(client), $"{Node}-{client.Session}", Node, client.Name, TextOf(properties["connection_name"]),
+            IdOf(client), SessionOf(client), Node, client.Name, TextOf(properties["connection_name"]),
             TextOf(properties["product"]), client.Caller.Login.User, client.VirtualHost.Name.ToString(), client.IsEncrypted,
             client.ConnectedAt.ToUnixTimeMilliseconds(), channels.Count, [.. channels.Take(MostChannels)], use.Consumers,
             use.Held, client.PublishesWithoutConfirms);

@@ -123,8 +123,9 @@ internal static class CommandLine
         }
 
         IEnumerable<Symbol> known = command.Subcommands.Concat<Symbol>(command.Options).Where(symbol => !symbol.Hidden);
-        return $"`{name}` does not know \"{unknown}\"; the nearest known name is "
-            + $"\"{ConfigurationKeys.Nearest(unknown, known.Select(symbol => symbol.Name))}\"";
+        string nearest = ConfigurationKeys.Nearest(unknown, known.Select(symbol => symbol.Name));
+        return $"`{name}` does not know \"{unknown}\""
+            + (ConfigurationKeys.IsNear(unknown, nearest) ? $"; the nearest known name is \"{nearest}\"" : "");
     }
 
     /// <summary>

@@ -36,6 +36,10 @@ internal static class ConfigurationKeys
     public static string Nearest(string name, IEnumerable<string> candidates) =>
         candidates.MinBy(candidate => Distance(name.ToUpperInvariant(), candidate.ToUpperInvariant()))!;
 
+    /// <summary>Whether a name may be a typing error: at most a third of it differs.</summary>
+    public static bool IsNear(string name, string known) =>
+        3 * Distance(name.ToUpperInvariant(), known.ToUpperInvariant()) <= Math.Max(name.Length, known.Length);
+
     // The Levenshtein distance, with one row of the table at a time.
     private static int Distance(string a, string b)
     {

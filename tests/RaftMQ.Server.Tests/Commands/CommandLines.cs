@@ -30,6 +30,7 @@ public sealed class CommandLines
     [Theory]
     [InlineData("", "a command is missing")]
     [InlineData("bogus", "`raftmq` does not know \"bogus\"")]
+    [InlineData("receive jobs --count 20", "does not know \"--count\"; see `raftmq receive --help`")]
     [InlineData("serv --config x", "the nearest known name is \"serve\"")]
     [InlineData("serve", "--config")]
     [InlineData("serve --config", "--config")]

@@ -47,7 +47,10 @@ internal static class ConnectionCommand
 
     private static Command Close()
     {
-        var id = new Argument<string>("ID") { Description = "Id of the connection, from raftmq connection list." };
+        var id = new Argument<string>("ID")
+        {
+            Description = "Id from raftmq connection list, or session from raftmq queue consumers.",
+        };
         var reason = new Option<string>("--reason") { Description = "What the client is told.", HelpName = "TEXT" };
         var channel = new Option<ushort?>("--channel")
         {
