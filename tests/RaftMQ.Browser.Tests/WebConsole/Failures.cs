@@ -57,6 +57,9 @@ public sealed class Failures(Chromium chromium) : IDisposable
 
         _cluster.Kill(2);
         _cluster.Kill(3);
+        await Eventually.TrueAsync(
+            async () => (await _cluster.SendAsync("GET /status")).GetProperty("role").GetString() == "Candidate",
+            () => "node 1 has not noticed that it has no leader");
         await tab.GoAsync("overview");
         await tab.LogInAsync("anna");
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using RaftMQ.Server.Commands.Queues;
+using RaftMQ.Server.Operation.Api;
 
 namespace RaftMQ.Server.Commands.Watching;
 
@@ -66,7 +67,11 @@ internal static class ConnectionCommand
                 string query = call.Get(reason) is { } text ? $"?reason={Uri.EscapeDataString(text)}" : "";
                 string part = call.Get(channel) is { } number ? $"/channels/{number}" : "";
                 string path = $"connections/{ApiCommand.SegmentOf(call.Get(id))}{part}{query}";
-                call.Print(await call.SendAsync(HttpMethod.Delete, path), "closed");
+
+                // After a restart of its node, a session may mean another connection.
+                bool isSession = call.Get(id).Count('-') == 1;
+                var request = new ApiRequest(HttpMethod.Delete, path) { IsRepeatable = !isSession };
+                call.Print((await call.Api.AskAsync(request, call.Cancellation)).Required(), "closed");
             },
             inVirtualHost: false);
     }
