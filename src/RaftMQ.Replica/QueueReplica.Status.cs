@@ -16,6 +16,23 @@ public sealed partial class QueueReplica
     /// <summary>The state machine. Only for reading.</summary>
     public QueueEngine Machine => _context.Machine;
 
+    /// <summary>The highest index applied.</summary>
+    public LogIndex AppliedIndex => _context.Applied.Index;
+
+    /// <summary>
+    /// Whether another member may be stopped without loss of service: this one has applied
+    /// everything that its leader has committed, as far as it has heard, and nothing delays it. A
+    /// new voter is not caught up during its joint configuration, because the old voters still need
+    /// their own majority (thesis §4.3).
+    /// </summary>
+    public bool IsCaughtUp => _context.IsCaughtUp
+        && (!Core.Membership!.IsJoint || Core.Membership.OldVoters.Contains(_context.Identity.Server));
+
+    /// <summary>
+    /// Whether there is still a request that the log may decide: an orderly stop waits for these.
+    /// </summary>
+    public bool HasRequestsUnderWay => _requests.Operations.IsBusy;
+
     /// <summary>The log time now. It also advances while no entry is appended.</summary>
     public LogTime Now => _context.Clock.Now;
 
@@ -69,7 +86,7 @@ public sealed partial class QueueReplica
     /// The cluster versions that each node with a link supports. A change replaces the whole
     /// dictionary.
     /// </summary>
-    public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => _peers.UnderstoodByLinked;
+    public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => _links.UnderstoodByLinked;
 
     /// <summary>
     /// Whether there is work without a new input: entries that wait to be applied.
@@ -94,10 +111,10 @@ public sealed partial class QueueReplica
     internal int HandOverMs => Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
 
     /// <summary>Whether all nodes are idle, so that this one ticks slowly.</summary>
-    public bool IsClusterIdle => _reports.Idle.IsClusterIdle;
+    public bool IsClusterIdle => _idle.IsClusterIdle;
 
     /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
-    internal int TickMs => _reports.Idle.TickMs;
+    internal int TickMs => _idle.TickMs;
 
     /// <summary>
     /// The nodes to which this one keeps a connection, and their addresses. A change replaces the

@@ -24,7 +24,7 @@ public sealed partial class QueueReplica
 {
     private readonly ReplicaContext _context;
     private readonly RaftOutput _output = new();
-    private readonly Applier _applier;
+    private readonly ApplyLoop _apply;
     private readonly ContentLoader _contents;
     private readonly DiskCapacity _capacity;
     private readonly SnapshotScheduler _snapshots;
@@ -34,7 +34,7 @@ public sealed partial class QueueReplica
     private readonly RequestTracker _requests;
     private readonly StatusReports _reports;
     private readonly PeerMessageRouter _messages;
-    private readonly PeerDirectory _peers;
+    private readonly IdleDetector _idle;
     private readonly PeerLinks _links;
     private readonly Bootstrap _bootstrap;
     private readonly OutputPersister _persister;
@@ -69,34 +69,35 @@ public sealed partial class QueueReplica
         _context = new ReplicaContext(options, identity, core, restored?.Machine ?? new QueueEngine(), ports);
         _context.Clock.Observe(recovered.LastTime);
         _context.UpdateTime(start);
-        _applier = new Applier(_context);
         _contents = new ContentLoader(_context);
         _capacity = new DiskCapacity(_context, new MemoryBudget(_context));
         _snapshots = new SnapshotScheduler(_context, _capacity, _contents);
         _relay = new SnapshotRelay(_context);
         _backups = new BackupReader(_context, _snapshots);
-        _peers = new PeerDirectory(_context);
-        _entries = new EntrySources(_context, _capacity, _peers);
+        var peers = new PeerDirectory(_context);
+        _entries = new EntrySources(_context, _capacity, peers);
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
-        _reports = new StatusReports(_context, _capacity, _requests.Operations);
-        _bootstrap = new Bootstrap(_context, _peers, recovered);
+        _apply = new ApplyLoop(_context, _snapshots, _requests.Operations);
+        _idle = new IdleDetector(_context);
+        _reports = new StatusReports(_context, _capacity, _requests.Operations, _idle);
+        _bootstrap = new Bootstrap(_context, peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
-        _version = new VersionController(_context, _peers, _snapshots);
-        _membership = new MembershipController(_context, _peers, _version);
+        _version = new VersionController(_context, peers, _snapshots);
+        _membership = new MembershipController(_context, peers, _version);
         _messages = new PeerMessageRouter(_context, _bootstrap, _entries, _reports, _version, OnOlderCopy);
-        var addresses = new AddressCheck(_context, _peers);
-        _links = new PeerLinks(_context, _peers, addresses, _bootstrap, _entries);
+        var addresses = new AddressCheck(_context, peers);
+        _links = new PeerLinks(_context, peers, addresses, _bootstrap, _entries);
         _monitor = new ClusterMonitor(_context, _bootstrap, addresses);
         if (restored is not null)
         {
-            Restore(restored);
+            _apply.Restore(restored);
         }
     }
 
     /// <summary>Handles one input. <see cref="EndTurn"/> does what follows from it.</summary>
     public void Handle(ReplicaInput input)
     {
-        _reports.Idle.OnInput(input);
+        _idle.OnInput(input);
         switch (input)
         {
             case RequestInput { Request: var request }:
@@ -119,7 +120,7 @@ public sealed partial class QueueReplica
                 Cancel(request);
                 break;
             case ApplyEntriesLoadedInput loaded:
-                _applier.OnLoaded(loaded);
+                _apply.OnLoaded(loaded);
                 break;
             case PeerEntriesLoadedInput loaded:
                 Core.OnEntriesLoaded(loaded.Request, loaded.Entries);
@@ -149,7 +150,7 @@ public sealed partial class QueueReplica
                 _relay.OnPieceFailed(failed);
                 break;
             case SnapshotInstalledInput installed:
-                OnSnapshotInstalled(installed.State);
+                _apply.OnSnapshotInstalled(installed.State);
                 break;
             case ContentsLoadedInput loaded:
                 _requests.OnLoaded(loaded.Contents);
@@ -161,7 +162,7 @@ public sealed partial class QueueReplica
                 _links.OnLinkDown(down.Server);
                 break;
             case ProcessEndedInput ended:
-                _peers.OnProcessEnded(ended.Server);
+                _links.OnProcessEnded(ended.Server);
                 break;
             case PeerMetInput met:
                 _links.OnPeerMet(met.Peer, met.Address);
@@ -208,7 +209,7 @@ public sealed partial class QueueReplica
         _backups.Update();
         _relay.Update(_output, isDiskFull: _snapshots.MustFreeSpace, _backups.Snapshot);
         _requests.Reads.Update(_output);
-        ApplyCommitted();
+        HasWork = _apply.ApplyCommitted();
         if (_entries.Own.IsReplaced && Core.OlderCopy is null)
         {
             Core.OnReplaced();
@@ -226,6 +227,15 @@ public sealed partial class QueueReplica
             // This node was removed, and will not learn what the cluster decides.
             _requests.EndAll(RequestOutcome.NoLeader);
         }
+    }
+
+    /// <summary>Ends everything that still waits: the node is about to end.</summary>
+    public void EndAllRequests()
+    {
+        _context.IsStopping = true;
+        _requests.EndAll(RequestOutcome.Stopping);
+        _membership.EndAll();
+        _backups.Stop();
     }
 
     private void Start(PendingRequest request)
@@ -267,13 +277,13 @@ public sealed partial class QueueReplica
         _bootstrap.OnTick();
         _membership.OnTick();
         _version.OnTick();
-        _peers.OnTick();
         _bootstrap.SetAside.OnTick(IsMember);
         _links.OnTick();
         _capacity.OnTick();
         _persister.OnTick();
         _requests.OnTick();
         _entries.OnTick();
+        _idle.OnTick();
         _reports.OnTick();
         if (IsHandingOver)
         {

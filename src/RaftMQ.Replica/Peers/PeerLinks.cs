@@ -20,8 +20,12 @@ internal sealed class PeerLinks(
     /// <summary>The nodes that do not answer.</summary>
     public SilenceMonitor Silence { get; } = new(context, peers);
 
+    /// <summary>The cluster versions that each node with a link supports.</summary>
+    public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => peers.UnderstoodByLinked;
+
     public void OnTick()
     {
+        peers.OnTick();
         Silence.OnTick();
         addresses.OnTick();
     }
@@ -52,4 +56,6 @@ internal sealed class PeerLinks(
         peers.OnLinkDown(server);
         context.Core.OnLinkDown(server);
     }
+
+    public void OnProcessEnded(ServerId server) => peers.OnProcessEnded(server);
 }

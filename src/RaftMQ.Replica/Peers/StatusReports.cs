@@ -12,7 +12,8 @@ namespace RaftMQ.Replica.Peers;
 /// <param name="context">What all parts of the replica share.</param>
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="operations">Whether clients wait for messages.</param>
-internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacity, OperationTracker operations)
+/// <param name="idle">Whether this node and the others are idle.</param>
+internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacity, OperationTracker operations, IdleDetector idle)
 {
     private const int IntervalMs = 1_000;
 
@@ -31,9 +32,6 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     private readonly record struct Status(
         ServerId? Leader, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages, bool IsIdle);
-
-    /// <summary>Whether this node and the others are idle.</summary>
-    public IdleDetector Idle { get; } = new(context);
 
     /// <summary>
     /// The leader tells the nodes whose clients wait for messages at once what is committed. The
@@ -59,14 +57,12 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     public void OnTick()
     {
-        Idle.OnTick();
-
         // Workers wait again and again. A short pause between two waits does not count.
         _awaitedMs = operations.AwaitsMessages ? context.NowMs : _awaitedMs;
         bool leads = context.Core.Role == Role.Leader;
         var status = new Status(
             context.Core.Leader, leads ? capacity.RefusalOfPublish(0) ?? default : default,
-            !leads && context.NowMs - _awaitedMs < IntervalMs, Idle.ReportsIdle);
+            !leads && context.NowMs - _awaitedMs < IntervalMs, idle.ReportsIdle);
         if (context.NowMs >= _nextMs || status != _sent)
         {
             (_nextMs, _sent) = (context.NowMs + IntervalMs, status);
@@ -81,7 +77,7 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     public void OnReport(StatusReport report)
     {
-        Idle.OnReport(report);
+        idle.OnReport(report);
         if (context.Core.Role == Role.Leader)
         {
             _received[report.From.Node] = (report, context.NowMs);
