@@ -12,7 +12,7 @@ namespace RaftMQ.Node;
 public sealed class PeerInquiries
 {
     /// <summary>So many questions are answered at a time. Further ones are dropped.</summary>
-    private const int MostAnswers = 256;
+    private const int MaxAnswers = 256;
 
     private readonly IPeerNetwork _network;
     private readonly Func<ServerIdentity> _self;
@@ -91,7 +91,7 @@ public sealed class PeerInquiries
         {
             _waiting.GetValueOrDefault((inquiry.From, inquiry.Number))?.TrySetResult(inquiry.Body);
         }
-        else if (Answer is { } answer && Volatile.Read(ref _answering) < MostAnswers)
+        else if (Answer is { } answer && Volatile.Read(ref _answering) < MaxAnswers)
         {
             Interlocked.Increment(ref _answering);
             _ = Task.Run(() => AnswerAsync(inquiry, answer));

@@ -102,12 +102,12 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         int bytes = request.Encoded.Length;
-        int most = _options.Wal.MaxPayloadBytes - BatchWriter.OverheadBytes;
-        if (bytes > most)
+        int max = _options.Wal.MaxPayloadBytes - BatchWriter.OverheadBytes;
+        if (bytes > max)
         {
             return ValueTask.FromResult(new OperationResult(RequestOutcome.Replied, Status.Leader)
             {
-                Reply = new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = most },
+                Reply = new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = max },
                 IsLargerThanEntry = true,
             });
         }

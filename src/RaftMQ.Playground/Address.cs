@@ -9,7 +9,7 @@ namespace RaftMQ.Playground;
 /// </summary>
 internal sealed record Address
 {
-    public const int MostInitialNodes = 7;
+    public const int MaxInitialNodes = 7;
 
     /// <summary>One hour. Free play has no end, and a position is reached by replaying.</summary>
     private const long LatestPositionUs = 3_600_000_000;
@@ -64,7 +64,7 @@ internal sealed record Address
     private Address With(string key, string value) => (key, Run) switch
     {
         ("seed", _) => this with { Seed = Number(key, value, 0, ulong.MaxValue) },
-        ("nodes", _) => this with { Nodes = (int)Number(key, value, 1, MostInitialNodes) },
+        ("nodes", _) => this with { Nodes = (int)Number(key, value, 1, MaxInitialNodes) },
         ("story", _) => this with { Story = value },
         ("step", _) => this with { Step = (int)Number(key, value, 1, 99) },
         ("do", _) => this with { Actions = [.. value.Split(',').Select(ParseAction).OrderBy(action => action.At)] },
@@ -82,9 +82,9 @@ internal sealed record Address
         ? new TimedAction((long)Number("do", at, 0, long.MaxValue), action)
         : throw new FormatException($"\"{text}\" is not an action; write it like 500000.crash.1");
 
-    private static ulong Number(string key, string text, ulong least, ulong most) =>
-        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value) && value >= least && value <= most
-            ? value : throw new FormatException($"{key} must be a number from {least} to {most}, not \"{text}\"");
+    private static ulong Number(string key, string text, ulong min, ulong max) =>
+        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong value) && value >= min && value <= max
+            ? value : throw new FormatException($"{key} must be a number from {min} to {max}, not \"{text}\"");
 
     private static T Name<T>(string key, string text)
         where T : struct, Enum => Enum.TryParse(text, ignoreCase: true, out T value) && Enum.IsDefined(value) ? value

@@ -28,9 +28,9 @@ public sealed record EngineLimits
     /// <summary>The limit with the highest number.</summary>
     internal const EngineLimit Last = EngineLimit.MaxBindings;
 
-    private const int MostQueues = 1_000_000;
-    private const int MostKeys = 64_000_000;
-    private const int MostWork = 1_000_000;
+    private const int HighestMaxQueues = 1_000_000;
+    private const int HighestMaxKeys = 64_000_000;
+    private const int MaxWork = 1_000_000;
 
     /// <summary>All limits with their default values.</summary>
     public static EngineLimits Default { get; } = new();
@@ -113,15 +113,15 @@ public sealed record EngineLimits
     public static ValueRange RangeOf(EngineLimit limit) => limit switch
     {
         EngineLimit.MaxQueues or EngineLimit.MaxConsumers or EngineLimit.MaxExchanges or EngineLimit.MaxBindings =>
-            new ValueRange(0, MostQueues),
+            new ValueRange(0, HighestMaxQueues),
         EngineLimit.MaxMessageBytes => new ValueRange(0, MessageContent.MaxBodyBytes),
-        EngineLimit.MaxKeys => new ValueRange(0, MostKeys),
+        EngineLimit.MaxKeys => new ValueRange(0, HighestMaxKeys),
         EngineLimit.IdempotencyKeyWindowMs => new ValueRange(0, MaxDelayMs),
-        EngineLimit.WorkPerRequest or EngineLimit.WorkPerMessage => new ValueRange(0, MostWork),
+        EngineLimit.WorkPerRequest or EngineLimit.WorkPerMessage => new ValueRange(0, MaxWork),
 
         // Without work in each half and in each turn, AdvanceTime would never end what is due.
-        EngineLimit.WorkPerAdvance => new ValueRange(2, MostWork),
-        EngineLimit.WorkPerTurn or EngineLimit.MaxMessagesPerPurge => new ValueRange(1, MostWork),
+        EngineLimit.WorkPerAdvance => new ValueRange(2, MaxWork),
+        EngineLimit.WorkPerTurn or EngineLimit.MaxMessagesPerPurge => new ValueRange(1, MaxWork),
         EngineLimit.MaxMessages or EngineLimit.MaxBytes => new ValueRange(0, Highest),
         _ => ValueRange.Empty,
     };

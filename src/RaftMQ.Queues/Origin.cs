@@ -11,7 +11,7 @@ namespace RaftMQ.Queues;
 public sealed class Origin : IEquatable<Origin>
 {
     /// <summary>The most different deaths that are remembered.</summary>
-    internal const int MostDeaths = 32;
+    internal const int MaxDeaths = 32;
 
     /// <summary>The object and its lists, without the encoded bytes.</summary>
     private const int ObjectBytes = 160;

@@ -71,7 +71,7 @@ public sealed class QueueEngine
     /// The most bytes that a snapshot of the state can take, known without taking one. Usually it
     /// takes a quarter.
     /// </summary>
-    public long MostSnapshotBytes => SnapshotEncoder.MostBytesOf(_state);
+    public long MaxSnapshotBytes => SnapshotEncoder.MaxBytesOf(_state);
 
     /// <summary>
     /// A hash of the whole state. Equal states have equal hashes on every node. Reading it takes

@@ -12,7 +12,7 @@ namespace RaftMQ.Amqp.Tests;
 public sealed class ChangedFrames
 {
     private const int MaxFrameBytes = 4_096;
-    private const int MostAllocatedBytes = 256 * 1024;
+    private const int MaxAllocatedBytes = 256 * 1024;
 
     /// <summary>Where the properties begin in a content header.</summary>
     private const int PropertiesAt = 12;
@@ -51,7 +51,7 @@ public sealed class ChangedFrames
             }
 
             allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
-            if (allocated > MostAllocatedBytes)
+            if (allocated > MaxAllocatedBytes)
             {
                 Assert.Fail($"input {i} of seed {seed}, {Convert.ToHexString(input)}, takes {allocated} bytes");
             }

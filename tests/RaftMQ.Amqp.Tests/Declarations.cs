@@ -107,7 +107,7 @@ public sealed class Declarations : ChannelTest
     [Fact]
     public async Task Too_large_arguments_of_a_binding_close_only_the_channel()
     {
-        var arguments = new Dictionary<string, object?> { ["x"] = new string('x', Bind.MostArgumentBytes) };
+        var arguments = new Dictionary<string, object?> { ["x"] = new string('x', Bind.MaxArgumentBytes) };
         await DeclareAsync("a");
 
         (await RefusalAsync(Channel.QueueBindAsync("a", "amq.match", "", arguments))).ShouldStartWith("406");

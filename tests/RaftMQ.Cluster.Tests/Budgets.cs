@@ -16,7 +16,7 @@ public sealed class Budgets
     /// After consumption the node must accept at least this many messages. It could accept more,
     /// but a node reports free space in whole segments.
     /// </summary>
-    private const int LeastTaken = 20;
+    private const int MinTaken = 20;
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
@@ -34,9 +34,9 @@ public sealed class Budgets
         for (int round = 0; round < 2; round++)
         {
             await Eventually.TrueAsync(
-                async () => await LeastSpaceAsync(cluster) >= LeastTaken * (MessageBytes + 1_000), cluster.Outputs);
+                async () => await MinFreeBytesAsync(cluster) >= MinTaken * (MessageBytes + 1_000), cluster.Outputs);
             int taken = await FillAsync(cluster, asked);
-            taken.ShouldBeInRange(LeastTaken, 160, $"round {round}\n{cluster.Outputs()}");
+            taken.ShouldBeInRange(MinTaken, 160, $"round {round}\n{cluster.Outputs()}");
             for (int i = 0; i < taken; i++)
             {
                 (await PopAsync(cluster, asked)).Message.ShouldBe(MessageOf(i), cluster.Outputs());
@@ -133,15 +133,15 @@ public sealed class Budgets
     }
 
     /// <summary>The smallest free space that a node reports.</summary>
-    private static async Task<long> LeastSpaceAsync(ServeCluster cluster)
+    private static async Task<long> MinFreeBytesAsync(ServeCluster cluster)
     {
-        long least = long.MaxValue;
+        long min = long.MaxValue;
         foreach (Node node in cluster.Nodes)
         {
-            least = Math.Min(least, await node.ReportAsync() is { } report ? report.DiskFreeBytes : 0);
+            min = Math.Min(min, await node.ReportAsync() is { } report ? report.DiskFreeBytes : 0);
         }
 
-        return least;
+        return min;
     }
 
     private static async Task<int> FillAsync(ServeCluster cluster, Node node)

@@ -12,7 +12,7 @@ public sealed class LongAbsence
     private const int MessageBytes = 200_000;
     private const int Clients = 6;
     private const int AcknowledgedMeanwhile = 10;
-    private const long MostMemoryBytes = 600_000_000;
+    private const long MaxMemoryBytes = 600_000_000;
 
     private static readonly object SpaceForAll = new { maxBytes = 8L << 30 };
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 4 * 1024 * 1024 };
@@ -69,7 +69,7 @@ public sealed class LongAbsence
             $"peak memory of the leader: {memoryBefore / 1_000_000} MB before, {memory / 1_000_000} MB after; of the follower "
             + $"{cluster.PeakMemoryBytes(away.Id) / 1_000_000} MB");
         meanwhile.ShouldBeGreaterThanOrEqualTo(AcknowledgedMeanwhile);
-        memory.ShouldBeLessThan(MostMemoryBytes);
+        memory.ShouldBeLessThan(MaxMemoryBytes);
         await accounting.VerifyAsync();
         await cluster.UntilEqualAsync();
     }

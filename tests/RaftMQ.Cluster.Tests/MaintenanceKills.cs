@@ -18,9 +18,9 @@ public sealed class MaintenanceKills
     /// The longest delay between the appearance of a file and the kill, about as long as the file
     /// exists.
     /// </summary>
-    private const int MostMicrosecondsInSnapshot = 3_000;
-    private const int MostMicrosecondsInCompaction = 15_000;
-    private const int MostMicrosecondsInInstall = 150_000;
+    private const int MaxMicrosecondsInSnapshot = 3_000;
+    private const int MaxMicrosecondsInCompaction = 15_000;
+    private const int MaxMicrosecondsInInstall = 150_000;
 
     /// <summary>
     /// More than the log of a node keeps. A node that misses this much receives a snapshot.
@@ -29,7 +29,7 @@ public sealed class MaintenanceKills
     private const int BulkBytes = 12 * 1024 * 1024;
     private const int OrderBytes = 2_000;
     private const int Backlog = 1_000;
-    private const int MostInstallsInARow = 4;
+    private const int MaxInstallsInARow = 4;
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024, tailBytes = 64 * 1024 };
     private static readonly object LongKeyWindow = new
@@ -70,8 +70,8 @@ public sealed class MaintenanceKills
         while (_kills < TestLength.Kills || (_hits.Values.Min() < TestLength.Kills / 6 && _kills < 2 * TestLength.Kills))
         {
             int target = _random.Next(1, 4);
-            await KillAndStartAsync(target, Snapshot, MostMicrosecondsInSnapshot);
-            await KillAndStartAsync(_random.Next(1, 4), Compaction, MostMicrosecondsInCompaction);
+            await KillAndStartAsync(target, Snapshot, MaxMicrosecondsInSnapshot);
+            await KillAndStartAsync(_random.Next(1, 4), Compaction, MaxMicrosecondsInCompaction);
             if (_hits[Install] < Math.Min(_hits[Snapshot], _hits[Compaction]))
             {
                 await KillInInstallAsync(_random.Next(1, 4));
@@ -97,10 +97,10 @@ public sealed class MaintenanceKills
     }
 
     /// <summary>Kills a node during this operation and restarts it.</summary>
-    private async Task KillAndStartAsync(int target, string doing, int mostMicroseconds)
+    private async Task KillAndStartAsync(int target, string doing, int maxMicroseconds)
     {
         await UntilWritesGoOnAsync();
-        await KillAsync(target, doing, mostMicroseconds);
+        await KillAsync(target, doing, maxMicroseconds);
         _cluster.Start(target);
     }
 
@@ -111,18 +111,18 @@ public sealed class MaintenanceKills
     private async Task KillInInstallAsync(int target)
     {
         await UntilWritesGoOnAsync();
-        await KillAsync(target, Snapshot, MostMicrosecondsInSnapshot);
+        await KillAsync(target, Snapshot, MaxMicrosecondsInSnapshot);
         long published = _bulk.AcknowledgedBytes;
         await Eventually.TrueAsync(
             () => _bulk.AcknowledgedBytes >= published + AwayBytes, () =>
                 "no publish is acknowledged with one node less\n" + _cluster.Outputs());
         _missed = (await (await _cluster.LeaderAsync()).ReportAsync())?.LastLogIndex ?? ulong.MaxValue;
         bool isInstalling = true;
-        for (int i = _random.Next(1, MostInstallsInARow + 1); i > 0 && isInstalling; i--)
+        for (int i = _random.Next(1, MaxInstallsInARow + 1); i > 0 && isInstalling; i--)
         {
             _cluster.Start(target);
             isInstalling = _random.Next(4) == 0 ? await KillSenderAsync(target)
-                : await KillAsync(target, Install, MostMicrosecondsInInstall);
+                : await KillAsync(target, Install, MaxMicrosecondsInInstall);
         }
 
         if (_cluster.Process(target).HasExited)
@@ -133,10 +133,10 @@ public sealed class MaintenanceKills
 
     /// <summary>Kills a node as soon as it is seen in this operation, or a little later.</summary>
     /// <returns>Whether the operation was seen.</returns>
-    private async Task<bool> KillAsync(int target, string doing, int mostMicroseconds)
+    private async Task<bool> KillAsync(int target, string doing, int maxMicroseconds)
     {
         bool led = (await _cluster[target].ReportAsync())?.Role == "leader";
-        TimeSpan wait = TimeSpan.FromMicroseconds(_random.Next(mostMicroseconds));
+        TimeSpan wait = TimeSpan.FromMicroseconds(_random.Next(maxMicroseconds));
         Process process = _cluster.Process(target).Process;
         bool wasSeen = await WatchAsync(target, doing, () => KillAfter(wait, process));
         if (!wasSeen)
@@ -154,7 +154,7 @@ public sealed class MaintenanceKills
     private async Task<bool> KillSenderAsync(int receiver)
     {
         Node leader = await _cluster.LeaderAsync();
-        TimeSpan wait = TimeSpan.FromMicroseconds(_random.Next(MostMicrosecondsInInstall));
+        TimeSpan wait = TimeSpan.FromMicroseconds(_random.Next(MaxMicrosecondsInInstall));
         Process process = _cluster.Process(leader.Id).Process;
         bool wasSeen = leader.Id != receiver && await WatchAsync(receiver, Install, () => KillAfter(wait, process));
         if (wasSeen)

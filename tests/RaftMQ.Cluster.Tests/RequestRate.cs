@@ -19,7 +19,7 @@ internal sealed class RequestRate(int requestsPerSecond)
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(500);
 
     /// <summary>After a pause, at most this much time is caught up with faster requests.</summary>
-    private static readonly long MostBehind = Stopwatch.Frequency / 4;
+    private static readonly long MaxBehind = Stopwatch.Frequency / 4;
 
     private readonly long _interval = Stopwatch.Frequency / requestsPerSecond;
     private readonly List<(long From, long To)> _pauses = [];
@@ -34,7 +34,7 @@ internal sealed class RequestRate(int requestsPerSecond)
         long due;
         lock (_gate)
         {
-            due = _next = Math.Max(_next + _interval, now - MostBehind);
+            due = _next = Math.Max(_next + _interval, now - MaxBehind);
         }
 
         if (due > now)

@@ -51,11 +51,11 @@ public sealed class Watching
         await channel.BasicConsumeAsync("jobs", autoAck: false, new AsyncEventingBasicConsumer(channel), Cancellation);
         await asked.PublishAsync("jobs", "m");
 
-        string[] consumer = (await RunAsync("queue", "consumers", "jobs", "--url", $"{asked.Url}")).Split('\t');
-        consumer[2..5].ShouldBe(["subscribed", "1", "10"]);
+        string[] consumer = CellsOf(await RunAsync("queue", "consumers", "jobs", "--url", $"{asked.Url}"));
+        consumer[2..].ShouldBe(["subscribed", "1", "10", "0"]);
         string[] listed = [];
         await Eventually.TrueAsync(
-            async () => (listed = (await ListAsync("bill")).TrimEnd().Split('\t'))
+            async () => (listed = CellsOf(await ListAsync("bill")))
                 is [_, _, "billing", "guest", "/", "1", "1", "1", "false"],
             () => string.Join(' ', listed));
         listed[0].ShouldStartWith($"{consumer[1]}-");
@@ -74,6 +74,9 @@ public sealed class Watching
 
         Task<string> ListAsync(string text) => RunAsync("connection", "list", "--search", text, "--url", $"{asked.Url}");
     }
+
+    /// <summary>The cells of a list, without its titles.</summary>
+    private static string[] CellsOf(string list) => list[(list.IndexOf('\n') + 1)..].TrimEnd().Split('\t');
 
     private static async Task CloseChannelAsync(Node asked, IConnection connection, string id)
     {

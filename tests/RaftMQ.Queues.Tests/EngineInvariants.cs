@@ -62,7 +62,7 @@ internal sealed class EngineInvariants
     {
         using EngineSnapshot snapshot = engine.Capture();
         byte[][] chunks = [.. snapshot.Encode(chunkBytes: 1).Select(chunk => chunk.ToArray())];
-        chunks.Sum(chunk => chunk.Length).ShouldBeLessThanOrEqualTo((int)engine.MostSnapshotBytes);
+        chunks.Sum(chunk => chunk.Length).ShouldBeLessThanOrEqualTo((int)engine.MaxSnapshotBytes);
         return chunks;
     }
 
@@ -160,10 +160,10 @@ internal sealed class EngineInvariants
     {
         Batch.TryRead(payload, out Batch batch).ShouldBeTrue();
         EngineLimits limits = engine.Limits;
-        long most = limits.WorkPerMessage * (Published(engine) - _publishedBefore);
+        long max = limits.WorkPerMessage * (Published(engine) - _publishedBefore);
         foreach (Request request in batch)
         {
-            most += request.ReadOperation() switch
+            max += request.ReadOperation() switch
             {
                 EndSession or EndRun or OpenRun => limits.WorkPerAdvance,
                 AdvanceTime => limits.WorkPerAdvance + limits.WorkPerRequest,
@@ -176,7 +176,7 @@ internal sealed class EngineInvariants
             };
         }
 
-        ((long)results.Deliveries.Count).ShouldBeLessThanOrEqualTo(most, "Q10: no request exceeds its budget");
+        ((long)results.Deliveries.Count).ShouldBeLessThanOrEqualTo(max, "Q10: no request exceeds its budget");
     }
 
     private static long Published(QueueEngine engine) =>

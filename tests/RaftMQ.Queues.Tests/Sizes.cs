@@ -107,7 +107,7 @@ public sealed class Sizes
         using EngineSnapshot snapshot = _engine.Capture();
         long bytes = snapshot.Encode(10_000).Sum(chunk => (long)chunk.Length);
 
-        _engine.MostSnapshotBytes.ShouldBeInRange(bytes, 6 * bytes);
+        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 6 * bytes);
     }
 
     private void Fill(int queues, int messages, int held, int keys, int consumers)

@@ -38,7 +38,7 @@ public sealed class UserAccounts
         restored.Permissions.ShouldBe(Accounts.Permissions);
         restored.Tokens.ShouldBe(Accounts.Tokens);
         (restored.Version, restored.HasHadFirstAdmin).ShouldBe((Accounts.Version, true));
-        chunks.Sum(chunk => (long)chunk.Length).ShouldBeLessThanOrEqualTo(_engine.Engine.MostSnapshotBytes);
+        chunks.Sum(chunk => (long)chunk.Length).ShouldBeLessThanOrEqualTo(_engine.Engine.MaxSnapshotBytes);
         Should.Throw<FormatException>(() => QueueEngine.Restore(chunks[..^1], snapshot.StateHash));
     }
 
@@ -91,7 +91,7 @@ public sealed class UserAccounts
     [Fact]
     public void There_is_a_limit_and_existing_users_can_still_change()
     {
-        foreach (int[] numbers in Enumerable.Range(2, Accounts.MostOfEach - 2).Chunk(BatchWriter.MaxRequests))
+        foreach (int[] numbers in Enumerable.Range(2, Accounts.MaxOfEach - 2).Chunk(BatchWriter.MaxRequests))
         {
             _engine.DoTogether([.. numbers.Select(number => Request.Encode(new SetUser($"user {number}")))]);
         }

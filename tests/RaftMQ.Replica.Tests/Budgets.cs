@@ -195,7 +195,7 @@ public sealed class Budgets
             cluster.Do(1, PublishOrder);
         }
 
-        long snapshotBytes = node.Replica.Machine.MostSnapshotBytes;
+        long snapshotBytes = node.Replica.Machine.MaxSnapshotBytes;
         snapshotBytes.ShouldBeGreaterThan(
             3 * TestNode.WalOptions.SegmentBytes, "a snapshot needs more space than the reserve has");
         node.Kill();

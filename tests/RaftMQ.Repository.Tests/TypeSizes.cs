@@ -7,8 +7,8 @@ namespace RaftMQ.Repository.Tests;
 /// </summary>
 public sealed partial class TypeSizes
 {
-    private const int MostFields = 20;
-    private const int MostLines = 600;
+    private const int MaxFields = 20;
+    private const int MaxLines = 600;
 
     /// <summary>
     /// Follows the sections of the Raft paper, and may be as large as that takes.
@@ -31,7 +31,7 @@ public sealed partial class TypeSizes
         {
             int fields = type.Sum(FieldsIn);
             int lines = type.Sum(path => Repository.Lines(path).Length);
-            if (type.Key != RaftCore && (fields > _exceptions.GetValueOrDefault(type.Key, MostFields) || lines > MostLines))
+            if (type.Key != RaftCore && (fields > _exceptions.GetValueOrDefault(type.Key, MaxFields) || lines > MaxLines))
             {
                 tooLarge.Add($"{type.Key}: {fields} fields, {lines} lines");
             }
@@ -47,7 +47,7 @@ public sealed partial class TypeSizes
         {
             int fields = Repository.Sources("src").Where(path => TypeOf(path) == type).Sum(FieldsIn);
 
-            fields.ShouldBeGreaterThan(MostFields, $"remove {type} from the exceptions");
+            fields.ShouldBeGreaterThan(MaxFields, $"remove {type} from the exceptions");
             fields.ShouldBe(listed, $"the number for {type} must not rise; if it fell, update the exceptions");
         }
     }

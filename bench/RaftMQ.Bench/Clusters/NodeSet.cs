@@ -9,9 +9,9 @@ namespace RaftMQ.Bench.Clusters;
 /// </summary>
 internal sealed class NodeSet : IStarted
 {
-    private const int MostQueues = 100_000;
-    private const long MostMessages = 1_000_000_000;
-    private const long MostBytes = 1L << 40;
+    private const int MaxQueues = 100_000;
+    private const long MaxMessages = 1_000_000_000;
+    private const long MaxBytes = 1L << 40;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
     private NodeSet(IReadOnlyList<ServedNode> nodes, IReadOnlyList<int> amqpPorts)
@@ -95,9 +95,9 @@ internal sealed class NodeSet : IStarted
             .ToList();
         var limits = new
         {
-            maxQueues = MostQueues,
-            maxMessages = MostMessages,
-            maxBytes = MostBytes,
+            maxQueues = MaxQueues,
+            maxMessages = MaxMessages,
+            maxBytes = MaxBytes,
         };
         var nodes = new ServedNode[count];
         for (int id = 1; id <= count; id++)

@@ -12,8 +12,8 @@ namespace RaftMQ.Bench.Commands;
 internal static class BacklogCommand
 {
     private const int Million = 1_000_000;
-    private const long MostBytesForAMillion = 200 * Million;
-    private const long MostBytesForTenMillion = 1L << 30;
+    private const long MaxBytesForAMillion = 200 * Million;
+    private const long MaxBytesForTenMillion = 1L << 30;
 
     /// <summary>
     /// A generous estimate of the disk overhead per message, including records and temporary
@@ -118,13 +118,13 @@ internal static class BacklogCommand
         switch (messages, bytes)
         {
             case ( <= Million, <= 1024):
-                report.Aim("rss", "RSS under 200 MB a node", highest < MostBytesForAMillion, Found(highest, messages, Million));
+                report.Aim("rss", "RSS under 200 MB a node", highest < MaxBytesForAMillion, Found(highest, messages, Million));
                 break;
             case ( <= 10 * Million, <= 100):
                 report.Aim(
                     "rss",
                     "RSS under 1 GiB a node",
-                    highest < MostBytesForTenMillion,
+                    highest < MaxBytesForTenMillion,
                     Found(highest, messages, 10 * Million));
                 break;
             default:

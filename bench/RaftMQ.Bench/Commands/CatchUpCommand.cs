@@ -97,11 +97,11 @@ internal static class CatchUpCommand
             report.Row("", line);
         }
 
-        long least = nodes.Nodes.Min(node => FolderSize.Of(node.DataFolder));
+        long min = nodes.Nodes.Min(node => FolderSize.Of(node.DataFolder));
         report.Add(
             "its folder",
             "folderBytes",
-            $"{Report.Mb(FolderSize.Of(follower.DataFolder))}; the smallest of all: {Report.Mb(least)}");
+            $"{Report.Mb(FolderSize.Of(follower.DataFolder))}; the smallest of all: {Report.Mb(min)}");
     }
 
     private static TimeSpan CatchUp(NodeSet nodes, ServedNode follower, long published, ref TimeSpan ready)

@@ -23,9 +23,9 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
     private const int LiveConnections = 4;
 
     /// <summary>A backlog and many queues may cost so much throughput (engine.md).</summary>
-    private const double MostSlowdown = 1.2;
+    private const double MaxSlowdown = 1.2;
 
-    private static readonly TimeSpan MostDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
@@ -205,7 +205,7 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
 
         double slowdown = _perSecond / load.PerSecond;
         report.Aim(
-            key, $"at most {MostSlowdown} times slower", slowdown <= MostSlowdown,
+            key, $"at most {MaxSlowdown} times slower", slowdown <= MaxSlowdown,
             slowdown.ToString("0.00", CultureInfo.InvariantCulture));
     }
 
@@ -223,6 +223,6 @@ internal sealed class QueuesRun(Report report, int port, int connections, TimeSp
         report.Add("  live traffic before", $"{key}Before", before.Latency);
         report.Add("  live traffic meanwhile", $"{key}Meanwhile", during.Latency);
         TimeSpan rise = during.Latency.Percentile(0.99) - before.Latency.Percentile(0.99);
-        report.Aim(key, $"p99 rises by less than {MostDelay.TotalMilliseconds} ms", rise < MostDelay, Report.Ms(rise));
+        report.Aim(key, $"p99 rises by less than {MaxDelay.TotalMilliseconds} ms", rise < MaxDelay, Report.Ms(rise));
     }
 }

@@ -44,19 +44,19 @@ internal static class SharedOptions
     public static Option<string?> Json() => new("--json") { Description = "Write the figures to this file, too." };
 
     /// <summary>A number within bounds. The error message names both bounds.</summary>
-    public static Option<int> Bounded(string name, string description, int usual, int least, int most)
+    public static Option<int> Bounded(string name, string description, int usual, int min, int max)
     {
         var option = new Option<int>(name)
         {
-            Description = $"{description} {least} to {most}.",
+            Description = $"{description} {min} to {max}.",
             DefaultValueFactory = _ => usual,
         };
         option.Validators.Add(result =>
         {
             int value = result.GetValueOrDefault<int>();
-            if (value < least || value > most)
+            if (value < min || value > max)
             {
-                result.AddError($"{name} is {value}; it must be {least} to {most}");
+                result.AddError($"{name} is {value}; it must be {min} to {max}");
             }
         });
         return option;

@@ -17,7 +17,7 @@ internal static class SteadyCommand
     /// <summary>
     /// The aim assumes a nearly empty queue. The size of a larger backlog is added to it.
     /// </summary>
-    private const int MostMegabytesOfAim = 10;
+    private const int MaxMegabytesOfAim = 10;
 
     private const int Megabyte = 1_000_000;
     private const long Gibibyte = 1L << 30;
@@ -127,13 +127,13 @@ internal static class SteadyCommand
         report.Add("highest size of a folder", "highestMb", highest / 1e6, "MB", "#,0.0");
         report.Add("  in the second half", "highestInSecondHalfMb", series.HighestFrom(half) / 1e6, "MB", "#,0.0");
         report.Add("  in the end", "lastMb", series.Samples[^1].Bytes.Max() / 1e6, "MB", "#,0.0");
-        if (backlogMegabytes <= MostMegabytesOfAim)
+        if (backlogMegabytes <= MaxMegabytesOfAim)
         {
             report.Aim("disk", "under 300 MB for ever", highest < AimBytes, Report.Mb(highest));
         }
         else
         {
-            report.Row("  aim", $"none for such a backlog: 300 MB are for {MostMegabytesOfAim} MB at most");
+            report.Row("  aim", $"none for such a backlog: 300 MB are for {MaxMegabytesOfAim} MB at most");
         }
     }
 

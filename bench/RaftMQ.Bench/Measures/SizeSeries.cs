@@ -44,9 +44,9 @@ internal sealed class SizeSeries
     /// <summary>
     /// Reduces the series to a number of samples for a plot, and keeps the peaks.
     /// </summary>
-    public IReadOnlyList<SizeSample> Reduced(int most)
+    public IReadOnlyList<SizeSample> Reduced(int max)
     {
-        int share = (_samples.Count + most - 1) / most;
+        int share = (_samples.Count + max - 1) / max;
         return share <= 1 ? _samples : [.. _samples.Chunk(share).Select(chunk => chunk.Aggregate(HigherOf))];
     }
 

@@ -15,7 +15,7 @@ internal static class SizePlot
     private const int Right = 20;
     private const int Top = 30;
     private const int Bottom = 40;
-    private const int MostPoints = 400;
+    private const int MaxPoints = 400;
     private const int Ticks = 5;
     private const double Megabyte = 1e6;
     private static readonly string[] Colours = ["#1f77b4", "#d95f02", "#1b9e77"];
@@ -26,7 +26,7 @@ internal static class SizePlot
     /// <returns>The text of the file.</returns>
     public static string Draw(SizeSeries series, string title, long aimBytes)
     {
-        IReadOnlyList<SizeSample> samples = series.Reduced(MostPoints);
+        IReadOnlyList<SizeSample> samples = series.Reduced(MaxPoints);
         double seconds = Math.Max(1, samples.Count > 0 ? samples[^1].Seconds : 1);
         double bytes = 1.1 * Math.Max(series.HighestFrom(0), aimBytes);
         var svg = new StringBuilder();

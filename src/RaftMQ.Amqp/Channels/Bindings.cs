@@ -13,11 +13,11 @@ internal static class Bindings
     /// <exception cref="AmqpException">It was refused.</exception>
     public static async ValueTask ChangeAsync(ClientSession session, Bind bind)
     {
-        if (bind.Arguments.Encoded.Length > Bind.MostArgumentBytes)
+        if (bind.Arguments.Encoded.Length > Bind.MaxArgumentBytes)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"the arguments of the binding have {bind.Arguments.Encoded.Length} bytes; use at most {Bind.MostArgumentBytes}");
+                $"the arguments of the binding have {bind.Arguments.Encoded.Length} bytes; use at most {Bind.MaxArgumentBytes}");
         }
 
         string target = $"{(bind.ToExchange ? "exchange" : "queue")} '{bind.Target}'";

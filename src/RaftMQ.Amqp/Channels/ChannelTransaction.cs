@@ -24,10 +24,10 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     /// <summary>Keeps a copy of a message until the client commits.</summary>
     public void Add(in Publish publish)
     {
-        if (_publishes.Count == Transaction.MostOperations)
+        if (_publishes.Count == Transaction.MaxOperations)
         {
             throw new AmqpException(
-                ReplyCode.PreconditionFailed, $"a transaction may publish {Transaction.MostOperations} messages; commit earlier");
+                ReplyCode.PreconditionFailed, $"a transaction may publish {Transaction.MaxOperations} messages; commit earlier");
         }
 
         if (_publishes.Count > 0 && _bytes + publish.Content.EncodedBytes > MessageContent.MaxBodyBytes)
@@ -85,11 +85,11 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     private async ValueTask CommitAsync()
     {
         var groups = _settled.GroupBy(settled => (settled.Message.Queue, settled.Outcome)).ToList();
-        if (_settled.Count > ReceiptList.MostReceipts || groups.Count > Transaction.MostOperations)
+        if (_settled.Count > ReceiptList.MaxReceipts || groups.Count > Transaction.MaxOperations)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"a transaction may settle {ReceiptList.MostReceipts} messages of {Transaction.MostOperations} queues; "
+                $"a transaction may settle {ReceiptList.MaxReceipts} messages of {Transaction.MaxOperations} queues; "
                     + "commit earlier");
         }
 

@@ -17,10 +17,10 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class Confirms(AmqpChannel channel)
 {
     /// <summary>The most messages that are published together.</summary>
-    private const int MostMessages = 256;
+    private const int MaxMessages = 256;
 
     /// <summary>The most bytes of these messages. A larger message is published alone.</summary>
-    private const int MostBytes = 32 * 1024;
+    private const int MaxBytes = 32 * 1024;
 
     private readonly Channel<PublishedList> _published = Channel.CreateUnbounded<PublishedList>(
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
@@ -48,8 +48,8 @@ internal sealed class Confirms(AmqpChannel channel)
     public ValueTask PublishAsync(in Publish publish)
     {
         _added++;
-        bool isFull = _collected.Count == MostMessages
-            || (_collected.Count > 0 && _collected.Bytes + publish.Content.EncodedBytes > MostBytes);
+        bool isFull = _collected.Count == MaxMessages
+            || (_collected.Count > 0 && _collected.Bytes + publish.Content.EncodedBytes > MaxBytes);
         ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
         _collected.Add(publish);
         return sent;

@@ -18,7 +18,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
     private const int RandomBytes = 12;
 
     /// <summary>Replies have no credit, so this limits them if the client does not read.</summary>
-    private const int MostWaitingBytes = 2 * MessageContent.MaxBodyBytes;
+    private const int MaxWaitingBytes = 2 * MessageContent.MaxBodyBytes;
 
     private Utf8Text _name;
     private string? _key;
@@ -69,10 +69,10 @@ internal sealed class DirectReplies(AmqpChannel channel)
 
     private void Receive(MessageContent reply)
     {
-        if (channel.Session.Outbox.AnswerBytes > MostWaitingBytes)
+        if (channel.Session.Outbox.AnswerBytes > MaxWaitingBytes)
         {
             channel.Session.Close(new AmqpException(
-                ReplyCode.ResourceError, $"more than {MostWaitingBytes} bytes of replies wait; read faster, or use a queue"));
+                ReplyCode.ResourceError, $"more than {MaxWaitingBytes} bytes of replies wait; read faster, or use a queue"));
         }
 
         if (channel.HasEnded)

@@ -163,12 +163,12 @@ internal sealed class Publisher(AmqpChannel channel, Confirms confirms, ChannelT
         }
 
         ulong size = BinaryPrimitives.ReadUInt64BigEndian(header.Span[SizeAt..]);
-        int most = channel.Session.Queues.MaxMessageBytes;
-        if (size > (ulong)most)
+        int max = channel.Session.Queues.MaxMessageBytes;
+        if (size > (ulong)max)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"message size {size} is larger than the maximum of {most} (limits.maxMessageBytes)");
+                $"message size {size} is larger than the maximum of {max} (limits.maxMessageBytes)");
         }
 
         ReadOnlySpan<byte> properties = header.Span[PropertiesAt..];

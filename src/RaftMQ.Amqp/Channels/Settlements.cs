@@ -13,7 +13,7 @@ namespace RaftMQ.Amqp.Channels;
 /// <param name="session">The connection.</param>
 internal sealed class Settlements(ClientSession session)
 {
-    private const int MostReceipts = 1_000;
+    private const int MaxReceipts = 1_000;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Group> _byQueue = [];
@@ -38,7 +38,7 @@ internal sealed class Settlements(ClientSession session)
                 _byQueue.Add(queue, group);
             }
 
-            if (group.Outcome != outcome || group.Receipts.Count == MostReceipts)
+            if (group.Outcome != outcome || group.Receipts.Count == MaxReceipts)
             {
                 Send(queue, group);
                 group.Outcome = outcome;

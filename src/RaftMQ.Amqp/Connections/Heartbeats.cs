@@ -9,7 +9,7 @@ namespace RaftMQ.Amqp.Connections;
 internal sealed class Heartbeats(FrameReader frames, Outbox outbox, Action abort)
 {
     /// <summary>Two heartbeats, because each has two ticks.</summary>
-    private const int MostSilentTicks = 4;
+    private const int MaxSilentTicks = 4;
 
     private static readonly byte[] Heartbeat = [(byte)FrameType.Heartbeat, 0, 0, 0, 0, 0, 0, Frame.End];
 
@@ -30,7 +30,7 @@ internal sealed class Heartbeats(FrameReader frames, Outbox outbox, Action abort
             outbox.Send(Heartbeat);
             silent = frames.WaitsForClient && reads == frames.Reads ? silent + 1 : 0;
             reads = frames.Reads;
-            if (silent > MostSilentTicks)
+            if (silent > MaxSilentTicks)
             {
                 abort();
                 return;

@@ -12,16 +12,16 @@ namespace RaftMQ.Amqp.Connections;
 internal sealed class Outbox
 {
     /// <summary>The most frames and messages that are prepared together.</summary>
-    private const int MostAtOnce = 256;
+    private const int MaxAtOnce = 256;
 
     /// <summary>The most bytes of their contents.</summary>
-    private const long MostBytesAtOnce = 1024 * 1024;
+    private const long MaxBytesAtOnce = 1024 * 1024;
 
     /// <summary>
     /// The most bytes that wait in memory for a client that reads slowly: of answers, of
     /// messages, and of the log entries that contain these messages.
     /// </summary>
-    private const long MostWaitingBytes = 4 * MostBytesAtOnce;
+    private const long MaxWaitingBytes = 4 * MaxBytesAtOnce;
 
     private readonly Channel<Outgoing> _waiting = Channel.CreateUnbounded<Outgoing>(
         new UnboundedChannelOptions { SingleReader = true });
@@ -63,7 +63,7 @@ internal sealed class Outbox
         lock (_gate)
         {
             _messageBytes += message.Bytes;
-            if (_messageBytes > MostWaitingBytes)
+            if (_messageBytes > MaxWaitingBytes)
             {
                 message.DropContent();
             }
@@ -81,7 +81,7 @@ internal sealed class Outbox
     {
         lock (_gate)
         {
-            if (_answerBytes <= MostWaitingBytes)
+            if (_answerBytes <= MaxWaitingBytes)
             {
                 return Task.CompletedTask;
             }
@@ -163,7 +163,7 @@ internal sealed class Outbox
             _lastEntry = entry;
         }
 
-        if (_entryBytes > MostWaitingBytes)
+        if (_entryBytes > MaxWaitingBytes)
         {
             message.CopyContent();
         }
@@ -172,7 +172,7 @@ internal sealed class Outbox
     private void Take(List<Outgoing> taken, List<ConsumerMessage> missing)
     {
         (long answers, long messages) = (0, 0);
-        while (taken.Count < MostAtOnce && answers + messages < MostBytesAtOnce && _waiting.Reader.TryRead(out Outgoing next))
+        while (taken.Count < MaxAtOnce && answers + messages < MaxBytesAtOnce && _waiting.Reader.TryRead(out Outgoing next))
         {
             taken.Add(next);
             answers += next.Frames.Length;
@@ -198,7 +198,7 @@ internal sealed class Outbox
                 _lastEntry = null;
             }
 
-            if (_answerBytes <= MostWaitingBytes)
+            if (_answerBytes <= MaxWaitingBytes)
             {
                 _space?.SetResult();
                 _space = null;

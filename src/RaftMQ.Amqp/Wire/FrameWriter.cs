@@ -58,11 +58,11 @@ internal sealed class FrameWriter
         LongLong((ulong)body.Length);
         Bytes(properties.IsEmpty ? [0, 0] : properties);
         EndFrame();
-        int most = maxFrameBytes - Frame.OverheadBytes;
-        for (; !body.IsEmpty; body = body[Math.Min(most, body.Length)..])
+        int max = maxFrameBytes - Frame.OverheadBytes;
+        for (; !body.IsEmpty; body = body[Math.Min(max, body.Length)..])
         {
             BeginFrame(FrameType.Body, channel);
-            Bytes(body[..Math.Min(most, body.Length)]);
+            Bytes(body[..Math.Min(max, body.Length)]);
             EndFrame();
         }
     }

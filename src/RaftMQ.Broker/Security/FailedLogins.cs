@@ -12,7 +12,7 @@ namespace RaftMQ.Broker.Security;
 /// </summary>
 internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
-    private const int MostEntries = 100_000;
+    private const int MaxEntries = 100_000;
 
     private readonly Lock _gate = new();
     private readonly MinuteCounts<(IPAddress? Address, string? User)> _failures = new(clock);
@@ -120,7 +120,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     public void RecordSuccess(IPAddress address, string user)
     {
         (IPAddress, string) pair = (RemoteNetwork.Of(address), user);
-        if (!_succeeded.ContainsKey(pair) && _succeeded.TryAdd(pair, true) && _succeeded.Count > MostEntries)
+        if (!_succeeded.ContainsKey(pair) && _succeeded.TryAdd(pair, true) && _succeeded.Count > MaxEntries)
         {
             _succeeded.Clear();
         }
@@ -157,7 +157,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
 
         return user is not null && _succeeded.ContainsKey((network, user)) ? null
-            : _failures.Keys >= MostEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress
+            : _failures.Keys >= MaxEntries || Count((network, null)) >= options.MaxFailedLoginsPerAddress
                 ? ("maxFailedLoginsPerAddress", options.MaxFailedLoginsPerAddress)
             : Count((null, user)) >= options.MaxFailedLoginsPerUser
                 ? ("maxFailedLoginsPerUser", options.MaxFailedLoginsPerUser)

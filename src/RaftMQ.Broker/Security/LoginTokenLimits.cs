@@ -7,12 +7,12 @@ namespace RaftMQ.Broker.Security;
 internal sealed class LoginTokenLimits(TimeProvider clock)
 {
     /// <summary>Each login writes to the Raft log and to the audit log.</summary>
-    private const int MostPerMinute = 20;
+    private const int MaxPerMinute = 20;
 
-    private const int MostWaiting = 4;
+    private const int MaxWaiting = 4;
 
     private static readonly PartitionedRateLimiter<string> _turns = PartitionedRateLimiter.Create<string, string>(
-        user => RateLimitPartition.GetConcurrencyLimiter(user, _ => new() { PermitLimit = 1, QueueLimit = MostWaiting }));
+        user => RateLimitPartition.GetConcurrencyLimiter(user, _ => new() { PermitLimit = 1, QueueLimit = MaxWaiting }));
 
     private readonly Lock _gate = new();
     private readonly MinuteCounts<string> _logins = new(clock);
@@ -23,7 +23,7 @@ internal sealed class LoginTokenLimits(TimeProvider clock)
     {
         RateLimitLease turn = await _turns.AcquireAsync(user, 1, cancellation);
         return turn.IsAcquired ? turn
-            : throw new ProblemException(new Problem(Reason.Overloaded, $"{MostWaiting} logins or logouts of \"{user}\" wait"));
+            : throw new ProblemException(new Problem(Reason.Overloaded, $"{MaxWaiting} logins or logouts of \"{user}\" wait"));
     }
 
     /// <exception cref="ProblemException">The user logs in too often.</exception>
@@ -32,7 +32,7 @@ internal sealed class LoginTokenLimits(TimeProvider clock)
         lock (_gate)
         {
             _logins.Update();
-            if (_logins[user] is >= MostPerMinute and var count)
+            if (_logins[user] is >= MaxPerMinute and var count)
             {
                 throw new ProblemException(new Problem(Reason.Overloaded, $"\"{user}\" has logged in {count} times in a minute")
                 {

@@ -12,7 +12,7 @@ namespace RaftMQ.Broker.Security;
 public sealed class LoginTokens(AccessControl access)
 {
     /// <summary>Every user can create them, and must not fill the table of tokens.</summary>
-    private const int MostPerUser = 10;
+    private const int MaxPerUser = 10;
 
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(12);
 
@@ -35,7 +35,7 @@ public sealed class LoginTokens(AccessControl access)
         Accounts accounts = await access.ReadAccountsAsync(cancellation);
         _limits.CountLogin(user);
         foreach (Token old in accounts.Tokens.Where(token => token.User == user && TokenText.IsOfLogin(token.Id))
-            .OrderByDescending(token => token.ExpiresMs).Skip(MostPerUser - 1))
+            .OrderByDescending(token => token.ExpiresMs).Skip(MaxPerUser - 1))
         {
             await SubmitAsync(caller, new DeleteToken(old.Id), cancellation);
         }

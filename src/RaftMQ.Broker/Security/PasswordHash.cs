@@ -13,7 +13,7 @@ public static class PasswordHash
     public const int Iterations = 600_000;
 
     private const string Algorithm = "pbkdf2-sha256";
-    private const int MostIterations = 10_000_000;
+    private const int MaxIterations = 10_000_000;
     private const int SaltBytes = 16;
     private const int HashBytes = 32;
 
@@ -48,7 +48,7 @@ public static class PasswordHash
     private static (int Iterations, byte[] Salt, byte[] Hash)? Parse(string text) =>
         text.Split('$') is [Algorithm, var count, var salt, var hash]
         && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out int iterations)
-        && iterations is > 0 and <= MostIterations
+        && iterations is > 0 and <= MaxIterations
         && Decode(salt, SaltBytes) is { } saltBytes && Decode(hash, HashBytes) is { } hashBytes
             ? (iterations, saltBytes, hashBytes)
             : null;

@@ -12,7 +12,7 @@ namespace RaftMQ.Broker.Security;
 /// <param name="accounts">Reads the state.</param>
 internal sealed class QueueNumbers(KnownAccounts accounts)
 {
-    private const int MostKept = 100_000;
+    private const int MaxKept = 100_000;
 
     private readonly ConcurrentDictionary<uint, QueueName> _kept = [];
 
@@ -53,7 +53,7 @@ internal sealed class QueueNumbers(KnownAccounts accounts)
 
         foreach ((uint number, QueueName? name) in names)
         {
-            if (name is { } found && _kept.TryAdd(number, found) && _kept.Count > MostKept)
+            if (name is { } found && _kept.TryAdd(number, found) && _kept.Count > MaxKept)
             {
                 _kept.Clear();
             }

@@ -11,7 +11,7 @@ namespace RaftMQ.Broker.Security;
 /// <param name="caller">The client.</param>
 public sealed class SendPermissions(Caller caller)
 {
-    private const int MostKept = 256;
+    private const int MaxKept = 256;
 
     private readonly HashSet<(Utf8Text Exchange, Utf8Text Queue)> _permitted = [];
     private long _version = -1;
@@ -33,7 +33,7 @@ public sealed class SendPermissions(Caller caller)
     private async ValueTask CheckAsync(Publish publish)
     {
         await caller.RequireAsync(publish, CancellationToken.None);
-        if (_permitted.Count == MostKept)
+        if (_permitted.Count == MaxKept)
         {
             _permitted.Clear();
         }

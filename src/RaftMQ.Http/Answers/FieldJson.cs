@@ -10,10 +10,10 @@ namespace RaftMQ.Http.Answers;
 internal static class FieldJson
 {
     /// <summary>What is nested deeper is left out.</summary>
-    private const int MostLevels = 16;
+    private const int MaxLevels = 16;
 
     /// <summary>Writes a value, as <see cref="Field.ToObject"/> returns it.</summary>
-    public static void Write(Utf8JsonWriter writer, object? value) => Write(writer, value, MostLevels);
+    public static void Write(Utf8JsonWriter writer, object? value) => Write(writer, value, MaxLevels);
 
     /// <summary>A table as an object.</summary>
     public static JsonObject ToNode(FieldTable table)

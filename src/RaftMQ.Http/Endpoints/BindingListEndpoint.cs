@@ -11,7 +11,7 @@ namespace RaftMQ.Http.Endpoints;
 internal sealed class BindingListEndpoint(HttpService service)
 {
     private const int Usual = 100;
-    private const int Most = 1_000;
+    private const int MaxLimit = 1_000;
 
     private readonly ClusterState _cluster = new(service);
 
@@ -22,7 +22,7 @@ internal sealed class BindingListEndpoint(HttpService service)
         var query = QueryFields.Read(context.Request, "search", "offset", "limit");
         byte[] search = query.Text("search") ?? [];
         int offset = (int)(query.Number("offset", 0, int.MaxValue) ?? 0);
-        int limit = (int)(query.Number("limit", 1, Most) ?? Usual);
+        int limit = (int)(query.Number("limit", 1, MaxLimit) ?? Usual);
         uint host = VirtualHost.NumberOf(context);
         BindingInfo[] found = await _cluster.ReadAsync<BindingInfo[]>(
             context, queues => [.. queues.Bindings().Where(binding => binding.VirtualHost == host && Has(binding, search))]);

@@ -28,7 +28,7 @@ internal sealed class ClusterEndpoints(HttpService service)
     /// <summary>
     /// How often the node's status is read, at most, until it shows a change that was carried out.
     /// </summary>
-    private const int MostStatusReads = 1_000;
+    private const int MaxStatusReads = 1_000;
 
     private const int ExampleClientPort = 8080;
     private const int ExamplePeerPort = 7001;
@@ -76,7 +76,7 @@ internal sealed class ClusterEndpoints(HttpService service)
         }
 
         // The node publishes its status a moment after it answers the request.
-        for (int reads = 0; service.Queues.Status.AppliedIndex.Value < result.Index && reads < MostStatusReads; reads++)
+        for (int reads = 0; service.Queues.Status.AppliedIndex.Value < result.Index && reads < MaxStatusReads; reads++)
         {
             await Task.Delay(1, context.RequestAborted);
         }

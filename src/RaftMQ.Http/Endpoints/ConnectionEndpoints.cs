@@ -32,8 +32,8 @@ internal sealed class ConnectionEndpoints(HttpService service)
     private async Task ListAsync(HttpContext context)
     {
         var query = QueryFields.Read(context.Request, "search", "offset", "limit");
-        int limit = (int)(query.Number("limit", 1, NodeConnections.MostListed) ?? UsualLimit);
-        int offset = (int)(query.Number("offset", 0, NodeConnections.MostListed - limit) ?? 0);
+        int limit = (int)(query.Number("limit", 1, NodeConnections.MaxListed) ?? UsualLimit);
+        int offset = (int)(query.Number("offset", 0, NodeConnections.MaxListed - limit) ?? 0);
         var search = new ConnectionSearch(Encoding.UTF8.GetString(query.Text("search") ?? []), offset + limit);
         (uint Node, PeerAnswer Answer)[] answers = await FindAsync(search, context.RequestAborted);
         ConnectionPage[] pages = [.. answers.Select(each => each.Answer.Connections).OfType<ConnectionPage>()];

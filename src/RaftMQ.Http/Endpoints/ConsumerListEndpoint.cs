@@ -13,7 +13,7 @@ namespace RaftMQ.Http.Endpoints;
 internal sealed class ConsumerListEndpoint(HttpService service)
 {
     private const int UsualLimit = 100;
-    private const int MostLimit = 1_000;
+    private const int MaxLimit = 1_000;
 
     private readonly ResultWriter _results = new(service.Queues);
 
@@ -22,7 +22,7 @@ internal sealed class ConsumerListEndpoint(HttpService service)
     private async Task GetAsync(HttpContext context)
     {
         string queue = ExactPaths.ExistingNameOf(context, "queue");
-        int limit = (int)(QueryFields.Read(context.Request, "limit").Number("limit", 1, MostLimit) ?? UsualLimit);
+        int limit = (int)(QueryFields.Read(context.Request, "limit").Number("limit", 1, MaxLimit) ?? UsualLimit);
         QueueName name = VirtualHost.QueueOf(context, queue);
         ReadResult<Found?> result = await service.Queues.ReadAsync(queues => Find(queues, name, limit), context.RequestAborted);
         if (!_results.TryAccept(context, result))
@@ -64,7 +64,9 @@ internal sealed class ConsumerListEndpoint(HttpService service)
         writer.WriteString("state", consumer.IsSubscribed ? "subscribed" : "cancelled");
         writer.WriteNumber("held", consumer.Held);
         writer.WriteNumber("prefetch", consumer.Credit);
-        writer.WriteNumber("priority", consumer.Priority);
+
+        // The engine counts from 0. The x-priority of AMQP starts at -128.
+        writer.WriteNumber("priority", consumer.Priority + sbyte.MinValue);
         writer.WriteBoolean("exclusive", consumer.IsExclusive);
         writer.WriteEndObject();
     }

@@ -17,8 +17,8 @@ namespace RaftMQ.Http.Endpoints;
 /// <param name="service">The node.</param>
 internal sealed class OverviewEndpoints(HttpService service)
 {
-    private const int MostStreams = 64;
-    private const int MostStreamsOfUser = 16;
+    private const int MaxStreams = 64;
+    private const int MaxStreamsOfUser = 16;
 
     /// <summary>Users without a role cannot take the last streams from the operators.</summary>
     private const int ReservedStreams = 16;
@@ -45,7 +45,7 @@ internal sealed class OverviewEndpoints(HttpService service)
         string host = query.Text(VirtualHost.Parameter) is { } named ? Encoding.UTF8.GetString(named) : "/";
         QueueName? queue = query.Text("queue") is { } name ? await FindAsync(context, Encoding.UTF8.GetString(name), host) : null;
         string user = context.Caller().Login.User;
-        Open(user, context.Caller().Role >= UserRole.Monitor ? MostStreams : MostStreams - ReservedStreams);
+        Open(user, context.Caller().Role >= UserRole.Monitor ? MaxStreams : MaxStreams - ReservedStreams);
         try
         {
             await new EventStream(service, context, queue, host).RunAsync(_sampler);
@@ -75,12 +75,12 @@ internal sealed class OverviewEndpoints(HttpService service)
         return QueueNames.CheckExisting(queue) is { } problem ? throw new ProblemException(problem) : QueueName.Of(queue, host);
     }
 
-    private void Open(string user, int mostStreams)
+    private void Open(string user, int maxStreams)
     {
         lock (_gate)
         {
-            string? full = _streams.Count >= mostStreams ? $"{_streams.Count} event streams are open on this node"
-                : _streams.Count(each => each == user) >= MostStreamsOfUser ? $"{user} has {MostStreamsOfUser} event streams"
+            string? full = _streams.Count >= maxStreams ? $"{_streams.Count} event streams are open on this node"
+                : _streams.Count(each => each == user) >= MaxStreamsOfUser ? $"{user} has {MaxStreamsOfUser} event streams"
                 : null;
             if (full is not null)
             {

@@ -15,17 +15,17 @@ namespace RaftMQ.Http.Endpoints;
 internal sealed class PeekEndpoint(HttpService service)
 {
     private const int DefaultMessages = 10;
-    private const int MostMessages = 100;
+    private const int MaxMessages = 100;
     private const int DefaultBodyBytes = 1024;
 
     /// <summary>
     /// What the messages of one request may have together, also if only a part of them is shown. A
     /// single one may be larger.
     /// </summary>
-    private const int MostBytes = 1024 * 1024;
+    private const int MaxBytes = 1024 * 1024;
 
     /// <summary>So many requests at a time may have messages in memory.</summary>
-    private const int MostRequests = 8;
+    private const int MaxRequests = 8;
 
     private static readonly string[] _states = ["ready", "held", "delayed", "parked"];
 
@@ -39,13 +39,13 @@ internal sealed class PeekEndpoint(HttpService service)
         string queue = ExactPaths.ExistingNameOf(context, "queue");
         var query = QueryFields.Read(context.Request, "state", "limit", "maxBodyBytes");
         MessageState state = Enum.Parse<MessageState>(query.Word("state", _states) ?? _states[0], ignoreCase: true);
-        int limit = (int)(query.Number("limit", 1, MostMessages) ?? DefaultMessages);
-        int maxBodyBytes = (int)(query.Number("maxBodyBytes", 0, MostBytes) ?? DefaultBodyBytes);
+        int limit = (int)(query.Number("limit", 1, MaxMessages) ?? DefaultMessages);
+        int maxBodyBytes = (int)(query.Number("maxBodyBytes", 0, MaxBytes) ?? DefaultBodyBytes);
         try
         {
-            if (Interlocked.Increment(ref _requests) > MostRequests)
+            if (Interlocked.Increment(ref _requests) > MaxRequests)
             {
-                throw new ProblemException(new Problem(Reason.Overloaded, $"{MostRequests} requests look at messages at a time"));
+                throw new ProblemException(new Problem(Reason.Overloaded, $"{MaxRequests} requests look at messages at a time"));
             }
 
             await SendAsync(context, queue, state, limit, maxBodyBytes);
@@ -96,7 +96,7 @@ internal sealed class PeekEndpoint(HttpService service)
         long bytes = 0;
         foreach (StoredMessage stored in messages)
         {
-            if (bytes > 0 && bytes + stored.Message.Length > MostBytes)
+            if (bytes > 0 && bytes + stored.Message.Length > MaxBytes)
             {
                 yield break;
             }

@@ -19,12 +19,12 @@ internal sealed class ReceiveEndpoint(HttpService service)
 
     /// <summary>Many requests share a log entry, and handing out its messages must not take
     /// long.</summary>
-    private const int MostMessages = 100;
+    private const int MaxMessages = 100;
 
-    private const int MostWaitMs = 60_000;
+    private const int MaxWaitMs = 60_000;
 
     /// <summary>The most bytes of an answer with messages. A single one may be larger.</summary>
-    private const int MostBytes = 4 * 1024 * 1024;
+    private const int MaxAnswerBytes = 4 * 1024 * 1024;
 
     private const string Example = """{"maxMessages": 10, "visibilityTimeoutMs": 30000, "waitMs": 20000}""";
 
@@ -45,13 +45,13 @@ internal sealed class ReceiveEndpoint(HttpService service)
         byte[] key = RequestKey.Read(context.Request);
         bool hasKey = key.Length > 0;
         var take = new Take(
-            VirtualHost.QueueOf(context, queue), (int)(fields.Number("maxMessages", 1, isRaw ? 1 : MostMessages) ?? 1),
+            VirtualHost.QueueOf(context, queue), (int)(fields.Number("maxMessages", 1, isRaw ? 1 : MaxMessages) ?? 1),
             accepts ? Deliveries.LeaseMs(hasKey) : leaseMs)
         {
-            MaxBytes = MostBytes,
+            MaxBytes = MaxAnswerBytes,
             RemoveAtDeadline = accepts,
         };
-        var waitMs = (int)(fields.Number("waitMs", 0, MostWaitMs) ?? 0);
+        var waitMs = (int)(fields.Number("waitMs", 0, MaxWaitMs) ?? 0);
         QueueRequest request = QueueRequest.Of(take, key) with { WaitMs = waitMs };
         OperationResult result = await _poll.TakeAsync(
             context.Caller(), take.Queue, request, service.Connections.Draining, context.RequestAborted);

@@ -19,7 +19,7 @@ internal sealed class TokenEndpoints(HttpService service)
 {
     private const long DayMs = 24 * 3_600_000L;
     private const long DefaultMs = 90 * DayMs;
-    private const long MostMs = 3_653 * DayMs;
+    private const long MaxMs = 3_653 * DayMs;
     private const string Example = """{"user": "shop", "description": "the web shop", "expiresInMs": 86400000}""";
 
     private readonly ClusterState _cluster = new(service);
@@ -66,7 +66,7 @@ internal sealed class TokenEndpoints(HttpService service)
         }
 
         DateTimeOffset expiresAt =
-            service.Access.Clock.GetUtcNow().AddMilliseconds(fields.Number("expiresInMs", 1, MostMs) ?? DefaultMs);
+            service.Access.Clock.GetUtcNow().AddMilliseconds(fields.Number("expiresInMs", 1, MaxMs) ?? DefaultMs);
         (Token token, string text) = TokenText.Create(user, expiresAt, description);
         OperationResult result = await _cluster.ChangeUserAsync(context, new AddToken(token), user);
         context.Response.Headers.CacheControl = "no-store";

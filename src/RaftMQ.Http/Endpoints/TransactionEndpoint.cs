@@ -39,12 +39,12 @@ internal sealed class TransactionEndpoint(HttpService service)
         JsonFields fields = await service.ReadJsonAsync(context.Request, Example, ["settle", "publish"]);
         (string Name, Settle Operation)[] settles =
         [
-            .. (fields.Objects("settle", Transaction.MostOperations, _settleFields) ?? [])
+            .. (fields.Objects("settle", Transaction.MaxOperations, _settleFields) ?? [])
                 .Select(settle => ReadSettle(settle, host)),
         ];
         (PublishTarget Target, Publish Operation)[] publishes =
         [
-            .. (fields.Objects("publish", Transaction.MostOperations, _publishFields) ?? [])
+            .. (fields.Objects("publish", Transaction.MaxOperations, _publishFields) ?? [])
                 .Select(publish => ReadPublish(publish, host)),
         ];
         if (settles.Length + publishes.Length == 0)

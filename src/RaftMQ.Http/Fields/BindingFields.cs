@@ -77,8 +77,8 @@ internal static class BindingFields
 
         FieldTable matching = FieldTable.Of([new(Encoding.ASCII.GetString(MatchArgument), match ?? "all")]);
         var arguments = new FieldTable((byte[])[.. matching.Encoded.Span, .. headers.Encoded.Span]);
-        return arguments.Encoded.Length <= Bind.MostArgumentBytes ? arguments
-            : throw Refused(Headers, "the headers are too large", $"{Bind.MostArgumentBytes} bytes are allowed");
+        return arguments.Encoded.Length <= Bind.MaxArgumentBytes ? arguments
+            : throw Refused(Headers, "the headers are too large", $"{Bind.MaxArgumentBytes} bytes are allowed");
     }
 
     private static void WriteArguments(Utf8JsonWriter writer, FieldTable arguments)

@@ -9,7 +9,7 @@ namespace RaftMQ.Http.Fields;
 internal sealed record NamePage(byte[] Search, byte[] After, int Limit)
 {
     private const int Usual = 100;
-    private const int Most = 1_000;
+    private const int MaxLimit = 1_000;
 
     /// <summary>The order of names.</summary>
     public static readonly Comparer<ReadOnlyMemory<byte>> ByBytes =
@@ -21,7 +21,7 @@ internal sealed record NamePage(byte[] Search, byte[] After, int Limit)
 
     /// <inheritdoc cref="Read(HttpRequest)"/>
     public static NamePage Read(QueryFields query) =>
-        new(query.Text("search") ?? [], query.Text("after") ?? [], (int)(query.Number("limit", 1, Most) ?? Usual));
+        new(query.Text("search") ?? [], query.Text("after") ?? [], (int)(query.Number("limit", 1, MaxLimit) ?? Usual));
 
     /// <summary>The page, and one item more if it is not the last.</summary>
     /// <param name="items">All items.</param>

@@ -9,7 +9,7 @@ namespace RaftMQ.Http.Fields;
 /// <summary>What a request says of received messages.</summary>
 internal static class SettleFields
 {
-    private const int MostReceipts = 1_000;
+    private const int MaxReceipts = 1_000;
 
     private static readonly string[] _outcomes = ["accept", "extend", "release", "fail", "reject"];
 
@@ -25,7 +25,7 @@ internal static class SettleFields
     /// <exception cref="ProblemException">A receipt is not one of the queue.</exception>
     public static (uint Queue, Receipt Receipt)[] ReadReceipts(JsonFields fields, QueueName queue)
     {
-        IReadOnlyList<byte[]> texts = fields.Texts("receipts", MostReceipts) ?? throw fields.Missing("receipts");
+        IReadOnlyList<byte[]> texts = fields.Texts("receipts", MaxReceipts) ?? throw fields.Missing("receipts");
         return
         [
             .. texts.Select((text, place) => ReceiptText.Read(queue, text)

@@ -42,10 +42,10 @@ internal sealed class BindingRoutes(ClusterState cluster)
     /// <returns>Whether it is new.</returns>
     public static async Task<bool> AddAsync(ClusterState cluster, HttpContext context, Bind bind)
     {
-        if (bind.Arguments.Encoded.Length > Bind.MostArgumentBytes)
+        if (bind.Arguments.Encoded.Length > Bind.MaxArgumentBytes)
         {
             throw new ProblemException(
-                Problem.Of(Reason.BadValue, $"the arguments of a binding may have {Bind.MostArgumentBytes} bytes"));
+                Problem.Of(Reason.BadValue, $"the arguments of a binding may have {Bind.MaxArgumentBytes} bytes"));
         }
 
         return (await cluster.DoAsync(context, bind, bind.Target.ToString())).Reply.Count > 0;

@@ -14,8 +14,8 @@ namespace RaftMQ.Http.Management;
 internal sealed class ListQuery
 {
     private const int DefaultPageSize = 100;
-    private const int MostPageSize = 500;
-    private const int MostColumns = 64;
+    private const int MaxPageSize = 500;
+    private const int MaxColumns = 64;
 
     private readonly string _name;
     private readonly NamePattern? _pattern;
@@ -27,14 +27,14 @@ internal sealed class ListQuery
     {
         IsPaged = query.ContainsKey("page");
         Page = Number(query, "page", 1, int.MaxValue);
-        PageSize = Number(query, "page_size", DefaultPageSize, MostPageSize);
+        PageSize = Number(query, "page_size", DefaultPageSize, MaxPageSize);
         _name = query["name"].ToString();
         _pattern = query["use_regex"] == "true" && _name.Length > 0 ? new NamePattern(_name) : null;
         _sort = query["sort"].ToString().Split('.', StringSplitOptions.RemoveEmptyEntries);
         _isReversed = query["sort_reverse"] == "true";
         string[] columns = query["columns"].ToString().Split(',', StringSplitOptions.RemoveEmptyEntries);
-        _columns = columns.Length <= MostColumns ? [.. columns.Distinct().Select(column => column.Split('.'))]
-            : throw Refused("columns", $"name at most {MostColumns}");
+        _columns = columns.Length <= MaxColumns ? [.. columns.Distinct().Select(column => column.Split('.'))]
+            : throw Refused("columns", $"name at most {MaxColumns}");
     }
 
     public bool IsPaged { get; }

@@ -17,8 +17,8 @@ namespace RaftMQ.Http.Management;
 /// <param name="cluster">The replicated state.</param>
 internal sealed class MessageRoutes(ClusterState cluster)
 {
-    private const int MostMessages = 100;
-    private const int MostBytes = 4 * 1024 * 1024;
+    private const int MaxMessages = 100;
+    private const int MaxAnswerBytes = 4 * 1024 * 1024;
 
     /// <summary>How long the messages are held until they are settled, in milliseconds.</summary>
     private const int LeaseMs = 30_000;
@@ -65,10 +65,10 @@ internal sealed class MessageRoutes(ClusterState cluster)
                 Reason.BadValue, "the ackmode is wrong",
                 "use ack_requeue_true, ack_requeue_false, reject_requeue_true or reject_requeue_false")),
         };
-        int count = (int)Math.Clamp(fields.Number("count") ?? 1, 1, MostMessages);
+        int count = (int)Math.Clamp(fields.Number("count") ?? 1, 1, MaxMessages);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Text("encoding") == "base64";
-        var take = new Take(name, count, LeaseMs) { MaxBytes = MostBytes };
+        var take = new Take(name, count, LeaseMs) { MaxBytes = MaxAnswerBytes };
         OperationResult taken = await cluster.DoAsync(context, take, name.ToString());
         JsonArray answer;
         try

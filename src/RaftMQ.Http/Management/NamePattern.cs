@@ -13,8 +13,8 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal sealed partial class NamePattern
 {
-    private const int MostCharacters = 512;
-    private const int MostRepetitions = 100;
+    private const int MaxCharacters = 512;
+    private const int MaxRepetitions = 100;
 
     /// <summary>No match begins after this time, and no match takes longer.</summary>
     private static readonly TimeSpan _time = TimeSpan.FromMilliseconds(250);
@@ -25,11 +25,11 @@ internal sealed partial class NamePattern
     /// <exception cref="ProblemException">The pattern is wrong or not allowed.</exception>
     public NamePattern(string text)
     {
-        if (text.Length > MostCharacters || Forbidden().IsMatch(text) || RepetitionsIn(text) > MostRepetitions)
+        if (text.Length > MaxCharacters || Forbidden().IsMatch(text) || RepetitionsIn(text) > MaxRepetitions)
         {
             throw Refused(
                 "is not allowed",
-                $"use at most {MostCharacters} characters and {MostRepetitions} counted repetitions, "
+                $"use at most {MaxCharacters} characters and {MaxRepetitions} counted repetitions, "
                 + "lazy loops only as .*? or .+?, and (? only as (?: or (?i)");
         }
 

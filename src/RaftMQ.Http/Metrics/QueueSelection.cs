@@ -14,7 +14,7 @@ internal sealed class QueueSelection
 {
     private const string Queue = "queue";
     private const string Host = "vhost";
-    private const int MostValues = 100;
+    private const int MaxValues = 100;
 
     private readonly (byte[] Text, bool IsPrefix)[] _names;
     private readonly StringValues _hosts;
@@ -33,8 +33,8 @@ internal sealed class QueueSelection
         {
             Problem? problem = name is not (Queue or Host)
                 ? Problem.Of(Reason.UnknownField, $"there is no parameter \"{name}\"", $"the parameters are {Queue}, {Host}")
-                : values.Count > MostValues
-                ? Problem.Of(Reason.BadValue, $"\"{name}\" is there {values.Count} times", $"{MostValues} are allowed")
+                : values.Count > MaxValues
+                ? Problem.Of(Reason.BadValue, $"\"{name}\" is there {values.Count} times", $"{MaxValues} are allowed")
                 : null;
             if (problem is not null)
             {

@@ -52,7 +52,7 @@ internal sealed class HostSurvey(VirtualHostInfo host)
 /// <summary>Counts the queues with one problem, and keeps those with the most messages.</summary>
 internal sealed class WorstQueues
 {
-    public const int MostKept = 5;
+    public const int MaxKept = 5;
 
     public int Count { get; private set; }
 
@@ -69,9 +69,9 @@ internal sealed class WorstQueues
         }
 
         Kept.Insert(place, (name, messages));
-        if (Kept.Count > MostKept)
+        if (Kept.Count > MaxKept)
         {
-            Kept.RemoveAt(MostKept);
+            Kept.RemoveAt(MaxKept);
         }
     }
 }

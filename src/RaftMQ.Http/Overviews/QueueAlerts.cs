@@ -35,14 +35,14 @@ internal static class QueueAlerts
         {
             IEnumerable<(VirtualHostInfo Host, QueueName Name, long Messages)> worst = hosts
                 .SelectMany(host => kind.Queues(host).Kept.Select(queue => (host.Host, queue.Name, queue.Messages)))
-                .OrderByDescending(queue => queue.Messages).Take(WorstQueues.MostKept);
+                .OrderByDescending(queue => queue.Messages).Take(WorstQueues.MaxKept);
             foreach ((VirtualHostInfo host, QueueName name, long messages) in worst)
             {
                 yield return Describe(kind, host, name.ToString(), messages);
             }
 
             int all = hosts.Sum(host => kind.Queues(host).Count);
-            if (all > WorstQueues.MostKept)
+            if (all > WorstQueues.MaxKept)
             {
                 yield return new Alert(
                     Alert.Warning, kind.Code, $"in all, {all:N0} queues {kind.OfMany}",

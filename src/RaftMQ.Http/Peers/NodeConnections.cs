@@ -12,11 +12,11 @@ namespace RaftMQ.Http.Peers;
 internal sealed class NodeConnections(HttpService service)
 {
     /// <summary>The most connections in one answer.</summary>
-    public const int MostListed = 1_000;
+    public const int MaxListed = 1_000;
 
     // Clients choose these, and an answer must fit into one message between nodes.
-    private const int MostChannels = 100;
-    private const int MostCharacters = 200;
+    private const int MaxChannels = 100;
+    private const int MaxCharacters = 200;
 
     private readonly LocalReads _reads = new(service.Queues, TimeSpan.FromSeconds(1.5));
 
@@ -26,7 +26,7 @@ internal sealed class NodeConnections(HttpService service)
     public async Task<ConnectionPage?> FindAsync(ConnectionSearch search)
     {
         IListedClient[] found = [.. service.Clients.All.Where(client => search.Text.Length == 0 || Matches(client, search.Text))];
-        IListedClient[] page = [.. found.Take(Math.Min(search.Limit, MostListed))];
+        IListedClient[] page = [.. found.Take(Math.Min(search.Limit, MaxListed))];
         ReadResult<(int, int)[]>? read =
             await _reads.ReadAsync<(int, int)[]>(queues => [.. page.Select(client => UseOf(client, queues))]);
         return read?.Value is { } uses ? new ConnectionPage([.. page.Zip(uses, Describe)], found.Length) : null;
@@ -73,10 +73,10 @@ internal sealed class NodeConnections(HttpService service)
         return new ConnectionReport(
             IdOf(client), SessionOf(client), Node, client.Name, TextOf(properties["connection_name"]),
             TextOf(properties["product"]), client.Caller.Login.User, client.VirtualHost.Name.ToString(), client.IsEncrypted,
-            client.ConnectedAt.ToUnixTimeMilliseconds(), channels.Count, [.. channels.Take(MostChannels)], use.Consumers,
+            client.ConnectedAt.ToUnixTimeMilliseconds(), channels.Count, [.. channels.Take(MaxChannels)], use.Consumers,
             use.Held, client.PublishesWithoutConfirms);
     }
 
     private static string? TextOf(JsonNode? value) => value is JsonValue some && some.TryGetValue(out string? text)
-        ? string.Concat(text.EnumerateRunes().Take(MostCharacters)) : null;
+        ? string.Concat(text.EnumerateRunes().Take(MaxCharacters)) : null;
 }

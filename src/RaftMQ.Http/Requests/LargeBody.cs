@@ -42,10 +42,10 @@ internal sealed class LargeBody(BodyBudget budget, long? contentLength, int maxB
         _taken = 0;
     }
 
-    private bool TryGrow(int least)
+    private bool TryGrow(int min)
     {
         // Memory is taken for what has come, not for what the client announces.
-        int size = (int)Math.Min(contentLength ?? maxBytes, 2L * least);
+        int size = (int)Math.Min(contentLength ?? maxBytes, 2L * min);
         lock (budget)
         {
             if (!budget.TryRaise(_taken, size))

@@ -12,7 +12,7 @@ namespace RaftMQ.Http.Requests;
 /// <param name="service">The node.</param>
 internal sealed class PublishReader(HttpService service)
 {
-    private const int MostMessages = 1_000;
+    private const int MaxMessages = 1_000;
 
     private static readonly string[] _parameters = ["confirm", "raw"];
     private static readonly string[] _rawParameters = [.. _parameters, .. MessageFields.Parameters];
@@ -42,7 +42,7 @@ internal sealed class PublishReader(HttpService service)
 
         string[] names = [.. MessageFields.Names, .. target.Fields];
         JsonFields fields = await service.ReadJsonAsync(request, MessageFields.Example, [.. names, "messages"]);
-        if (fields.Objects("messages", MostMessages, names) is not { } list)
+        if (fields.Objects("messages", MaxMessages, names) is not { } list)
         {
             return [RequestOf(target.Read(fields, maxBytes), key)];
         }

@@ -79,5 +79,5 @@ internal sealed class Actions
     };
 
     private SimulatedNode NodeOf(string text) => text is [>= '1' and <= '9' and var digit] ? _cluster.Nodes[digit - '0']
-        : throw new FormatException($"\"{text}\" is not a node; use a number from 1 to {ManualPlayback.MostNodes}");
+        : throw new FormatException($"\"{text}\" is not a node; use a number from 1 to {ManualPlayback.MaxNodes}");
 }

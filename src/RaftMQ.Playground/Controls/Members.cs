@@ -11,7 +11,7 @@ namespace RaftMQ.Playground.Controls;
 internal sealed class Members(SimulatedCluster cluster, Journal journal)
 {
     private const long RetryUs = 100_000;
-    private const int MostAttempts = 50;
+    private const int MaxAttempts = 50;
 
     /// <summary>How long a removed node stays in the picture, in microseconds.</summary>
     private const long RemovedUs = 300_000;
@@ -66,7 +66,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
     {
         if (CanAdd)
         {
-            Ask(new MemberAddition(Plan.MemberOf(StartNext().Id)), MostAttempts);
+            Ask(new MemberAddition(Plan.MemberOf(StartNext().Id)), MaxAttempts);
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
         if (Shown.Contains(node))
         {
             _leaving.Add(node);
-            Ask(new MemberRemoval(new NodeId((uint)node.Id)), MostAttempts);
+            Ask(new MemberRemoval(new NodeId((uint)node.Id)), MaxAttempts);
         }
     }
 

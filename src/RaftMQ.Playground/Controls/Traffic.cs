@@ -6,7 +6,7 @@ namespace RaftMQ.Playground.Controls;
 internal sealed class Traffic(SimulatedCluster cluster, Publisher publisher, Consumer[] consumers)
 {
     private const long IntervalUs = 60_000;
-    private const int MostWaiting = 3;
+    private const int MaxWaiting = 3;
 
     private bool _isScheduled;
     private int _turns;
@@ -33,7 +33,7 @@ internal sealed class Traffic(SimulatedCluster cluster, Publisher publisher, Con
         Consumer consumer = consumers[_turns / 3 % 2];
         switch (_turns++ % 3)
         {
-            case 0 when publisher.Waiting < MostWaiting:
+            case 0 when publisher.Waiting < MaxWaiting:
                 publisher.Publish(node: null, repeats: true);
                 break;
             case 1 when consumer.State == "idle":

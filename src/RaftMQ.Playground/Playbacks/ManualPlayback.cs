@@ -14,7 +14,7 @@ internal sealed class ManualPlayback : Playback
     /// </summary>
     public const long DelayUs = 12_000;
 
-    public const int MostNodes = 9;
+    public const int MaxNodes = 9;
 
     private readonly Address _address;
     private readonly List<TimedAction> _actions;
@@ -27,7 +27,7 @@ internal sealed class ManualPlayback : Playback
     }
 
     private ManualPlayback(Address address, Story story)
-        : base(new SimulatedCluster(new Plan(story.Seed, story.Nodes, MostNodes, story.Adjust), trace: null))
+        : base(new SimulatedCluster(new Plan(story.Seed, story.Nodes, MaxNodes, story.Adjust), trace: null))
     {
         Cluster.Network.Conditions = new NetworkConditions { MinDelayUs = DelayUs, MeanDelayUs = 200 };
         Cluster.Network.HasFaults = true;

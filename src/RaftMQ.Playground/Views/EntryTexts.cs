@@ -10,13 +10,13 @@ namespace RaftMQ.Playground.Views;
 /// <summary>Says what log entries contain.</summary>
 internal sealed class EntryTexts(SimulatedCluster cluster)
 {
-    private const int MostBodyBytes = 5;
+    private const int MaxBodyBytes = 5;
 
     private readonly Dictionary<(ulong Index, ulong Term), EntryView> _known = [];
 
     /// <summary>The body of a message, if it is a short name. The simulator's are not.</summary>
     public static string? NameOf(ReadOnlySpan<byte> body) =>
-        body is [(byte)'m', _, ..] && body.Length <= MostBodyBytes && !body[1..].ContainsAnyExceptInRange((byte)'0', (byte)'9')
+        body is [(byte)'m', _, ..] && body.Length <= MaxBodyBytes && !body[1..].ContainsAnyExceptInRange((byte)'0', (byte)'9')
             ? Encoding.ASCII.GetString(body) : null;
 
     public EntryView Of(ulong index, ulong term)

@@ -11,10 +11,10 @@ namespace RaftMQ.Playground.Views;
 /// <summary>Reads a <see cref="Frame"/> from the cluster. It changes nothing there.</summary>
 internal static class Frames
 {
-    private const int MostQueues = 4;
-    private const int MostMessages = 12;
-    private const int MostPublications = 3;
-    private const int MostFlights = 80;
+    private const int MaxQueues = 4;
+    private const int MaxMessages = 12;
+    private const int MaxPublications = 3;
+    private const int MaxFlights = 80;
 
     public static Frame Of(Playback playback, long furthest, bool withTrace)
     {
@@ -45,7 +45,7 @@ internal static class Frames
             Nodes = nodes,
             Entries = EntriesOf(playback, first, nodes),
             Links = LinksOf(cluster, shown),
-            Flights = [.. playback.Flights.UnderWay.Take(MostFlights)],
+            Flights = [.. playback.Flights.UnderWay.Take(MaxFlights)],
             Queues = QueuesOf(cluster),
             Notes = [.. playback.Journal.Notes],
             Clients = manual is null ? null : ClientsOf(manual.Actions),
@@ -55,9 +55,9 @@ internal static class Frames
 
     /// <summary>The queues after the last entry that any node has applied.</summary>
     public static QueueView[] QueuesOf(SimulatedCluster cluster) => cluster.Model.Cluster is not { } history ? []
-        : [.. history.Reference.Machine.Queues().Take(MostQueues).Select(queue => new QueueView(
+        : [.. history.Reference.Machine.Queues().Take(MaxQueues).Select(queue => new QueueView(
             queue.Name.ToString(), queue.Ready + queue.Isolated, queue.Held, queue.Counters.Accepted,
-            [.. history.Reference.Machine.Messages(queue.Name).Take(MostMessages).Select(one => Of(one, history, cluster))]))];
+            [.. history.Reference.Machine.Messages(queue.Name).Take(MaxMessages).Select(one => Of(one, history, cluster))]))];
 
     private static MessageView Of(StoredMessage stored, ClusterHistory history, SimulatedCluster cluster)
     {
@@ -113,7 +113,7 @@ internal static class Frames
     }
 
     private static ClientsView ClientsOf(Actions actions) => new(
-        [.. actions.Publisher.Publications.TakeLast(MostPublications).Select(one => new ClientView(one.Name, one.State, null))],
+        [.. actions.Publisher.Publications.TakeLast(MaxPublications).Select(one => new ClientView(one.Name, one.State, null))],
         [.. actions.Consumers.Select(consumer => new ClientView(consumer.Name, consumer.State, consumer.Body))],
         actions.Traffic.IsOn, actions.Members.CanAdd);
 

@@ -13,9 +13,9 @@ public sealed class BatchWriter
     public const int DefaultMaxBytes = 256 * 1024;
 
     /// <summary>How much larger than its request an entry with one request is at most.</summary>
-    public const int OverheadBytes = Batch.HeaderBytes + MostLengthBytes;
+    public const int OverheadBytes = Batch.HeaderBytes + MaxLengthBytes;
 
-    private const int MostLengthBytes = 5;
+    private const int MaxLengthBytes = 5;
     private static readonly byte[] Header = new byte[Batch.HeaderBytes];
 
     private readonly PayloadWriter _writer = new();
@@ -38,7 +38,7 @@ public sealed class BatchWriter
     /// request.</returns>
     public bool TryAdd(ReadOnlySpan<byte> request)
     {
-        if (!HasSpaceFor(1, MostLengthBytes + request.Length))
+        if (!HasSpaceFor(1, MaxLengthBytes + request.Length))
         {
             return false;
         }

@@ -14,7 +14,7 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey) : IOperation
 {
     /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
-    public const int MostArgumentBytes = 16 * 1024;
+    public const int MaxArgumentBytes = 16 * 1024;
 
     /// <summary>Whether the target is an exchange.</summary>
     public bool ToExchange { get; init; }
@@ -69,7 +69,7 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
         new(reader.SmallNumber(), reader.Text(), reader.Text(), reader.Text())
         {
             ToExchange = reader.Flag(),
-            Arguments = new FieldTable(reader.Bytes((int)reader.Number(MostArgumentBytes))),
+            Arguments = new FieldTable(reader.Bytes((int)reader.Number(MaxArgumentBytes))),
             Removes = reader.Flag(),
             Session = reader.SmallNumber(),
         };

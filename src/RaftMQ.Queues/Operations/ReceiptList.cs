@@ -9,7 +9,7 @@ namespace RaftMQ.Queues.Operations;
 public readonly struct ReceiptList
 {
     /// <summary>The most receipts of one settle.</summary>
-    public const int MostReceipts = 10_000;
+    public const int MaxReceipts = 10_000;
 
     private ReceiptList(ReadOnlyMemory<byte> encoded, int count) => (Encoded, Count) = (encoded, count);
 
@@ -42,7 +42,7 @@ public readonly struct ReceiptList
 
     internal static ReceiptList Read(ref PayloadReader reader)
     {
-        int count = (int)reader.Number(MostReceipts);
+        int count = (int)reader.Number(MaxReceipts);
         reader.Require(count > 0);
         int start = reader.Offset;
         for (int i = 0; i < count && reader.IsValid; i++)

@@ -13,7 +13,7 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation
 {
     /// <summary>The most messages of one take.</summary>
-    public const int MostMessages = 1_000;
+    public const int HighestMaxMessages = 1_000;
 
     /// <summary>
     /// The most bytes of content; the first message may be larger. 0 for no limit.
@@ -54,7 +54,7 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
     internal static Take Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
-        var take = new Take(queue, (int)reader.Number(MostMessages), 0)
+        var take = new Take(queue, (int)reader.Number(HighestMaxMessages), 0)
         {
             MaxBytes = reader.Number(long.MaxValue),
             LeaseMs = reader.Number(EngineLimits.MaxDelayMs),

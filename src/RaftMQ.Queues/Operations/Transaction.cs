@@ -11,16 +11,16 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOnlyList<Publish> Publishes) : IOperation
 {
     /// <summary>The most settles, and the most publishes.</summary>
-    public const int MostOperations = 1_000;
+    public const int MaxOperations = 1_000;
 
     /// <summary>The most receipts of all settles together.</summary>
-    public const int MostReceipts = ReceiptList.MostReceipts;
+    public const int MaxReceipts = ReceiptList.MaxReceipts;
 
     /// <summary>
     /// The most messages that all publishes together route to queues. A message counts once for
     /// each of its queues.
     /// </summary>
-    public const int MostRoutedMessages = 100_000;
+    public const int MaxRoutedMessages = 100_000;
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Transaction;
@@ -45,13 +45,13 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
 
     internal static Transaction Read(ref PayloadReader reader)
     {
-        var settles = new Settle[reader.Number(MostOperations)];
+        var settles = new Settle[reader.Number(MaxOperations)];
         for (int i = 0; i < settles.Length && reader.IsValid; i++)
         {
             settles[i] = Settle.Read(ref reader);
         }
 
-        var publishes = new Publish[reader.Number(MostOperations)];
+        var publishes = new Publish[reader.Number(MaxOperations)];
         for (int i = 0; i < publishes.Length && reader.IsValid; i++)
         {
             publishes[i] = Publish.Read(ref reader);

@@ -11,13 +11,13 @@ namespace RaftMQ.Queues.Properties;
 public readonly record struct Field(ReadOnlyMemory<byte> Name, char Type, ReadOnlyMemory<byte> Value)
 {
     /// <summary>Deeper lists count as null, because they could overflow the stack.</summary>
-    private const int MostLevels = 32;
+    private const int MaxLevels = 32;
 
     /// <summary>
     /// The value as a bool, long, double, string, byte[], <see cref="FieldTable"/>, list of such
     /// objects, or null. Decimal numbers become a double, timestamps the seconds since 1970.
     /// </summary>
-    public object? ToObject() => Read(MostLevels);
+    public object? ToObject() => Read(MaxLevels);
 
     private object? Read(int levels)
     {

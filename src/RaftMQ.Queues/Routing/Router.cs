@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Routing;
 /// </summary>
 internal sealed class Router(EngineState state)
 {
-    private const int MostKept = 10_000;
+    private const int MaxKept = 10_000;
 
     private static readonly Comparison<Queue> ByNumber = (a, b) => a.Number.CompareTo(b.Number);
 
@@ -45,7 +45,7 @@ internal sealed class Router(EngineState state)
             return false;
         }
 
-        if (_version != state.Topology.Version || _kept.Count == MostKept)
+        if (_version != state.Topology.Version || _kept.Count == MaxKept)
         {
             _kept.Clear();
             _version = state.Topology.Version;

@@ -72,9 +72,9 @@ internal sealed class AccountChanges(EngineState state)
 
     private RequestResult Change(Accounts changed, bool isNew = false)
     {
-        if (Math.Max(changed.UserSet.Count, Math.Max(changed.PermissionSet.Count, changed.TokenSet.Count)) > Accounts.MostOfEach)
+        if (Math.Max(changed.UserSet.Count, Math.Max(changed.PermissionSet.Count, changed.TokenSet.Count)) > Accounts.MaxOfEach)
         {
-            return new RequestResult { Refusal = Refusal.TooManyAccounts, Limit = Accounts.MostOfEach };
+            return new RequestResult { Refusal = Refusal.TooManyAccounts, Limit = Accounts.MaxOfEach };
         }
 
         state.Accounts = changed with { Version = Accounts.Version + 1 };

@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Rules;
 internal sealed class DeadLetters(EngineState state, Router router, Space space, Arrivals arrivals)
 {
     /// <summary>The most queues that get one dead letter, so that each step is short.</summary>
-    private const int MostQueues = 16;
+    private const int MaxQueues = 16;
 
     private readonly List<Queue> _targets = [];
 
@@ -23,9 +23,9 @@ internal sealed class DeadLetters(EngineState state, Router router, Space space,
         DeadLetterTarget target = queue.Settings.DeadLetters!;
         Origin origin = OriginAfter(queue, queue.Messages.OriginOf(position, message), reason, target);
         _targets.Clear();
-        bool canGo = origin.Deaths.Count <= Origin.MostDeaths
+        bool canGo = origin.Deaths.Count <= Origin.MaxDeaths
             && router.TryFind(queue.Name.VirtualHost, target.Exchange, origin.RoutingKey, default, _targets)
-            && _targets.Count is > 0 and <= MostQueues
+            && _targets.Count is > 0 and <= MaxQueues
             && !HasCycle(origin)
             && space.Check(_targets, message.Length).Refusal == Refusal.None;
         if (canGo)

@@ -19,9 +19,9 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             return new RequestResult { Number = existing.Number };
         }
 
-        if (state.VirtualHosts.Others.Count >= VirtualHostTable.MostHosts)
+        if (state.VirtualHosts.Others.Count >= VirtualHostTable.MaxHosts)
         {
-            return new RequestResult { Refusal = Refusal.TooManyVirtualHosts, Limit = VirtualHostTable.MostHosts };
+            return new RequestResult { Refusal = Refusal.TooManyVirtualHosts, Limit = VirtualHostTable.MaxHosts };
         }
 
         var host = new VirtualHostInfo(state.VirtualHosts.NextNumber++, create.Name.Copy());
@@ -64,14 +64,14 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         Policy? former = state.Policies.Find(policy.VirtualHost, policy.Name);
         Refusal refusal = !new QueueName(policy.Name.Bytes).IsValid ? Refusal.InvalidName
             : !state.VirtualHosts.Exists(policy.VirtualHost) ? Refusal.NoSuchVirtualHost
-            : former is null && state.Policies.InOrder.Count >= PolicyTable.MostPolicies ? Refusal.TooManyPolicies
+            : former is null && state.Policies.InOrder.Count >= PolicyTable.MaxPolicies ? Refusal.TooManyPolicies
             : Refusal.None;
         if (refusal != Refusal.None)
         {
             return new RequestResult
             {
                 Refusal = refusal,
-                Limit = refusal == Refusal.TooManyPolicies ? PolicyTable.MostPolicies : 0,
+                Limit = refusal == Refusal.TooManyPolicies ? PolicyTable.MaxPolicies : 0,
             };
         }
 

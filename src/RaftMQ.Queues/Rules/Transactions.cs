@@ -37,9 +37,9 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
 
     private RequestResult Check(in Transaction transaction)
     {
-        if (transaction.Settles.Sum(each => each.Receipts.Count) > Transaction.MostReceipts)
+        if (transaction.Settles.Sum(each => each.Receipts.Count) > Transaction.MaxReceipts)
         {
-            return new RequestResult { Refusal = Refusal.TooManyReceipts, Limit = Transaction.MostReceipts };
+            return new RequestResult { Refusal = Refusal.TooManyReceipts, Limit = Transaction.MaxReceipts };
         }
 
         int place = 0;
@@ -62,12 +62,12 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             }
 
             routed += publishing.RoutedQueues;
-            if (routed > Transaction.MostRoutedMessages)
+            if (routed > Transaction.MaxRoutedMessages)
             {
                 return new RequestResult
                 {
                     Refusal = Refusal.TooManyRoutedMessages,
-                    Limit = Transaction.MostRoutedMessages,
+                    Limit = Transaction.MaxRoutedMessages,
                     First = place,
                 };
             }

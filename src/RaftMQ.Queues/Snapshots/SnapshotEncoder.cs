@@ -16,42 +16,42 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     public const byte Format = 1;
 
     // The longest records. A number takes a byte for 7 bits.
-    private const int MostHeadBytes = 256;
-    private const int MostAccountHeadBytes = 20;
-    private const int MostRunBytes = 27;
+    private const int MaxHeadBytes = 256;
+    private const int MaxAccountHeadBytes = 20;
+    private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 32;
-    private const int MostQueueBytes = 320;
+    private const int MaxQueueBytes = 320;
 
     /// <summary>Its names and its settings.</summary>
-    private const int MostPolicyBytes = (4 * 256) + 200;
-    private const int MostHostBytes = 5 + 256;
+    private const int MaxPolicyBytes = (4 * 256) + 200;
+    private const int MaxHostBytes = 5 + 256;
 
     /// <summary>The holder and the deadline of a held message.</summary>
-    private const int MostHoldBytes = 20;
+    private const int MaxHoldBytes = 20;
 
     /// <summary>A key, and the generation that may begin with it.</summary>
-    private const int MostKeyBytes = 32 + 16;
+    private const int MaxKeyBytes = 32 + 16;
 
     private readonly PayloadWriter _writer = new(chunkBytes);
 
     /// <summary>
     /// The bytes that <see cref="Encode"/> makes of a state if each record is as long as it can be.
     /// </summary>
-    public static long MostBytesOf(EngineState state)
+    public static long MaxBytesOf(EngineState state)
     {
         EngineMemory memory = state.Memory;
-        return MostHeadBytes
-            + (state.Runs.InOrder.Count * MostRunBytes)
+        return MaxHeadBytes
+            + (state.Runs.InOrder.Count * MaxRunBytes)
             + (state.Consumers.Count * ConsumerBytes)
-            + (state.VirtualHosts.Others.Count * MostHostBytes)
-            + (state.Policies.InOrder.Count * MostPolicyBytes)
+            + (state.VirtualHosts.Others.Count * MaxHostBytes)
+            + (state.Policies.InOrder.Count * MaxPolicyBytes)
             + state.Topology.EncodedBytes
-            + (state.Accounts.Version == 0 ? 0 : MostAccountHeadBytes + state.Accounts.EncodedBytes)
+            + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
             + memory.EncodedOriginBytes
-            + (state.Queues.Count * MostQueueBytes) + state.Queues.NameBytes
-            + (memory.Ready.Items * MessageDifference.MostBytes)
-            + (memory.Held.Items * (MessageDifference.MostBytes + MostHoldBytes))
-            + ((memory.RequestKeys.Items + memory.MessageIds.Items) * MostKeyBytes);
+            + (state.Queues.Count * MaxQueueBytes) + state.Queues.NameBytes
+            + (memory.Ready.Items * MessageDifference.MaxBytes)
+            + (memory.Held.Items * (MessageDifference.MaxBytes + MaxHoldBytes))
+            + ((memory.RequestKeys.Items + memory.MessageIds.Items) * MaxKeyBytes);
     }
 
     public IEnumerable<ReadOnlyMemory<byte>> Encode()

@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.State;
 internal sealed class PolicyTable
 {
     /// <summary>The most policies.</summary>
-    public const int MostPolicies = 1_000;
+    public const int MaxPolicies = 1_000;
 
     private readonly List<Policy> _policies = [];
 

@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.State;
 internal sealed class VirtualHostTable
 {
     /// <summary>The most beside the default one.</summary>
-    public const int MostHosts = 1_000;
+    public const int MaxHosts = 1_000;
 
     private static readonly VirtualHostInfo Default = new(0, Utf8Text.Of("/"));
 

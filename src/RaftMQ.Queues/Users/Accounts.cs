@@ -9,7 +9,7 @@ namespace RaftMQ.Queues.Users;
 public sealed record Accounts
 {
     /// <summary>The most users, the most permissions, and the most tokens.</summary>
-    public const int MostOfEach = 10_000;
+    public const int MaxOfEach = 10_000;
 
     /// <summary>The objects of a record, and its place in a set.</summary>
     private const int RecordMemoryBytes = 400;

@@ -30,7 +30,7 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     public const int MaxBatchMessages = 16_384;
 
     /// <summary>The longest time between two attempts, as a multiple of the first one.</summary>
-    private const int MostRetryFactor = 16;
+    private const int MaxRetryFactor = 16;
 
     private readonly Queue<SentBatch<TRequest>> _sent = new();
     private readonly BatchWriter _writer = new() { MaxBytes = maxBatchBytes };
@@ -138,7 +138,7 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     {
         if (_sent.Count > 0 && nowMs - _progressMs >= (long)_retryFactor * retryMs)
         {
-            _retryFactor = Math.Min(2 * _retryFactor, MostRetryFactor);
+            _retryFactor = Math.Min(2 * _retryFactor, MaxRetryFactor);
             _progressMs = nowMs;
             SendAgain();
         }

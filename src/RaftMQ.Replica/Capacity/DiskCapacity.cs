@@ -111,7 +111,7 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
     /// </summary>
     private void ReportSnapshotSize()
     {
-        long bytes = SnapshotStore.FileBytesOf(context.Machine.MostSnapshotBytes);
+        long bytes = SnapshotStore.FileBytesOf(context.Machine.MaxSnapshotBytes);
         if (bytes > _snapshotBytes || bytes < _snapshotBytes / 2)
         {
             _snapshotBytes = bytes + (bytes / 8);

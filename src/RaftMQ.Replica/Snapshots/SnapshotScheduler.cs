@@ -36,7 +36,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// The most log between two snapshots of a large backlog, as a multiple of
     /// <see cref="ReplicaOptions.SnapshotLogBytes"/>. It limits the time of a start.
     /// </summary>
-    private const int MostBacklogFactor = 4;
+    private const int MaxBacklogFactor = 4;
 
     /// <summary>
     /// Each batch begins on a new page of the log, so small batches leave most of the log empty.
@@ -108,7 +108,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// Roughly the size of the state without the bodies. Request keys can make it large while the
     /// queues are empty.
     /// </summary>
-    private long StateBytes => Math.Min(_lastSnapshotBytes, context.Machine.MostSnapshotBytes);
+    private long StateBytes => Math.Min(_lastSnapshotBytes, context.Machine.MaxSnapshotBytes);
 
     private SnapshotMark Now => new(context.Applied, LiveBytes, _loggedBytes, PaddingBytes);
 
@@ -130,10 +130,10 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         get
         {
             // The last snapshot may contain many messages that are consumed by now.
-            long bytes = Math.Min(_lastSnapshotBytes, SnapshotStore.FileBytesOf(context.Machine.MostSnapshotBytes));
+            long bytes = Math.Min(_lastSnapshotBytes, SnapshotStore.FileBytesOf(context.Machine.MaxSnapshotBytes));
             long usual = context.Options.SnapshotLogBytes;
             long soonest = usual / SmallStateShare;
-            long ofBacklog = Math.Min(Math.Min(LiveBytes / 2, BacklogShare * bytes), MostBacklogFactor * usual);
+            long ofBacklog = Math.Min(Math.Min(LiveBytes / 2, BacklogShare * bytes), MaxBacklogFactor * usual);
             return Math.Max(Math.Max(bytes, ofBacklog), Math.Clamp(SmallStateShare * bytes, soonest, Math.Max(soonest, usual)));
         }
     }
@@ -143,7 +143,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// waiting messages. So disk usage follows the backlog, and a returning follower is sent few
     /// consumed messages.
     /// </summary>
-    private long MostHeldBackBytes => Math.Max(DueBytes, LiveBytes);
+    private long MaxHeldBackBytes => Math.Max(DueBytes, LiveBytes);
 
     /// <summary>
     /// Continues from a snapshot, at a start or after one from the leader was installed.
@@ -182,7 +182,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         }
 
         bool isDue = isWanted || MustFreeSpace || _loggedBytes - _newest.LoggedBytes >= DueBytes
-            || _newest.HoldsBack(Now, PaddingShare) >= MostHeldBackBytes;
+            || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes;
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
         // Once it is saved, the disk deletes what only the snapshot before the newest refers to.
@@ -190,7 +190,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         {
             TakeSnapshot();
         }
-        else if (_older.HoldsBack(_newest, PaddingShare) >= 2 * MostHeldBackBytes)
+        else if (_older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
         {
             // After many messages were consumed at once, perhaps nothing follows that would bring
             // the next snapshot. Half of this lies between two snapshots in any case.

@@ -43,6 +43,13 @@ internal static class InspectCommand
 
     private static int Run(string path, bool json, IndexRange? range)
     {
+        if (File.Exists(path))
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"{path} is a file, not a data folder; to check a backup, restore it into a temporary folder");
+        }
+
         try
         {
             FolderInspection folder = Inspect(path, json, range, out string fullPath);

@@ -5,7 +5,7 @@ namespace RaftMQ.Server.Commands;
 /// <summary>Asks for a password on the terminal, and does not show it.</summary>
 internal static class PasswordPrompt
 {
-    private const int MostCharacters = 1_024;
+    private const int MaxCharacters = 1_024;
     private const char EndOfInput = '\u0004';
     private const char EraseLine = '\u0015';
 
@@ -27,7 +27,7 @@ internal static class PasswordPrompt
             {
                 typed.Length = key.KeyChar == EraseLine ? 0 : Math.Max(0, typed.Length - 1);
             }
-            else if (!char.IsControl(key.KeyChar) && typed.Length < MostCharacters)
+            else if (!char.IsControl(key.KeyChar) && typed.Length < MaxCharacters)
             {
                 typed.Append(key.KeyChar);
             }

@@ -6,14 +6,14 @@ namespace RaftMQ.Server.Commands;
 internal static class SecretFile
 {
     /// <summary>More than any valid secret has.</summary>
-    private const int MostCharacters = 1_024;
+    private const int MaxCharacters = 1_024;
 
     /// <exception cref="CommandFailedException">The file cannot be read, or its first line is
     /// empty or too long.</exception>
     public static string FirstLineOf(string path, string option)
     {
         string line = Read(path, option).Split('\n')[0].TrimEnd('\r');
-        return line.Length is > 0 and < MostCharacters ? line : throw new CommandFailedException(
+        return line.Length is > 0 and < MaxCharacters ? line : throw new CommandFailedException(
             ExitCode.Configuration,
             $"{option}: the first line of {path} is {(line.Length == 0 ? "empty" : "too long")}; "
             + "write the password or passphrase there");
@@ -24,7 +24,7 @@ internal static class SecretFile
         try
         {
             using var reader = new StreamReader(path);
-            char[] text = new char[MostCharacters];
+            char[] text = new char[MaxCharacters];
             return new string(text, 0, reader.ReadBlock(text));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)

@@ -72,8 +72,8 @@ internal static class SharedOptions
     /// <param name="name">The name of the option.</param>
     /// <param name="description">What it counts.</param>
     /// <param name="help">The name of its value.</param>
-    /// <param name="most">The maximum; the minimum is 1.</param>
-    public static Option<int?> Number(string name, string description, string help, int most) => new(name)
+    /// <param name="max">The maximum; the minimum is 1.</param>
+    public static Option<int?> Number(string name, string description, string help, int max) => new(name)
     {
         Description = description,
         HelpName = help,
@@ -81,10 +81,10 @@ internal static class SharedOptions
         {
             string text = result.Tokens[0].Value;
             bool isAllowed = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= 1
-                && number <= most;
+                && number <= max;
             if (!isAllowed)
             {
-                result.AddError($"{name} is a number from 1 to {most}, not \"{text}\"");
+                result.AddError($"{name} is a number from 1 to {max}, not \"{text}\"");
             }
 
             return number;

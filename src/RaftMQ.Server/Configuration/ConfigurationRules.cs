@@ -96,17 +96,17 @@ internal static class ConfigurationRules
     private static void CheckBudgets(Budgets budgets, WalOptions wal)
     {
         Require(
-            budgets.MemoryBytes == 0 || budgets.MemoryBytes >= budgets.LeastMemoryBytes,
+            budgets.MemoryBytes == 0 || budgets.MemoryBytes >= budgets.MinMemoryBytes,
             "budgets.memoryBytes",
-            $"{budgets.MemoryBytes} is less than what requests under way may take by themselves, {budgets.LeastMemoryBytes}: "
+            $"{budgets.MemoryBytes} is less than what requests under way may take by themselves, {budgets.MinMemoryBytes}: "
             + $"budgets.maxRequestBytes ({budgets.MaxRequestBytes}), " +
             $"budgets.maxUncommittedBytes ({budgets.MaxUncommittedBytes}) and the end of the log; lower those, or leave this "
             + "one out");
-        long leastDisk = (wal.SpareSegments + SegmentsBesideTheSpares) * (long)wal.SegmentBytes;
+        long minDiskBytes = (wal.SpareSegments + SegmentsBesideTheSpares) * (long)wal.SegmentBytes;
         Require(
-            budgets.DiskBytes == 0 || budgets.DiskBytes >= leastDisk,
+            budgets.DiskBytes == 0 || budgets.DiskBytes >= minDiskBytes,
             "budgets.diskBytes",
-            $"{budgets.DiskBytes} is less than {leastDisk}: the log needs {wal.SpareSegments} spare segments "
+            $"{budgets.DiskBytes} is less than {minDiskBytes}: the log needs {wal.SpareSegments} spare segments "
             + $"(wal.spareSegments) and {SegmentsBesideTheSpares} more " +
             $"of {wal.SegmentBytes} bytes (wal.segmentBytes)");
     }

@@ -5,7 +5,7 @@ namespace RaftMQ.Server.Configuration;
 /// <summary>The keys of the configuration that concern logins.</summary>
 internal static class LoginSettings
 {
-    private const int Most = 1_000_000;
+    private const int MaxValue = 1_000_000;
 
     public static IEnumerable<Setting> All { get; } =
     [
@@ -21,7 +21,7 @@ internal static class LoginSettings
     ];
 
     private static NumberSetting Limit(string name, Func<AccessOptions, long> get, Func<AccessOptions, int, AccessOptions> put) =>
-        new("security." + name, 1, Most, c => get(c.Access), (c, v) => c with { Access = put(c.Access, (int)v) });
+        new("security." + name, 1, MaxValue, c => get(c.Access), (c, v) => c with { Access = put(c.Access, (int)v) });
 
     private static GuestAccess GuestOf(string text) => text switch
     {

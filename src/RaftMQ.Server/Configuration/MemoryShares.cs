@@ -11,19 +11,19 @@ namespace RaftMQ.Server.Configuration;
 internal static class MemoryShares
 {
     /// <summary>The smallest share. A single larger message always fits.</summary>
-    public const long LeastShareBytes = 8 * Megabyte;
+    public const long MinShareBytes = 8 * Megabyte;
 
     private const long Megabyte = 1024 * 1024;
 
     /// <summary>The memory of the idle program.</summary>
     private const long ProgramBytes = 32 * Megabyte;
 
-    private const int MostConnections = 4_096;
+    private const int HighestMaxConnections = 4_096;
 
     /// <summary>
     /// The memory of a connection: the header of a request, or waiting data in both directions.
     /// </summary>
-    private const int LeastConnectionBytes = 20 * 1024;
+    private const int MinConnectionBytes = 20 * 1024;
 
     /// <summary>
     /// The memory that the process may use. In a container this is the limit of the .NET heap,
@@ -66,24 +66,24 @@ internal static class MemoryShares
     public static long StateBytesOf(long available) => Math.Max(0, (available / 2) - ProgramBytes);
 
     /// <summary>
-    /// As many as fill an eighth of the memory with <see cref="LeastConnectionBytes"/> each, but at
+    /// As many as fill an eighth of the memory with <see cref="MinConnectionBytes"/> each, but at
     /// most 4,096.
     /// </summary>
     public static int ConnectionsOf(long available) =>
-        (int)Math.Clamp(available / 8 / LeastConnectionBytes, 64, MostConnections);
+        (int)Math.Clamp(available / 8 / MinConnectionBytes, 64, HighestMaxConnections);
 
     /// <summary>
     /// The buffers of 4,096 connections, in both directions, fill an eighth of the memory.
     /// </summary>
     public static int BufferBytesOf(long available) =>
-        (int)Math.Clamp(available / 8 / MostConnections / 2, LeastConnectionBytes / 2, HttpLimits.MaxBufferBytes);
+        (int)Math.Clamp(available / 8 / HighestMaxConnections / 2, MinConnectionBytes / 2, HttpLimits.MaxBufferBytes);
 
     /// <summary>
     /// A sixteenth, but at most a useful amount. Requests and uncommitted entries are part of
     /// <see cref="StateBytes"/>. They must not fill it alone, because the queue would then count as
     /// full.
     /// </summary>
-    public static long RequestBytesOf(long available) => Math.Clamp(available / 16, LeastShareBytes, 64 * Megabyte);
+    public static long RequestBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 64 * Megabyte);
 
     /// <summary>
     /// A leader may need ten times the memory of a message, for its client, the log and the other
@@ -93,17 +93,17 @@ internal static class MemoryShares
         (int)Math.Clamp(available / 32, Megabyte, MessageContent.MaxBodyBytes);
 
     /// <summary>A sixteenth, but at most a useful amount.</summary>
-    public static long BodyBytesOf(long available) => Math.Clamp(available / 16, LeastShareBytes, 128 * Megabyte);
+    public static long BodyBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 128 * Megabyte);
 
     /// <summary>
     /// A quarter, so that eight of the largest messages fit. AMQP cannot refuse a single message
     /// that does not fit: its connection is closed.
     /// </summary>
-    public static long UnfinishedBytesOf(long available) => Math.Clamp(available / 4, LeastShareBytes, 512 * Megabyte);
+    public static long UnfinishedBytesOf(long available) => Math.Clamp(available / 4, MinShareBytes, 512 * Megabyte);
 
     /// <summary>
     /// A sixteenth. If it is used up, requests to receive messages are refused. So there is no
     /// upper limit.
     /// </summary>
-    public static long PoppedBytesOf(long available) => Math.Max(available / 16, LeastShareBytes);
+    public static long PoppedBytesOf(long available) => Math.Max(available / 16, MinShareBytes);
 }

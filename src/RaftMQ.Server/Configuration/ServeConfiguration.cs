@@ -152,13 +152,13 @@ internal sealed record Budgets
     /// <summary>
     /// The smallest memory budget that leaves space for messages beside the requests.
     /// </summary>
-    public long LeastMemoryBytes => MaxRequestBytes + MaxUncommittedBytes + LogTailBytes;
+    public long MinMemoryBytes => MaxRequestBytes + MaxUncommittedBytes + LogTailBytes;
 
     /// <summary>
     /// The memory budget in force: the configured one, or a share of the memory of the machine or
     /// the container.
     /// </summary>
-    public long MemoryBytesHere => MemoryBytes > 0 ? MemoryBytes : Math.Max(MemoryShares.StateBytes, LeastMemoryBytes);
+    public long MemoryBytesHere => MemoryBytes > 0 ? MemoryBytes : Math.Max(MemoryShares.StateBytes, MinMemoryBytes);
 }
 
 /// <summary>

@@ -92,11 +92,11 @@ internal static class Settings
     private static IEnumerable<Setting> BudgetSettings() =>
     [
         Budget("maxRequests", 1, 1_000_000, b => b.MaxRequests, (b, v) => b with { MaxRequests = (int)v }),
-        Budget("maxRequestBytes", MemoryShares.LeastShareBytes, Terabyte, b => b.MaxRequestBytes,
+        Budget("maxRequestBytes", MemoryShares.MinShareBytes, Terabyte, b => b.MaxRequestBytes,
         (b, v) => b with { MaxRequestBytes = v }),
         Budget("maxUncommittedEntries", 1, 1_000_000, b => b.MaxUncommittedEntries,
         (b, v) => b with { MaxUncommittedEntries = (int)v }),
-        Budget("maxUncommittedBytes", MemoryShares.LeastShareBytes, Terabyte, b => b.MaxUncommittedBytes,
+        Budget("maxUncommittedBytes", MemoryShares.MinShareBytes, Terabyte, b => b.MaxUncommittedBytes,
         (b, v) => b with { MaxUncommittedBytes = v }),
         Budget("memoryBytes", 0, 1024 * Terabyte, b => b.MemoryBytes, (b, v) => b with { MemoryBytes = v }),
         Budget("diskBytes", 0, 1024 * Terabyte, b => b.DiskBytes, (b, v) => b with { DiskBytes = v }),

@@ -19,7 +19,7 @@ internal static partial class OpenFileLimit
     public const int ReservedForNode = 352;
 
     /// <summary>The lowest limit with which a node starts.</summary>
-    public const int Least = 512;
+    public const int MinFiles = 512;
 
     private const string Advice = "LimitNOFILE= in the systemd unit, or ulimit -n";
 
@@ -53,11 +53,11 @@ internal static partial class OpenFileLimit
     /// <exception cref="CommandFailedException">The limit is too low for a node.</exception>
     public static HttpOptions LimitConnections(HttpOptions options, int? limit, ILogger logger, int ports = 1)
     {
-        if (limit < Least)
+        if (limit < MinFiles)
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"this process may open {limit} files, but a node needs {Least}; raise the limit ({Advice})");
+                $"this process may open {limit} files, but a node needs {MinFiles}; raise the limit ({Advice})");
         }
 
         int room = ((limit ?? int.MaxValue) - ReservedForNode - HttpLimits.ConnectionsAboveMax) / ports;

@@ -15,7 +15,7 @@ namespace RaftMQ.Server.Inspection;
 internal static class EntryText
 {
     private const int LongestText = 80;
-    private const int MostRequests = 3;
+    private const int MaxRequests = 3;
 
     public static string KindOf(EntryKind kind) => kind switch
     {
@@ -105,7 +105,7 @@ internal static class EntryText
         int count = 0;
         foreach (Request request in batch)
         {
-            if (count++ < MostRequests)
+            if (count++ < MaxRequests)
             {
                 string queue = QueueOf(request) is { } name ? $" \"{Printable(name)}\"" : "";
                 texts.Add($"{NameOf(request.Kind)}{queue}{(request.Key.IsEmpty ? "" : " with an idempotency key")}");
@@ -113,7 +113,7 @@ internal static class EntryText
         }
 
         string run = batch.Run == 0 ? "" : $"batch {batch.Number} of run {batch.Run}: ";
-        string more = count > MostRequests ? $" and {count - MostRequests} more" : "";
+        string more = count > MaxRequests ? $" and {count - MaxRequests} more" : "";
         return $"{run}{string.Join(", ", texts)}{more}";
     }
 }

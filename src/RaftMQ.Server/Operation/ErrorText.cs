@@ -6,7 +6,7 @@ namespace RaftMQ.Server.Operation;
 /// <summary>The errors of a node (RFC 9457) as one line for the terminal.</summary>
 internal static partial class ErrorText
 {
-    private const int MostOfAnAnswer = 1_000;
+    private const int MaxOfAnAnswer = 1_000;
 
     /// <summary>
     /// The advice in an error names HTTP requests. A terminal shows the matching commands instead.
@@ -44,7 +44,7 @@ internal static partial class ErrorText
 
         text = VirtualHost().Replace(text, match => $" --vhost {Uri.UnescapeDataString(match.Groups[1].Value)}");
         return text.Length == 0 ? null
-            : new string([.. text.Take(MostOfAnAnswer).Where(character => !char.IsControl(character))]);
+            : new string([.. text.Take(MaxOfAnAnswer).Where(character => !char.IsControl(character))]);
     }
 
     private static string PartOf(string text)

@@ -13,7 +13,7 @@ internal sealed partial class TlsFolder
     public const int WarningDays = 30;
 
     /// <summary>A file that is locked for more polls in a row is reported.</summary>
-    public const int MostLockedPolls = 20;
+    public const int MaxLockedPolls = 20;
 
     private readonly string _path;
     private readonly bool _isNode;
@@ -67,7 +67,7 @@ internal sealed partial class TlsFolder
                 LogRenewed(_logger, _path, _current.ExpiresAt.UtcDateTime, _current.Authorities.Certificates.Count);
             }
         }
-        catch (TlsFolderException copying) when (copying.IsLocked && _lockedPolls < MostLockedPolls)
+        catch (TlsFolderException copying) when (copying.IsLocked && _lockedPolls < MaxLockedPolls)
         {
             // The copy is still in progress.
             _lockedPolls++;

@@ -29,7 +29,7 @@ internal sealed class DevScreen
     {
         string url = $"http://{plan.ClientAddress(plan.Nodes[0].Number)}";
         var text = new StringBuilder().AppendLine();
-        text.AppendLine($"  {Bold("node  role       HTTP                   AMQP")}");
+        text.AppendLine($"  {Bold("node  role       HTTP                    AMQP")}");
         foreach (NodeView node in nodes)
         {
             string role = node.Role.PadRight(9);

@@ -54,7 +54,7 @@ internal static class WglCheck
         TopicOperation[] operations =
             [.. topic.Operations, .. reads.Select(read => Sight(topic.Name, read)),
             .. topic.Gone.Select(publish => UnseenPop(topic, publish))];
-        int concurrent = MostConcurrent(operations);
+        int concurrent = PeakConcurrency(operations);
         if (concurrent > MaxConcurrent)
         {
             return Say(WglOutcome.TooLarge, $"{concurrent} operations at the same time, more than {MaxConcurrent}");
@@ -92,13 +92,13 @@ internal static class WglCheck
     /// Unseen pops do not count. Such a pop is possible only when its message is the oldest, and
     /// then no other operation can take it.
     /// </summary>
-    private static int MostConcurrent(TopicOperation[] operations)
+    private static int PeakConcurrency(TopicOperation[] operations)
     {
         TopicOperation[] counted = [.. operations.Where(operation => !operation.IsUnseen && !operation.IsOptional)];
         long[] begins = [.. counted.Select(operation => operation.BeginsAt).Order()];
         long[] ends = [.. counted.Select(operation => operation.EndsAt).Order()];
         int ended = 0;
-        int most = 0;
+        int max = 0;
         for (int begun = 0; begun < begins.Length; begun++)
         {
             while (ends[ended] < begins[begun])
@@ -106,9 +106,9 @@ internal static class WglCheck
                 ended++;
             }
 
-            most = Math.Max(most, begun + 1 - ended);
+            max = Math.Max(max, begun + 1 - ended);
         }
 
-        return most;
+        return max;
     }
 }

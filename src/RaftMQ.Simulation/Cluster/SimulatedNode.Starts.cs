@@ -14,7 +14,7 @@ internal sealed partial class SimulatedNode
     /// <summary>
     /// After so many failed starts, an operator replaces a disk that cannot be read.
     /// </summary>
-    private const int MostFailedStarts = 3;
+    private const int MaxFailedStarts = 3;
 
     private int _failedStarts;
 
@@ -130,7 +130,7 @@ internal sealed partial class SimulatedNode
     {
         _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Refused, text: failure.Message);
         Causes.Require(failure);
-        if (failure is StorageFailedException && Disk.IsDamaged && ++_failedStarts >= MostFailedStarts)
+        if (failure is StorageFailedException && Disk.IsDamaged && ++_failedStarts >= MaxFailedStarts)
         {
             WaitForNewDisk();
         }

@@ -21,17 +21,17 @@ internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess
         _waiting.Add((delivery, content.IsEmpty ? null : MessageContent.Of(content)));
 
     /// <summary>Returns the next deliveries, up to the first one without its body.</summary>
-    public List<Delivery> Send(int most)
+    public List<Delivery> Send(int max)
     {
         var sent = new List<Delivery>();
-        while (sent.Count < most && _waiting is [(var delivery, { } content), ..])
+        while (sent.Count < max && _waiting is [(var delivery, { } content), ..])
         {
             RequirePublishedBody(delivery, content);
             sent.Add(delivery);
             _waiting.RemoveAt(0);
         }
 
-        if (sent.Count < most && _waiting.Count > 0 && _loading.Length == 0)
+        if (sent.Count < max && _waiting.Count > 0 && _loading.Length == 0)
         {
             _loading = [.. _waiting.Where(waiting => waiting.Content is null).Select(waiting => waiting.Delivery)];
             var load = new PendingMessages(queues => [.. _loading.Where(delivery => queues.IsHeldBy(delivery))], isLocal: true);

@@ -12,8 +12,8 @@ namespace RaftMQ.Simulation.Cluster;
 /// </summary>
 internal sealed class SimulatedSession
 {
-    private const int MostCredit = 5;
-    private const int MostAttempts = 5;
+    private const int MaxCredit = 5;
+    private const int MaxAttempts = 5;
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
@@ -57,7 +57,7 @@ internal sealed class SimulatedSession
         if (_planned.Count == 0)
         {
             _consumers.ForEach(consumer => consumer.RequireDeliveries(_cluster, _process.Replica.AppliedIndex.Value));
-            _unsettled.AddRange(_outbox.Send(_random.Below(MostCredit)));
+            _unsettled.AddRange(_outbox.Send(_random.Below(MaxCredit)));
             Plan();
         }
 
@@ -72,7 +72,7 @@ internal sealed class SimulatedSession
     {
         bool mustRepeat = ending != Ending.Replied && request.Request?.Kind is OperationKind.Settle or OperationKind.EndSession;
         bool isOwn = _planned.TryPeek(out ClientRequest? first) && ReferenceEquals(first, request);
-        if (isOwn && (!mustRepeat || ++_attempts == MostAttempts))
+        if (isOwn && (!mustRepeat || ++_attempts == MaxAttempts))
         {
             _planned.Dequeue();
             _attempts = 0;
@@ -96,7 +96,7 @@ internal sealed class SimulatedSession
         }
         else if (kind < 78 && Newest.End is null)
         {
-            _planned.Enqueue(ClientRequest.Of(new Credit(Newest.Number, _random.Below(MostCredit))));
+            _planned.Enqueue(ClientRequest.Of(new Credit(Newest.Number, _random.Below(MaxCredit))));
         }
         else if (kind is >= 78 and < 82)
         {
@@ -116,7 +116,7 @@ internal sealed class SimulatedSession
     private void PlanSubscribe()
     {
         _consumers.Add(new SimulatedConsumer(NextNumber(), _number, _outbox));
-        var subscribe = new Subscribe(_queue, Newest.Number, _number, _random.Below(MostCredit))
+        var subscribe = new Subscribe(_queue, Newest.Number, _number, _random.Below(MaxCredit))
         {
             Priority = (byte)_random.Below(2),
             Exclusive = _random.Percent(10),

@@ -10,7 +10,7 @@ namespace RaftMQ.Simulation.Faults;
 /// </summary>
 internal sealed class ConcurrentAdditions(SimulatedCluster cluster, RandomSource random)
 {
-    private const int Most = 3;
+    private const int MaxCount = 3;
 
     private readonly HashSet<int> _held = [];
 
@@ -32,7 +32,7 @@ internal sealed class ConcurrentAdditions(SimulatedCluster cluster, RandomSource
     public void StartWhenAdded(Membership membership)
     {
         int named = _held.Count(node => membership.Find(new NodeId((uint)node)) is not null);
-        if (_held.Count > 0 && (named >= Most || random.Percent(named > 1 ? 70 : 10)))
+        if (_held.Count > 0 && (named >= MaxCount || random.Percent(named > 1 ? 70 : 10)))
         {
             cluster.Faults.Record("new nodes started together", named);
             foreach (int node in _held.Order())

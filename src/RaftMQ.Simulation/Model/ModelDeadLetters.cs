@@ -6,8 +6,8 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>What becomes of messages that their queue gives up.</summary>
 internal sealed class ModelDeadLetters(ModelEngine engine)
 {
-    private const int MostQueues = 16;
-    private const int MostDeaths = 32;
+    private const int MaxQueues = 16;
+    private const int MaxDeaths = 32;
 
     /// <param name="queue">The queue that gives the message up.</param>
     /// <param name="message">The message.</param>
@@ -63,8 +63,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelQueue[] queues = engine.Exchanges.Route(queue.Name.VirtualHost, target.Exchange, routingKey, default);
         Death[] sinceRejected = [.. deaths.TakeWhile(death => death.Reason != DeathReason.Rejected)];
         return queues.Length == 0 ? "no queue"
-            : queues.Length > MostQueues ? "too many queues"
-            : deaths.Length > MostDeaths ? "too many deaths"
+            : queues.Length > MaxQueues ? "too many queues"
+            : deaths.Length > MaxDeaths ? "too many deaths"
             : queues.Any(to => sinceRejected.Any(death => death.Queue == new Utf8Text(to.Name.Utf8))) ? "a cycle"
             : !TryMove(queue, message, queues, new ModelOrigin(target.Exchange, routingKey, deaths)) ? "no space"
             : null;

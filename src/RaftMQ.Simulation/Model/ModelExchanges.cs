@@ -10,7 +10,7 @@ namespace RaftMQ.Simulation.Model;
 /// </summary>
 internal sealed class ModelExchanges(ModelEngine engine)
 {
-    public const int MostVirtualHosts = 1_000;
+    public const int MaxVirtualHosts = 1_000;
 
     private static readonly (string Name, ExchangeType Type)[] Predefined =
     [
@@ -94,9 +94,9 @@ internal sealed class ModelExchanges(ModelEngine engine)
             return new RequestResult { Refusal = Refusal.InvalidName };
         }
 
-        if (isNew && VirtualHosts.Count > MostVirtualHosts)
+        if (isNew && VirtualHosts.Count > MaxVirtualHosts)
         {
-            return new RequestResult { Refusal = Refusal.TooManyVirtualHosts, Limit = MostVirtualHosts };
+            return new RequestResult { Refusal = Refusal.TooManyVirtualHosts, Limit = MaxVirtualHosts };
         }
 
         if (isNew)

@@ -8,7 +8,7 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>Policies, and the settings that they give to queues.</summary>
 internal sealed class ModelPolicies(ModelEngine engine)
 {
-    public const int Most = 1_000;
+    public const int MaxCount = 1_000;
 
     public List<Policy> All { get; } = [];
 
@@ -38,7 +38,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
         (Refusal refusal, long limit) =
             !new QueueName(policy.Name.Bytes).IsValid ? (Refusal.InvalidName, 0)
             : !engine.Exchanges.HasVirtualHost(policy.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
-            : existing is null && All.Count >= Most ? (Refusal.TooManyPolicies, Most)
+            : existing is null && All.Count >= MaxCount ? (Refusal.TooManyPolicies, MaxCount)
             : (Refusal.None, 0);
         if (refusal == Refusal.None)
         {

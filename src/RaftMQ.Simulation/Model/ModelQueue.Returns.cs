@@ -195,9 +195,9 @@ internal sealed partial class ModelQueue
         [
             .. HeldBy(Holder.Parked).Where(each => each.Position >= from && Position.SequenceOf(each.Position) < below),
         ];
-        int most = engine.Limits.MaxMessagesPerPurge;
+        int max = engine.Limits.MaxMessagesPerPurge;
         int count = 0;
-        foreach (ModelMessage message in parked.Take(most))
+        foreach (ModelMessage message in parked.Take(max))
         {
             if (Settings.Overflow != QueueOverflow.Reject && !HasSpaceFor(message))
             {
@@ -214,7 +214,7 @@ internal sealed partial class ModelQueue
             count++;
         }
 
-        return (count, parked.Length > most ? parked[most].Position : 0);
+        return (count, parked.Length > max ? parked[max].Position : 0);
     }
 
     /// <summary>
@@ -239,7 +239,7 @@ internal sealed partial class ModelQueue
     private (ModelMessage[] First, bool IsMoreLeft) FirstOf(IEnumerable<ModelMessage> messages, ulong below)
     {
         ModelMessage[] all = [.. messages.Where(message => Position.SequenceOf(message.Position) < below)];
-        int most = engine.Limits.MaxMessagesPerPurge;
-        return ([.. all.Take(most)], all.Length > most);
+        int max = engine.Limits.MaxMessagesPerPurge;
+        return ([.. all.Take(max)], all.Length > max);
     }
 }

@@ -6,8 +6,8 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>Transactions: all operations are checked first, and then carried out.</summary>
 internal sealed class ModelTransactions(ModelEngine engine)
 {
-    private const int MostReceipts = 10_000;
-    private const int MostRouted = 100_000;
+    private const int MaxReceipts = 10_000;
+    private const int MaxRouted = 100_000;
 
     public RequestResult Do(Transaction transaction)
     {
@@ -33,9 +33,9 @@ internal sealed class ModelTransactions(ModelEngine engine)
 
     private RequestResult Check(Transaction transaction)
     {
-        if (transaction.Settles.Sum(each => each.Receipts.Count) > MostReceipts)
+        if (transaction.Settles.Sum(each => each.Receipts.Count) > MaxReceipts)
         {
-            return new RequestResult { Refusal = Refusal.TooManyReceipts, Limit = MostReceipts };
+            return new RequestResult { Refusal = Refusal.TooManyReceipts, Limit = MaxReceipts };
         }
 
         var settled = new HashSet<(uint Queue, ulong Position)>();
@@ -70,9 +70,9 @@ internal sealed class ModelTransactions(ModelEngine engine)
             }
 
             routed += engine.Publishing.Route(transaction.Publishes[i]).Length;
-            if (routed > MostRouted)
+            if (routed > MaxRouted)
             {
-                return new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = MostRouted, First = place };
+                return new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = MaxRouted, First = place };
             }
         }
 

@@ -96,14 +96,14 @@ internal sealed class SimulationOptions
     private static Option<T> Parsed<T>(string name, string helpName, string description, Func<ArgumentResult, T> parse) =>
         new(name) { HelpName = helpName, Description = description, CustomParser = result => parse(result)! };
 
-    private static Option<int?> Bounded(string name, string helpName, string description, int least, int most) =>
+    private static Option<int?> Bounded(string name, string helpName, string description, int min, int max) =>
         Parsed<int?>(name, helpName, description, result =>
         {
             string text = result.Tokens[0].Value;
             bool isWithin = int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int value)
-                && value >= least && value <= most;
+                && value >= min && value <= max;
             return isWithin ? value
-                : Wrong<int?>(result, $"{name} must be a number from {least:N0} to {most:N0}, not \"{text}\"");
+                : Wrong<int?>(result, $"{name} must be a number from {min:N0} to {max:N0}, not \"{text}\"");
         });
 
     private static SeedRange? ParseSeeds(ArgumentResult result) =>

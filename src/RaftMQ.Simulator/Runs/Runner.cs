@@ -19,7 +19,7 @@ internal sealed class Runner(Func<RunOptions, RunResult> make, IReadOnlyList<Run
     /// The memory is measured after a tenth of the runs, but at most after this number, so that it
     /// is also measured if a long plan is stopped early.
     /// </summary>
-    private const int MostFirstRuns = 100;
+    private const int MaxFirstRuns = 100;
 
     private readonly long _began = Stopwatch.GetTimestamp();
     private long _busyTicks;
@@ -60,7 +60,7 @@ internal sealed class Runner(Func<RunOptions, RunResult> make, IReadOnlyList<Run
     public void Run(CancellationToken stop, Action<Runner> progress)
     {
         // Not worth it if some workers would have nothing to do.
-        int first = Math.Min(plan.Count / 10, MostFirstRuns);
+        int first = Math.Min(plan.Count / 10, MaxFirstRuns);
         first = first < Workers ? 0 : first;
         bool areMade = Make(0, first, stop, progress);
         FirstHeap = areMade && first > 0 && Totals.Figures.Runs == first ? Heap.After(first) : null;

@@ -20,17 +20,17 @@ internal sealed class BodyFileWriter : IDisposable
     private readonly SegmentWriter _writer;
 
     /// <param name="files">The folder.</param>
-    /// <param name="mostBytes">A limit for the size of the file. No space is allocated.</param>
+    /// <param name="maxBytes">A limit for the size of the file. No space is allocated.</param>
     /// <param name="id">A random number on which all checksums of the file depend.</param>
     /// <param name="writeAheadBytes">How much is collected before it is written.</param>
     /// <param name="temporary">The name until the file is complete.</param>
     /// <exception cref="DiskFullException">There is no space. No file is left.</exception>
     public BodyFileWriter(
-        IFileSystem files, int mostBytes, ulong id, int writeAheadBytes, string temporary = BodyFileName.Temporary)
+        IFileSystem files, int maxBytes, ulong id, int writeAheadBytes, string temporary = BodyFileName.Temporary)
     {
         (_files, _temporary) = (files, temporary);
         IFile file = files.Create(temporary);
-        var header = new SegmentHeader(mostBytes, id, SequenceOfCopy, default);
+        var header = new SegmentHeader(maxBytes, id, SequenceOfCopy, default);
         Span<byte> bytes = stackalloc byte[SegmentHeader.Size];
         header.Write(bytes);
         try

@@ -181,8 +181,8 @@ public sealed class LogCompaction(
     private IEnumerable<bool> Copy(LogIndex first, LogIndex last, LiveBodies live, PartReader read, int sourceBytes)
     {
         // The copy is about as large as was estimated. This is only a limit.
-        int mostBytes = (int)Math.Min(4L * sourceBytes, int.MaxValue);
-        if (!TryWrite(() => _writer = new BodyFileWriter(files, mostBytes, drawId(), sizes.WriteAheadBytes)))
+        int maxBytes = (int)Math.Min(4L * sourceBytes, int.MaxValue);
+        if (!TryWrite(() => _writer = new BodyFileWriter(files, maxBytes, drawId(), sizes.WriteAheadBytes)))
         {
             yield return false;
             yield break;

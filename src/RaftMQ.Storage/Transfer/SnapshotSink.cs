@@ -172,8 +172,8 @@ public sealed class SnapshotSink : IDisposable
 
         // One entry may be nearly as large as a whole file, and all of its parts are in the same
         // file. The limit also leaves space for the ends of write units.
-        int mostBytes = (int)Math.Min(8L * _bodyFileBytes, int.MaxValue);
-        _bodies ??= new BodyFileWriter(_files, mostBytes, _drawId(), _writeAheadBytes, InstallFiles.UnfinishedBodies);
+        int maxBytes = (int)Math.Min(8L * _bodyFileBytes, int.MaxValue);
+        _bodies ??= new BodyFileWriter(_files, maxBytes, _drawId(), _writeAheadBytes, InstallFiles.UnfinishedBodies);
         _bodies.Add(part, content);
         _bodyBytes += WriteAheadLog.RecordOverheadBytes + part.Length;
         _lastBody = part;

@@ -14,10 +14,10 @@ public sealed class ConsoleCluster : IDisposable
 {
     public const string Password = "correct horse";
 
-    private const int MostNodes = 5;
+    private const int MaxNodes = 5;
 
     private readonly HttpClient _http = new();
-    private readonly int[] _ports = FreePorts.Take(3 * MostNodes);
+    private readonly int[] _ports = FreePorts.Take(3 * MaxNodes);
     private readonly Dictionary<int, RaftMqProcess> _processes = [];
 
     /// <summary>A temporary folder.</summary>
@@ -28,7 +28,7 @@ public sealed class ConsoleCluster : IDisposable
 
     public string Client(int node) => $"127.0.0.1:{_ports[node - 1]}";
 
-    public string Peer(int node) => $"127.0.0.1:{_ports[MostNodes + node - 1]}";
+    public string Peer(int node) => $"127.0.0.1:{_ports[MaxNodes + node - 1]}";
 
     public string Url(int node) => $"http://{Client(node)}";
 
@@ -119,7 +119,7 @@ public sealed class ConsoleCluster : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    private int AmqpPort(int node) => _ports[(2 * MostNodes) + node - 1];
+    private int AmqpPort(int node) => _ports[(2 * MaxNodes) + node - 1];
 
     private Task UntilReadyAsync(int node) => Eventually.TrueAsync(
         async () =>

@@ -15,7 +15,7 @@ public sealed class BadLinks : IDisposable
     /// The number of attempts. In the short form other tests run at the same time, and a stalled
     /// machine causes a necessary election.
     /// </summary>
-    private static readonly int MostAttempts = ChaosSettings.IsLong ? 1 : 4;
+    private static readonly int MaxAttempts = ChaosSettings.IsLong ? 1 : 4;
 
     private static readonly LinkConditions Bad = new(
         Delay: TimeSpan.FromMilliseconds(20), Jitter: TimeSpan.FromMilliseconds(100), Loss: 0.1);
@@ -50,7 +50,7 @@ public sealed class BadLinks : IDisposable
             peace = await WaitWithoutElectionAsync(_testBed.Cluster);
             attempts++;
         }
-        while (peace < ChaosSettings.QuietPeriod && attempts < MostAttempts);
+        while (peace < ChaosSettings.QuietPeriod && attempts < MaxAttempts);
 
         await _stop.CancelAsync();
         await troubles;

@@ -13,10 +13,10 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
     /// A link that dropped packets stalls for about as long again, because TCP doubles its
     /// retransmission timeout. After this time the nodes close the connection and open a new one.
     /// </summary>
-    private static readonly TimeSpan MostOfTcp = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan MaxOfTcp = TimeSpan.FromSeconds(4);
 
     /// <summary>The bound for overlapping faults. It only allows for a busy machine.</summary>
-    private static readonly TimeSpan MostOfSeveral = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxOfSeveral = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The first follower starts an election after at most two election timeouts, because timers
@@ -31,7 +31,7 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
     /// </summary>
     private TimeSpan UntilWell =>
         (2 * electionTimeout) + BusyMachine
-        + (episode.PlannedFaults.Any(plannedFault => plannedFault.Fault.DropsPackets) ? MostOfTcp : TimeSpan.Zero);
+        + (episode.PlannedFaults.Any(plannedFault => plannedFault.Fault.DropsPackets) ? MaxOfTcp : TimeSpan.Zero);
 
     /// <summary>
     /// A node that has to recover or to become a member needs some seconds: three times the planned
@@ -51,14 +51,14 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
             yield return $"{plannedFault}: the leader did not change";
         }
 
-        TimeSpan mostSilence = IsSingle ? UntilLed : MostOfSeveral;
-        if (!report.StopsTheMajority && report.Silence >= mostSilence)
+        TimeSpan maxSilence = IsSingle ? UntilLed : MaxOfSeveral;
+        if (!report.StopsTheMajority && report.Silence >= maxSilence)
         {
             yield return
-                $"interrupted for {report.Silence.TotalSeconds:0.00} s, and {mostSilence.TotalSeconds:0.00} s is the limit";
+                $"interrupted for {report.Silence.TotalSeconds:0.00} s, and {maxSilence.TotalSeconds:0.00} s is the limit";
         }
 
-        if (report.Again >= MostOfSeveral)
+        if (report.Again >= MaxOfSeveral)
         {
             yield return
                 $"the next publish was acknowledged only after {report.Again.TotalSeconds:0.00} s";

@@ -31,7 +31,7 @@ internal static class ChaosSettings
     /// The lowest accepted number of operations per second. It is halved when other tests share the
     /// machine.
     /// </summary>
-    public static int LeastOperationsPerSecond { get; } = IsLong ? 500 : 250;
+    public static int MinOperationsPerSecond { get; } = IsLong ? 500 : 250;
 
     /// <summary>If set, the plan is written to this file and not executed.</summary>
     public static string? PlanFile { get; } = Variable("PLAN");

@@ -4,7 +4,7 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 internal static class ClockFaults
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
-    private static readonly TimeSpan MostOff = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxOffset = TimeSpan.FromMinutes(1);
 
     public static Task<string> ForwardAsync(TestBed testBed, int target, TimeSpan duration, Random random) =>
         StepAsync(testBed, [target], Hour, duration);
@@ -36,7 +36,7 @@ internal static class ClockFaults
             async () =>
             {
                 said = await testBed.Cluster[id].DateAsync() ?? said;
-                return (said - (TimeProvider.System.GetUtcNow() + offset))?.Duration() < MostOff;
+                return (said - (TimeProvider.System.GetUtcNow() + offset))?.Duration() < MaxOffset;
             },
             () => $"node {id} is to be {offset} off, and says that it is {said}\n" + testBed.Cluster.Outputs());
     }

@@ -53,7 +53,7 @@ public sealed class FaultsUnderLoad : IDisposable
         _episodes.Where(episode => episode.IsRepeated)
             .SelectMany(episode => episode.Violations.Select(violation => $"{violation}: {episode}"))
                 .ShouldBeEmpty(_testBed.Cluster.Outputs());
-        rate.ShouldBeGreaterThanOrEqualTo(ChaosSettings.LeastOperationsPerSecond);
+        rate.ShouldBeGreaterThanOrEqualTo(ChaosSettings.MinOperationsPerSecond);
     }
 
     public void Dispose()

@@ -11,7 +11,7 @@ internal sealed record LinkConditions(TimeSpan Delay, TimeSpan Jitter, double Lo
 {
     /// <summary>The shortest retransmission timeout of Linux (TCP_RTO_MIN).</summary>
     private static readonly TimeSpan RetransmissionTimeout = TimeSpan.FromMilliseconds(200);
-    private const int MostLossesInARow = 4;
+    private const int MaxLossesInARow = 4;
 
     public static LinkConditions Closed { get; } = new(TimeSpan.Zero, TimeSpan.Zero, IsClosed: true);
 
@@ -19,7 +19,7 @@ internal sealed record LinkConditions(TimeSpan Delay, TimeSpan Jitter, double Lo
     public TimeSpan Draw(Random random)
     {
         TimeSpan late = Delay + (random.NextDouble() * Jitter);
-        for (int losses = 0; losses < MostLossesInARow && random.NextDouble() < Loss; losses++)
+        for (int losses = 0; losses < MaxLossesInARow && random.NextDouble() < Loss; losses++)
         {
             late += (1 << losses) * RetransmissionTimeout;
         }

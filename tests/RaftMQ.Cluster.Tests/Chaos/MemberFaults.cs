@@ -63,9 +63,9 @@ internal static class MemberFaults
     /// </summary>
     private static async Task SucceedAsync(TestBed testBed, int[] stay, params string[] arguments)
     {
-        int mostAttempts = testBed.HasSingleFault ? 1 : 5;
+        int maxAttempts = testBed.HasSingleFault ? 1 : 5;
         (int exitCode, string output) = await testBed.Cluster.OperateAsync(stay[0], arguments);
-        for (int attempt = 1; exitCode != 0 && attempt < mostAttempts; attempt++)
+        for (int attempt = 1; exitCode != 0 && attempt < maxAttempts; attempt++)
         {
             (exitCode, output) = await testBed.Cluster.OperateAsync(stay[attempt % stay.Length], arguments);
         }

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Tests.Model;
 /// <summary>Random histories: the engine does what the model does.</summary>
 public sealed class Histories
 {
-    private const int MostFailures = 20;
+    private const int MaxFailures = 20;
 
     [Fact]
     public void The_engine_does_what_the_model_does() => Compare(800);
@@ -41,7 +41,7 @@ public sealed class Histories
             {
                 run.Shorten();
                 failures.Add((seed, run));
-                if (failures.Count >= MostFailures)
+                if (failures.Count >= MaxFailures)
                 {
                     loop.Stop();
                 }

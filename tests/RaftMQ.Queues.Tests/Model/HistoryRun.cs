@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Tests.Model;
 internal sealed class HistoryRun(int seed)
 {
     private const int StepsPerHistory = 60;
-    private const int MostStepsToTheEnd = 1_000;
+    private const int MaxStepsToTheEnd = 1_000;
 
     /// <summary>The entries up to the difference.</summary>
     public List<HistoryStep> Steps { get; private set; } = [];
@@ -27,7 +27,7 @@ internal sealed class HistoryRun(int seed)
         {
             for (int i = 0; !comparison.HasKeyCollision && (i < StepsPerHistory || IsTimeDue(comparison)); i++)
             {
-                i.ShouldBeLessThan(MostStepsToTheEnd, "what is due comes to an end");
+                i.ShouldBeLessThan(MaxStepsToTheEnd, "what is due comes to an end");
                 Steps.Add(i < StepsPerHistory ? history.Next(IsTimeDue(comparison)) : HistoryStep.Alone(default(AdvanceTime)));
                 reached.Count(Apply(comparison, Steps[i], i), comparison);
             }

@@ -36,7 +36,7 @@ public sealed class LoginsOverTls : NodeProcessTests
         (await Shell.RunAsync("cluster", "status", "--url", clear))
             .ShouldBe((2, "", $"raftmq: {clear} uses TLS; write {UrlOf(1)}\n"));
 
-        await OutputAsync(admin, $"token revoke {(await OutputAsync(admin, "token list")).Split('\t')[0]}");
+        await OutputAsync(admin, $"token revoke {(await OutputAsync(admin, "token list")).Split('\n')[1].Split('\t')[0]}");
         await RefusedAsync(token, "queue list", "refuses the token");
         await OutputAsync(admin, "user remove shop --yes");
 

@@ -179,7 +179,7 @@ public sealed class MessageCommands
             """{"messages":[{"id":"1-1","publishedMs":1000,"failures":3,"body":"a\tb\nc"}]}""");
 
         (await api.RunAsync("peek", "jobs", "--state", "parked")).ShouldBe(
-            (0, "1-1\t1970-01-01 00:00:01 UTC\tnone\t3\ta\\tb\\nc\n", ""));
+            (0, "id\tpublished\tuntil\tfailures\tbody\n1-1\t1970-01-01 00:00:01 UTC\tnone\t3\ta\\tb\\nc\n", ""));
     }
 
     private static async Task<(int Code, string Output, string Error)> RunAsync(

@@ -50,7 +50,8 @@ public sealed class QueueCommands
         (int code, string output, string error) = await api.RunAsync("queue", "list", "--search", "j");
 
         (code, error).ShouldBe((0, ""));
-        output.ShouldBe("jobs\t3\t1\t0\t2\t0\njust\t0\tnone\tnone\tnone\tnone\n");
+        output.ShouldBe(
+            "queue\tready\theld\tdelayed\tparked\tconsumers\njobs\t3\t1\t0\t2\t0\njust\t0\tnone\tnone\tnone\tnone\n");
         (await api.RunAsync("queue", "list", "--search", "j", "--json")).Output
             .ShouldBe($$"""{"queues":[{{Jobs}},{"queue":"just","ready":0}]}""" + "\n");
     }

@@ -14,8 +14,8 @@ public sealed class Tables
         """);
 
     [Fact]
-    public void Programs_get_tabs_and_no_titles() =>
-        Example().Text(isTerminal: false).ShouldBe("jobs\t12\ta\\tb\na\t3\t");
+    public void Programs_get_tabs_and_titles() =>
+        Example().Text(isTerminal: false).ShouldBe("queue\tready\tbody\njobs\t12\ta\\tb\na\t3\t");
 
     [Fact]
     public void Long_values_are_cut_only_in_tables_for_people()

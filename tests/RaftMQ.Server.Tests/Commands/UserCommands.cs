@@ -97,7 +97,9 @@ public sealed class UserCommands
         using FakeApi api = new FakeApi().On("GET /v1/users", $$"""{"users":[{{Bare}},{{Permitted}}]}""");
 
         (await api.RunAsync("user", "list")).ShouldBe(
-            (0, "shop\tnone\tyes\tnone\tnone\tnone\tnone\nshop\tnone\tyes\ttest\tx\tx\tnone\nshop\tnone\tyes\t/\tc\tw\tr\n", ""));
+            (0, "user\trole\tpassword\tvhost\tconfigure\twrite\tread\n"
+                + "shop\tnone\tyes\tnone\tnone\tnone\tnone\nshop\tnone\tyes\ttest\tx\tx\tnone\nshop\tnone\tyes\t/\tc\tw\tr\n",
+                ""));
     }
 
     [Fact]
@@ -162,7 +164,8 @@ public sealed class UserCommands
 
         (await api.RunAsync("token", "create", "shop", "--expires", "2h", "--description", "web")).ShouldBe(
             (0, "rmq_secret\n", "created the token 3fa9 of shop, valid until 2027-03-25 10:00:00 UTC; it is shown only now:\n"));
-        (await api.RunAsync("token", "list")).ShouldBe((0, "3fa9\tshop\t2027-03-25 10:00:00 UTC\tweb\n", ""));
+        (await api.RunAsync("token", "list")).ShouldBe(
+            (0, "id\tuser\texpires\tdescription\n3fa9\tshop\t2027-03-25 10:00:00 UTC\tweb\n", ""));
         (await api.RunAsync("token", "revoke", "3fa9")).ShouldBe((0, "revoked\n", ""));
         api.Requests.First().ShouldBe("""POST /v1/tokens {"user":"shop","description":"web","expiresInMs":7200000}""");
     }

@@ -12,7 +12,7 @@ public sealed class VirtualHostCommands
             .On("DELETE /v1/vhosts/a%2Fb", "{}");
 
         (await api.RunAsync("vhost", "create", "a/b")).ShouldBe((0, "created\n", ""));
-        (await api.RunAsync("vhost", "list")).ShouldBe((0, "/\t2\na/b\t0\n", ""));
+        (await api.RunAsync("vhost", "list")).ShouldBe((0, "vhost\tqueues\n/\t2\na/b\t0\n", ""));
         (await api.RunAsync("vhost", "delete", "a/b")).ShouldBe((0, "deleted\n", ""));
     }
 

@@ -86,7 +86,7 @@ public sealed class ConfigurationFiles
             node.MaxRequests, node.MaxRequestBytes, node.MaxUncommittedEntries, node.MaxUncommittedBytes));
         var raft = new Consensus.RaftOptions { Self = default, Seed = 0 };
         (node.MaxUncommittedEntries, node.MaxUncommittedBytes).ShouldBe((raft.MaxUncommittedEntries, raft.MaxUncommittedBytes));
-        (budgets.LeastMemoryBytes - budgets.MaxRequestBytes - budgets.MaxUncommittedBytes).ShouldBe(raft.TailBytes);
+        (budgets.MinMemoryBytes - budgets.MaxRequestBytes - budgets.MaxUncommittedBytes).ShouldBe(raft.TailBytes);
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class ConfigurationFiles
         long share = (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2) - (32 * 1024 * 1024);
 
         small.Load().Configuration.Budgets.MemoryBytesHere.ShouldBe(50_331_648);
-        without.Load().Configuration.Budgets.MemoryBytesHere.ShouldBe(Math.Max(share, new Budgets().LeastMemoryBytes));
+        without.Load().Configuration.Budgets.MemoryBytesHere.ShouldBe(Math.Max(share, new Budgets().MinMemoryBytes));
     }
 
     [Fact]

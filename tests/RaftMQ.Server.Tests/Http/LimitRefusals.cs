@@ -73,12 +73,12 @@ public sealed partial class LimitRefusals
     public async Task The_refusal_of_a_large_body_names_the_limit()
     {
         await using Service service = await Service.StartAsync();
-        int most = HttpLimits.MaxBodyBytes(Service.SmallLimits);
+        int max = HttpLimits.MaxBodyBytes(Service.SmallLimits);
 
-        Reply reply = await service.PutMessage($$"""{"topic":"t","message":"{{new string('x', most)}}"}""");
+        Reply reply = await service.PutMessage($$"""{"topic":"t","message":"{{new string('x', max)}}"}""");
 
         reply.Status.ShouldBe(413);
-        ShouldNameALimit(reply, most);
+        ShouldNameALimit(reply, max);
     }
 
     [Fact]

@@ -140,6 +140,15 @@ public sealed class InspectCommands : IDisposable
     }
 
     [Fact]
+    public async Task A_file_is_refused_with_the_advice_how_to_check_a_backup()
+    {
+        (int code, _, string error) = await NodeFolder.Inspect(Path.Combine(_folder.Path, "identity"));
+
+        code.ShouldBe(2);
+        error.ShouldContain("to check a backup, restore it");
+    }
+
+    [Fact]
     public async Task A_folder_of_a_newer_format_is_refused_with_code_3()
     {
         _folder.MakeNewer("identity");

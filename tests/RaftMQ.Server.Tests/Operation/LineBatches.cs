@@ -30,8 +30,8 @@ public sealed class LineBatches
         string[] expected = [.. Enumerable.Range(0, 100_000).Select(i => new string('x', i % 97) + i)];
         var reader = new LineReader(new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', expected))));
 
-        (await reader.NextAsync(Cancelled)).Count.ShouldBe(LineReader.MostLines);
-        (await ReadAllAsync(reader)).ShouldBe(expected.Skip(LineReader.MostLines));
+        (await reader.NextAsync(Cancelled)).Count.ShouldBe(LineReader.MaxLines);
+        (await ReadAllAsync(reader)).ShouldBe(expected.Skip(LineReader.MaxLines));
     }
 
     [Fact]

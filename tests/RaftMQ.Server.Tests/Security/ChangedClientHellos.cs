@@ -17,7 +17,7 @@ public sealed class ChangedClientHellos : NodeProcessTests
     private const byte HandshakeRecord = 22;
     private const int RecordHeaderBytes = 5;
     private const int HelloHeaderBytes = RecordHeaderBytes + 4;
-    private const long MostMemoryBytes = 400 * 1024 * 1024;
+    private const long MaxMemoryBytes = 400 * 1024 * 1024;
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
@@ -53,7 +53,7 @@ public sealed class ChangedClientHellos : NodeProcessTests
             $"seed {seed}: {inputs} connections, {inputs / Stopwatch.GetElapsedTime(began).TotalSeconds:0} a second, "
             + $"{continued} got a ServerHello; the node needed at most {node.PeakWorkingSet64 >> 20} MiB");
         continued.ShouldBeInRange(inputs / 50, inputs - (inputs / 50));
-        node.PeakWorkingSet64.ShouldBeLessThan(MostMemoryBytes);
+        node.PeakWorkingSet64.ShouldBeLessThan(MaxMemoryBytes);
         await ShouldCompleteHandshakesAsync();
         await Stop(node);
         (await EndOf(node)).ShouldBe(0);

@@ -165,7 +165,7 @@ public sealed class TlsFolders : IDisposable
         TlsFolder folder = Load();
         using FileStream key = File.Open(Path.Combine(Folder, "tls.key"), FileMode.Open, FileAccess.Write, FileShare.None);
 
-        for (int i = 0; i < 2 * TlsFolder.MostLockedPolls; i++)
+        for (int i = 0; i < 2 * TlsFolder.MaxLockedPolls; i++)
         {
             folder.Poll();
         }

@@ -16,7 +16,7 @@ public sealed class PartialFailures
     private const int StableTimeouts = 20;
 
     /// <summary>Two, plus the time of the last votes.</summary>
-    private const double MostTimeouts = 2.1;
+    private const double MaxTimeouts = 2.1;
 
     public enum Fault
     {
@@ -50,15 +50,15 @@ public sealed class PartialFailures
 
             Term term = leader.Replica!.Core.CurrentTerm;
             bool mayBeIdle = cluster.Plan.Replica.IdleAfterMilliseconds is not null;
-            double most = MostTimeouts + (mayBeIdle ? 2.0 * Second / TimeoutUs(cluster) : 0);
+            double max = MaxTimeouts + (mayBeIdle ? 2.0 * Second / TimeoutUs(cluster) : 0);
 
             Strike(cluster, fault, victim, 1);
             double unrestWithIt = UnrestIn(cluster, [.. Going(cluster, fault, victim)], LengthOf(fault));
             Strike(cluster, fault, victim, -1);
             double unrestAfterIt = UnrestIn(cluster, [.. cluster.Nodes], StableTimeouts * TimeoutUs(cluster));
 
-            unrestWithIt.ShouldBeLessThanOrEqualTo(most, $"seed {seed}");
-            unrestAfterIt.ShouldBeLessThanOrEqualTo(MostTimeouts, $"seed {seed}");
+            unrestWithIt.ShouldBeLessThanOrEqualTo(max, $"seed {seed}");
+            unrestAfterIt.ShouldBeLessThanOrEqualTo(MaxTimeouts, $"seed {seed}");
             if (fault is Fault.LeaderIsABridge or Fault.FollowerIsABridge)
             {
                 // Every candidate with a vote starts a new term. So there was no election.

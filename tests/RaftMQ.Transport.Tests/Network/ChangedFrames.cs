@@ -17,7 +17,7 @@ namespace RaftMQ.Transport.Tests.Network;
 /// </summary>
 public sealed class ChangedFrames
 {
-    private const int MostAllocatedBytes = 256 * 1024;
+    private const int MaxAllocatedBytes = 256 * 1024;
 
     private static readonly ServerIdentity One = new(new ClusterId(42), TestNode.Id(1));
     private static readonly ServerIdentity Two = new(new ClusterId(42), TestNode.Id(2));
@@ -47,7 +47,7 @@ public sealed class ChangedFrames
             Task served = acceptor.ServeAsync(stream, null, CancellationToken.None);
 
             allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
-            if (!served.IsCompletedSuccessfully || !stream.IsDisposed || (i > 0 && allocated > MostAllocatedBytes))
+            if (!served.IsCompletedSuccessfully || !stream.IsDisposed || (i > 0 && allocated > MaxAllocatedBytes))
             {
                 Assert.Fail($"input {i} of seed {seed}, {allocated} bytes: {served.Exception}\n{Convert.ToHexString(input)}");
             }

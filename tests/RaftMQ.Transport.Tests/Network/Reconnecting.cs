@@ -216,9 +216,9 @@ public sealed class Reconnecting
         var backoff = new Backoff(new PeerTimeouts());
         double[] expected = [20, 40, 80, 160, 320, 500, 500];
 
-        foreach (double least in expected)
+        foreach (double min in expected)
         {
-            backoff.AfterFailure().TotalMilliseconds.ShouldBeInRange(least, least * 1.25);
+            backoff.AfterFailure().TotalMilliseconds.ShouldBeInRange(min, min * 1.25);
         }
 
         backoff.Reset();

@@ -11,7 +11,7 @@ internal static class PeekCommand
     private const int BodyBytesOnTerminal = 1_024;
 
     /// <summary>The most that the API allows.</summary>
-    private const int MostBodyBytes = 1_048_576;
+    private const int MaxBodyBytes = 1_048_576;
 
     public static Command Build()
     {
@@ -27,7 +27,7 @@ internal static class PeekCommand
             "peek", "Show messages of a queue. Nothing changes.", "raftmq peek jobs --state parked") { queue, state, most };
         return command.Runs(async call =>
         {
-            int bodyBytes = Console.IsOutputRedirected || call.IsJson ? MostBodyBytes : BodyBytesOnTerminal;
+            int bodyBytes = Console.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
             string path = $"{QueueCommand.PathOf(call.Get(queue))}/messages?state={Uri.EscapeDataString(call.Get(state)!)}"
                 + $"&limit={call.Get(most) ?? 10}&maxBodyBytes={bodyBytes}";
             JsonElement answer = await call.SendAsync(HttpMethod.Get, path);

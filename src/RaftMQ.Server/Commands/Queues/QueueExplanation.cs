@@ -8,7 +8,7 @@ namespace RaftMQ.Server.Commands.Queues;
 /// </summary>
 internal static class QueueExplanation
 {
-    private const int MostBindings = 5;
+    private const int MaxBindings = 5;
 
     public static IEnumerable<string> Of(QueueFacts facts)
     {
@@ -96,9 +96,9 @@ internal static class QueueExplanation
     /// <summary>A mistake in a routing key causes no error: the message is dropped.</summary>
     private static string? Bindings(QueueFacts facts)
     {
-        IEnumerable<string> bindings = facts.Bindings.Take(MostBindings)
+        IEnumerable<string> bindings = facts.Bindings.Take(MaxBindings)
             .Select(binding => $"{QueueFacts.TextOf(binding, "exchange")} with \"{QueueFacts.TextOf(binding, "routingKey")}\"");
-        string more = facts.Bindings.Count > MostBindings ? " and more" : "";
+        string more = facts.Bindings.Count > MaxBindings ? " and more" : "";
         return facts.Bindings.Count == 0 ? null
             : $"it is bound to {string.Join(", ", bindings)}{more}; compare that with what the publishers send, because a "
                 + "message that fits no binding is dropped (raftmq_messages_unroutable_total in /metrics counts them)";

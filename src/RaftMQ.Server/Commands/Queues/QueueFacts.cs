@@ -6,7 +6,7 @@ namespace RaftMQ.Server.Commands.Queues;
 /// <param name="Queue">Its name.</param>
 internal sealed record QueueFacts(string Queue)
 {
-    private const int MostPeeked = 100;
+    private const int MaxPeeked = 100;
 
     /// <summary>
     /// The option <c>--vhost</c> for commands; empty in the default virtual host.
@@ -90,7 +90,7 @@ internal sealed record QueueFacts(string Queue)
         }
 
         JsonElement answer = await call.SendAsync(
-            HttpMethod.Get, $"{QueueCommand.PathOf(queue)}/messages?state={state}&limit={MostPeeked}&maxBodyBytes=0");
+            HttpMethod.Get, $"{QueueCommand.PathOf(queue)}/messages?state={state}&limit={MaxPeeked}&maxBodyBytes=0");
         return answer.GetProperty("messages").EnumerateArray().Min(message => TimeText.Find(message, "untilMs"));
     }
 }

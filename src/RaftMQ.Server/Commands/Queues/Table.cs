@@ -4,14 +4,14 @@ using System.Text.Json;
 namespace RaftMQ.Server.Commands.Queues;
 
 /// <summary>
-/// Lines with columns. People get them aligned and with titles. Programs get one tab between two
-/// columns, no titles, and nothing is cut.
+/// Lines with columns, below their titles. On a terminal they are aligned. Otherwise one tab is
+/// between two columns, and nothing is cut.
 /// </summary>
 /// <param name="titles">The titles of the columns; empty if the first column says
 /// everything.</param>
 internal sealed class Table(params string[] titles)
 {
-    private const int MostCharacters = 60;
+    private const int MaxCharacters = 60;
     private const string Gap = "  ";
 
     private readonly List<string[]> _rows = [];
@@ -25,13 +25,13 @@ internal sealed class Table(params string[] titles)
     /// <param name="isTerminal">Whether a person reads them.</param>
     public string Text(bool isTerminal)
     {
+        IEnumerable<string[]> rows = titles.Length > 0 ? _rows.Prepend(titles) : _rows;
         if (!isTerminal)
         {
-            return string.Join('\n', _rows.Select(row => string.Join('\t', row)));
+            return string.Join('\n', rows.Select(row => string.Join('\t', row)));
         }
 
-        IEnumerable<string[]> rows = _rows.Select(row => row.Select(Cut).ToArray());
-        string[][] lines = [.. titles.Length > 0 ? rows.Prepend(titles) : rows];
+        string[][] lines = [.. rows.Select(row => row.Select(Cut).ToArray())];
         int[] widths = [.. Enumerable.Range(0, lines.Max(line => line.Length))
             .Select(column => lines.Max(line => column < line.Length ? line[column].Length : 0))];
         return string.Join('\n', lines.Select(line =>
@@ -45,5 +45,5 @@ internal sealed class Table(params string[] titles)
     public static string Printable(string cell) =>
         cell.Any(char.IsControl) ? JsonEncodedText.Encode(cell, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value : cell;
 
-    private static string Cut(string cell) => cell.Length > MostCharacters ? $"{cell[..(MostCharacters - 1)]}…" : cell;
+    private static string Cut(string cell) => cell.Length > MaxCharacters ? $"{cell[..(MaxCharacters - 1)]}…" : cell;
 }

@@ -9,8 +9,8 @@ namespace RaftMQ.Server.Commands.Users;
 /// <summary>The options that say where the new password of a user comes from.</summary>
 internal sealed class PasswordOptions
 {
-    private const int LeastCharacters = UserRules.MinPasswordLength;
-    private const int MostCharacters = UserRules.MaxPasswordLength;
+    private const int MinCharacters = UserRules.MinPasswordLength;
+    private const int MaxCharacters = UserRules.MaxPasswordLength;
 
     /// <summary>With this alphabet, that is 142 bits. No character needs quoting.</summary>
     private const int GeneratedCharacters = 24;
@@ -20,7 +20,7 @@ internal sealed class PasswordOptions
 
     private readonly Option<bool> _input = new("--password-stdin")
     {
-        Description = $"Read the password from standard input: one line of {LeastCharacters} to {MostCharacters} characters.",
+        Description = $"Read the password from standard input: one line of {MinCharacters} to {MaxCharacters} characters.",
     };
 
     private readonly Option<bool> _none = new("--no-password")
@@ -70,17 +70,17 @@ internal sealed class PasswordOptions
     private static string ReadInput()
     {
         string password = PasswordPrompt.Ask("new password: ") ?? ReadPipe();
-        return password.Length is >= LeastCharacters and <= MostCharacters && !password.Contains('\n')
+        return password.Length is >= MinCharacters and <= MaxCharacters && !password.Contains('\n')
             ? password
             : throw new CommandFailedException(
                 ExitCode.Configuration,
-                $"--password-stdin takes one line of {LeastCharacters} to {MostCharacters} characters; give another password");
+                $"--password-stdin takes one line of {MinCharacters} to {MaxCharacters} characters; give another password");
     }
 
     private static string ReadPipe()
     {
         using var reader = new StreamReader(Console.OpenStandardInput());
-        char[] text = new char[2 * MostCharacters];
+        char[] text = new char[2 * MaxCharacters];
         return new string(text, 0, reader.ReadBlock(text)).TrimEnd('\r', '\n');
     }
 }

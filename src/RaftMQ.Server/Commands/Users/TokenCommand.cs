@@ -11,7 +11,7 @@ namespace RaftMQ.Server.Commands.Users;
 /// <summary><c>raftmq token</c>: creates, lists and revokes the tokens of users.</summary>
 internal static class TokenCommand
 {
-    private const int MostDays = 3_650;
+    private const int MaxDays = 3_650;
 
     public static Command Build() => new CommandWithExample(
         "token", "Create, list and revoke tokens, with which programs log in.", "raftmq token create shop --expires 30d")
@@ -24,7 +24,7 @@ internal static class TokenCommand
         var user = new Argument<string>("USER") { Description = "The user whose role and permissions the token has." };
         var expires = new Option<long?>("--expires")
         {
-            Description = $"How long it is valid: a number with s, m, h or d, at most {MostDays}d. [default: 90d]",
+            Description = $"How long it is valid: a number with s, m, h or d, at most {MaxDays}d. [default: 90d]",
             HelpName = "TIME",
             CustomParser = MillisecondsOf,
         };
@@ -105,12 +105,12 @@ internal static class TokenCommand
             _ => 0,
         };
         if (unit > 0 && int.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out int count)
-            && count * unit is > 0 and <= MostDays * TimeSpan.MillisecondsPerDay)
+            && count * unit is > 0 and <= MaxDays * TimeSpan.MillisecondsPerDay)
         {
             return count * unit;
         }
 
-        result.AddError($"--expires is a number with s, m, h or d, from 1s to {MostDays}d, not \"{text}\"");
+        result.AddError($"--expires is a number with s, m, h or d, from 1s to {MaxDays}d, not \"{text}\"");
         return null;
     }
 }

@@ -8,7 +8,7 @@ namespace RaftMQ.Server.Commands.Watching;
 /// <summary><c>raftmq connection</c>: lists and closes the AMQP connections of all nodes.</summary>
 internal static class ConnectionCommand
 {
-    private const int MostListed = 1_000;
+    private const int MaxListed = 1_000;
 
     public static Command Build() => new CommandWithExample(
         "connection", "List and close the AMQP connections of all nodes.", "raftmq connection list --search billing")
@@ -28,7 +28,7 @@ internal static class ConnectionCommand
             async call =>
             {
                 JsonElement answer = await call.SendAsync(
-                    HttpMethod.Get, $"connections?limit={MostListed}&search={Uri.EscapeDataString(call.Get(search) ?? "")}");
+                    HttpMethod.Get, $"connections?limit={MaxListed}&search={Uri.EscapeDataString(call.Get(search) ?? "")}");
                 Table table = Rows.Of(
                     answer.GetProperty("connections"), "id", "name", "clientName", "user", "vhost", "channelCount", "consumers",
                     "held", "withoutConfirms");
@@ -38,7 +38,7 @@ internal static class ConnectionCommand
                     await Console.Error.WriteLineAsync($"node {node} does not answer, so its connections are missing");
                 }
 
-                if (answer.GetProperty("total").GetInt32() is > MostListed and var total)
+                if (answer.GetProperty("total").GetInt32() is > MaxListed and var total)
                 {
                     await Console.Error.WriteLineAsync($"these are the first of {total:N0}; find the others with --search");
                 }

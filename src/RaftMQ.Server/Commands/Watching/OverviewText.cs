@@ -9,7 +9,7 @@ internal static class OverviewText
     private const string Unknown = "-";
 
     /// <summary>More would push the nodes and the messages off a small screen.</summary>
-    private const int MostProblems = 5;
+    private const int MaxProblems = 5;
 
     public static string Of(Overview overview)
     {
@@ -29,9 +29,9 @@ internal static class OverviewText
 
     private static string Problems(IReadOnlyList<Alert> problems, string ifNone)
     {
-        IEnumerable<string> lines = problems.Take(MostProblems).SelectMany(problem =>
+        IEnumerable<string> lines = problems.Take(MaxProblems).SelectMany(problem =>
             new[] { $"{problem.Severity.ToUpperInvariant()}: {problem.Text}", $"  {problem.Advice}" });
-        string more = problems.Count > MostProblems ? $"\nand {problems.Count - MostProblems} more; --json shows all" : "";
+        string more = problems.Count > MaxProblems ? $"\nand {problems.Count - MaxProblems} more; --json shows all" : "";
 
         // Clients choose the names of queues and virtual hosts.
         return problems.Count == 0 ? ifNone : string.Join('\n', lines.Select(Table.Printable)) + more;
@@ -73,6 +73,7 @@ internal static class OverviewText
     private static string Size(long? bytes) => bytes switch
     {
         null => Unknown,
+        < 1L << 10 => $"{bytes} B",
         < 1L << 20 => $"{bytes / 1024.0:N0} KiB",
         < 1L << 30 => $"{bytes >> 20} MiB",
         _ => $"{bytes / (double)(1L << 30):N1} GiB",

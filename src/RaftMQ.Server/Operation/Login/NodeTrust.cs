@@ -9,7 +9,7 @@ namespace RaftMQ.Server.Operation.Login;
 /// <summary>Which certificates of nodes a command accepts, and why it refuses one.</summary>
 internal static class NodeTrust
 {
-    private const int MostNamesShown = 8;
+    private const int MaxNamesShown = 8;
 
     /// <summary>The rules for the chain of a node. Nothing is downloaded.</summary>
     /// <param name="authorities">The trusted authorities; null for those of the system.</param>
@@ -74,7 +74,7 @@ internal static class NodeTrust
         string[] names = [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(each => each.EnumerateDnsNames().Concat(each.EnumerateIPAddresses().Select(ip => ip.ToString())))
             .Where(name => !name.Any(char.IsControl))
-            .Take(MostNamesShown)];
+            .Take(MaxNamesShown)];
         return names.Length == 0 ? "no host name" : string.Join(", ", names);
     }
 }

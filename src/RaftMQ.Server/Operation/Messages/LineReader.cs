@@ -11,7 +11,7 @@ namespace RaftMQ.Server.Operation.Messages;
 internal sealed class LineReader(Stream input)
 {
     /// <summary>The most messages of one request.</summary>
-    public const int MostLines = 1_000;
+    public const int MaxLines = 1_000;
 
     /// <summary>No message can be larger.</summary>
     private const int MaxLineBytes = 16 * 1024 * 1024;
@@ -49,7 +49,7 @@ internal sealed class LineReader(Stream input)
     {
         var lines = new List<ReadOnlyMemory<byte>>();
         int length;
-        while (lines.Count < MostLines && (length = _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n')) >= 0)
+        while (lines.Count < MaxLines && (length = _buffer.AsSpan(_start, _end - _start).IndexOf((byte)'\n')) >= 0)
         {
             lines.Add(_buffer.AsMemory(_start, length));
             _start += length + 1;

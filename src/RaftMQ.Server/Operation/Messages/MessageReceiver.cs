@@ -15,7 +15,7 @@ namespace RaftMQ.Server.Operation.Messages;
 internal sealed class MessageReceiver(ApiClient api, string path, Action<JsonElement> write)
 {
     /// <summary>The most messages of one request.</summary>
-    private const int MostAtATime = 100;
+    private const int MaxAtATime = 100;
 
     /// <summary>
     /// A request cannot be stopped without the risk that its answer is lost. So each waits for a
@@ -35,16 +35,16 @@ internal sealed class MessageReceiver(ApiClient api, string path, Action<JsonEle
     public int Late { get; private set; }
 
     /// <summary>Receives messages.</summary>
-    /// <param name="most">The maximum number.</param>
+    /// <param name="max">The maximum number.</param>
     /// <param name="stop">Ends it. Messages that were not written return to the queue.</param>
     /// <exception cref="IOException">A message could not be written.</exception>
-    public async Task ReceiveAsync(long most, CancellationToken stop)
+    public async Task ReceiveAsync(long max, CancellationToken stop)
     {
         try
         {
-            for (long left = most; left > 0 && !stop.IsCancellationRequested;)
+            for (long left = max; left > 0 && !stop.IsCancellationRequested;)
             {
-                JsonElement[] messages = await TakeAsync(Math.Min(left, MostAtATime));
+                JsonElement[] messages = await TakeAsync(Math.Min(left, MaxAtATime));
                 if (messages.Length == 0 && !Waits)
                 {
                     return;
@@ -60,9 +60,9 @@ internal sealed class MessageReceiver(ApiClient api, string path, Action<JsonEle
         }
     }
 
-    private async Task<JsonElement[]> TakeAsync(long most)
+    private async Task<JsonElement[]> TakeAsync(long max)
     {
-        var request = new JsonObject { ["maxMessages"] = most, ["waitMs"] = Waits ? WaitMs : 0 };
+        var request = new JsonObject { ["maxMessages"] = max, ["waitMs"] = Waits ? WaitMs : 0 };
         JsonElement answer = await api.SendAsync(HttpMethod.Post, $"{path}/receive", request, CancellationToken.None);
         return [.. answer.GetProperty("messages").EnumerateArray()];
     }

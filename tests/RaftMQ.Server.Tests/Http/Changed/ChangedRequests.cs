@@ -11,7 +11,7 @@ namespace RaftMQ.Server.Tests.Http.Changed;
 /// </summary>
 public sealed partial class ChangedRequests
 {
-    private const int MostAllocatedBytes = 16 * 1024 * 1024;
+    private const int MaxAllocatedBytes = 16 * 1024 * 1024;
     private const int InputsPerNode = 20_000;
 
     /// <summary>Requests delete and change what others need, so it is created again.</summary>
@@ -50,7 +50,7 @@ public sealed partial class ChangedRequests
     private readonly Dictionary<string, string> _failures = [];
     private readonly string[] _credentials = [Guest, Guest, Guest, Guest, "Basic c2hvcDphIGxvbmcgcGFzc3dvcmQ=", Guest];
     private string _receipt = "";
-    private long _mostAllocated;
+    private long _maxAllocated;
 
     [Fact]
     public Task No_request_causes_an_internal_error() => SendAsync(inputs: 4_000, seed: 1);
@@ -108,7 +108,7 @@ public sealed partial class ChangedRequests
         }
 
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"seed {seed}: {_succeeded.Count} of {routes} routes succeeded; at most {_mostAllocated >> 10} KiB for a request; "
+            $"seed {seed}: {_succeeded.Count} of {routes} routes succeeded; at most {_maxAllocated >> 10} KiB for a request; "
             + string.Join(", ", _statuses.Select(status => $"{status.Key}: {status.Value}")));
         Assert.True(_failures.Count == 0, $"seed {seed}\n{string.Join("\n\n", _failures.Values)}");
         _succeeded.Count.ShouldBeGreaterThan(routes / 2, "many changed requests are still valid");
@@ -162,11 +162,11 @@ public sealed partial class ChangedRequests
         Task<string> exchange = port.ExchangeAsync(request);
         allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
         await ((Task)exchange).WaitAsync(Limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _mostAllocated = _statuses.Count == 0 ? 0 : Math.Max(_mostAllocated, allocated);
+        _maxAllocated = _statuses.Count == 0 ? 0 : Math.Max(_maxAllocated, allocated);
         string? failure = port.Errors.TryDequeue(out string? error) ? error
             : !exchange.IsCompletedSuccessfully ? exchange.Exception?.ToString() ?? "the connection hangs"
             : exchange.Result.Contains("HTTP/1.1 500 ", StringComparison.Ordinal) ? "status 500"
-            : allocated > MostAllocatedBytes && _statuses.Count > 0 ? "it takes too much memory"
+            : allocated > MaxAllocatedBytes && _statuses.Count > 0 ? "it takes too much memory"
             : null;
         if (failure is not null)
         {

@@ -10,11 +10,11 @@ import { useResource } from '../lib/resource.js';
 import { queryOf } from '../lib/route.js';
 
 // The route does not page further.
-const MOST_LISTED = 1_000;
-const MOST_CHANNELS = 4;
+const MAX_LISTED = 1_000;
+const MAX_CHANNELS = 4;
 
 const nameOf = ({ clientName, product, id }) => clientName || product || id;
-const listOf = channels => channels.slice(0, MOST_CHANNELS).join(', ') + (channels.length > MOST_CHANNELS ? ', …' : '');
+const listOf = channels => channels.slice(0, MAX_CHANNELS).join(', ') + (channels.length > MAX_CHANNELS ? ', …' : '');
 
 const COLUMNS = [
     {
@@ -69,7 +69,7 @@ export function ConnectionsPage() {
     const { search, offset, limit } = useListParameters();
     const resource = useResource(`/v1/connections${queryOf({ search, offset, limit })}`);
     const total = resource.data?.total;
-    const hint = total > MOST_LISTED ? `The first ${number(MOST_LISTED)} of ${number(total)}. Search to find the others.`
+    const hint = total > MAX_LISTED ? `The first ${number(MAX_LISTED)} of ${number(total)}. Search to find the others.`
         : 'Of all nodes. A connection has one session, in which the cluster keeps its consumers.';
     return html`
         <${Heading} title="Connections"><${Search} label="Search clients and users" /><//>
@@ -81,7 +81,7 @@ export function ConnectionsPage() {
                     <${Table} rows=${connections} rowKey=${each => each.id} columns=${COLUMNS}
                         buttons=${hasRole('operator') && buttonsOf}
                         empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />
-                    <${Pager} total=${Math.min(total, MOST_LISTED)} />`}
+                    <${Pager} total=${Math.min(total, MAX_LISTED)} />`}
             <//>
         <//>`;
 }

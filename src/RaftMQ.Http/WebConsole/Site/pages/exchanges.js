@@ -10,7 +10,7 @@ import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 
 // For the types in the picture, also of exchanges whose names do not match the search.
-const MOST_KNOWN = 1_000;
+const MAX_KNOWN = 1_000;
 
 const COLUMNS = [
     { title: 'Name', cell: ({ exchange }) => html`<${ExchangeLink} name=${exchange} />` },
@@ -37,7 +37,7 @@ export function ExchangesPage() {
     const { search, offset, limit } = useListParameters();
     const bindings = useResource(inHost('/v1/bindings', { search, offset, limit }));
     const exchanges = useResource(inHost('/v1/exchanges', { search, limit }));
-    const known = useResource(inHost('/v1/exchanges', { limit: MOST_KNOWN }), { refreshMs: 10_000 });
+    const known = useResource(inHost('/v1/exchanges', { limit: MAX_KNOWN }), { refreshMs: 10_000 });
     const settings = new Map([known, exchanges].flatMap(({ data }) => data?.exchanges ?? []).map(each => [each.exchange, each]));
     const noBindings = search ? `No binding has "${search}" in a name or in its key.`
         : 'There are no bindings yet. A binding leads messages from an exchange to a queue.';
