@@ -42,10 +42,13 @@ internal static class CompareCommand
             string machine = DescribeMachine(folder.Path);
             var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
             var run = new CompareRun(table, folder.Path, duration, arguments.GetValue(kills), arguments.GetValue(backlog));
-            await run.MeasureAsync(
+            var ours = new ComparedBroker(
                 "RaftMQ", "defaults, `limits` raised", home => Task.FromResult<IBrokerCluster>(new RaftMqCluster(raftMq, home)));
-            await run.MeasureAsync(
+            var theirs = new ComparedBroker(
                 "RabbitMQ", "defaults, quorum queue, no plugins", home => RabbitMqCluster.StartAsync(rabbitMq, home));
+            await run.MeasureAsync(ours);
+            await run.MeasureAsync(theirs);
+            await run.CompareLatencyAsync(ours, theirs);
 
             Console.WriteLine();
             table.Print();
@@ -73,6 +76,7 @@ internal static class CompareCommand
             - Machine: {machine}. The three nodes and the client share the machine.
             - Client: RabbitMQ.Client {client}, one connection to the leader, one queue. Each message is persistent and has a
               confirm or an acknowledgement.
+            - Latency: both clusters run, and get the load in turn. The figures are the medians of the rounds.
             - Fail-over: the longest time without a confirm after `kill -9` of the leader. The client is at a follower.
             - Start-up: from the start of all three processes to the first confirm, after `kill -9` of all.
             - Memory: the largest resident set (RSS) of the three nodes after {rest.TotalSeconds} s without load.

@@ -14,6 +14,8 @@ namespace RaftMQ.Bench.Commands;
 /// <param name="backlog">How many messages the backlog has.</param>
 internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan duration, int kills, int backlog)
 {
+    private const int LatencyRounds = 15;
+
     private static readonly TimeSpan FillTimeout = TimeSpan.FromMinutes(30);
 
     /// <summary>In this time both brokers finish the work that follows a start.</summary>
@@ -23,24 +25,44 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
     public TimeSpan Rest => 2 * duration;
 
     /// <summary>Fills one column. Memory has a new cluster, so earlier load adds nothing.</summary>
-    /// <param name="broker">The title of the column.</param>
-    /// <param name="settings">The settings that differ from the defaults.</param>
-    /// <param name="start">Starts a new cluster in a folder.</param>
-    public async Task MeasureAsync(string broker, string settings, Func<string, Task<IBrokerCluster>> start)
+    public async Task MeasureAsync(ComparedBroker broker)
     {
-        table.BeginColumn(broker);
-        await WithClusterAsync(start, async cluster =>
+        table.SelectColumn(broker.Name);
+        await WithClusterAsync(broker, async cluster =>
         {
             table.Add("version", await new AmqpMeasures(cluster).AtLeaderAsync(client => Task.FromResult(client.ServerVersion)));
-            table.Add("settings", settings);
+            table.Add("settings", broker.Settings);
             await MeasureSpeedAsync(new AmqpMeasures(cluster));
         });
-        await WithClusterAsync(start, async cluster =>
+        await WithClusterAsync(broker, async cluster =>
         {
             await MeasureEmptyAsync(cluster);
             await MeasureBacklogAsync(cluster);
         });
     }
+
+    /// <summary>
+    /// The latency of a virtual machine changes by a factor of three within minutes. So both
+    /// clusters run at the same time, and get the load in turn.
+    /// </summary>
+    public Task CompareLatencyAsync(ComparedBroker ours, ComparedBroker theirs) =>
+        WithClusterAsync(ours, first => WithClusterAsync(theirs, async second =>
+        {
+            AmqpMeasures[] measures = [new(first), new(second)];
+            List<LatencyHistogram>[] rounds = [[], []];
+            int round = 0;
+            using (new Progress("latency", LatencyRounds, () => round))
+            {
+                for (; round < LatencyRounds; round++)
+                {
+                    rounds[0].Add(await measures[0].LatencyAsync(duration / 5));
+                    rounds[1].Add(await measures[1].LatencyAsync(duration / 5));
+                }
+            }
+
+            AddLatency(ours, rounds[0], rounds[1]);
+            AddLatency(theirs, rounds[1], rounds[0]);
+        }));
 
     private static async Task<T> ShowAsync<T>(string doing, Func<Task<T>> step)
     {
@@ -51,10 +73,10 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
     private static Task<AmqpClient> ConnectToLeaderAsync(IBrokerCluster cluster) =>
         AmqpClient.ConnectAsync(cluster.AmqpPorts[cluster.WaitForLeader()], IBrokerCluster.Queue);
 
-    private async Task WithClusterAsync(Func<string, Task<IBrokerCluster>> start, Func<IBrokerCluster, Task> measure)
+    private async Task WithClusterAsync(ComparedBroker broker, Func<IBrokerCluster, Task> measure)
     {
         using RunFolder folder = Interruption.Undo(() => new RunFolder(data));
-        using IBrokerCluster cluster = await ShowAsync("starting a new cluster", () => start(folder.Path));
+        using IBrokerCluster cluster = await ShowAsync("starting a new cluster", () => broker.Start(folder.Path));
         await measure(cluster);
     }
 
@@ -63,10 +85,6 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
         await AddRateAsync($"publish 100 B, {AmqpThroughput.InFlight:#,0} in flight", "publish", AmqpThroughput.Publish(100));
         await AddRateAsync($"publish 1 KiB, {AmqpThroughput.InFlight:#,0} in flight", "publish1k", AmqpThroughput.Publish(1_024));
         await AddRateAsync($"consume 100 B, prefetch {AmqpThroughput.Prefetch}", "consume", AmqpThroughput.Consume);
-
-        LatencyHistogram latency = await ShowAsync("latency", () => measures.LatencyAsync(duration));
-        table.Add("publish latency, 1 in flight, p50", "latencyP50", latency.Percentile(0.5).TotalMilliseconds, "ms", "0.00");
-        table.Add("publish latency, 1 in flight, p99", "latencyP99", latency.Percentile(0.99).TotalMilliseconds, "ms", "0.00");
 
         LatencyHistogram gaps = await ShowAsync("killing leaders", () => measures.FailoverAsync(kills));
         table.Add($"fail-over, median of {kills} kills", "failover", gaps.Percentile(0.5).TotalMilliseconds, "ms", "#,0");
@@ -81,6 +99,17 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
             }));
             table.Add(name, key, messages / elapsed.TotalSeconds, "messages/s", "#,0");
         }
+    }
+
+    private void AddLatency(ComparedBroker broker, List<LatencyHistogram> own, List<LatencyHistogram> others)
+    {
+        table.SelectColumn(broker.Name);
+        table.Add("publish latency, 1 in flight, p50", "latencyP50", MedianMs(0.5), "ms", "0.00");
+        table.Add("publish latency, 1 in flight, p99", "latencyP99", MedianMs(0.99), "ms", "0.00");
+        int wins = own.Zip(others).Count(round => round.First.Percentile(0.5) < round.Second.Percentile(0.5));
+        table.Add("rounds with the lower p50", "latencyWins", wins, $"of {LatencyRounds}", "0");
+
+        double MedianMs(double rank) => Median.Of([.. own.Select(round => round.Percentile(rank).TotalMilliseconds)]);
     }
 
     private async Task MeasureEmptyAsync(IBrokerCluster cluster)

@@ -8,17 +8,23 @@ internal sealed class ComparisonTable(Report report)
 {
     private readonly List<string> _brokers = [];
     private readonly OrderedDictionary<string, List<string>> _rows = [];
+    private string _broker = "";
 
     /// <summary>The following figures belong to this broker.</summary>
-    public void BeginColumn(string broker)
+    public void SelectColumn(string broker)
     {
-        _brokers.Add(broker);
+        if (!_brokers.Contains(broker))
+        {
+            _brokers.Add(broker);
+        }
+
+        _broker = broker;
         Console.WriteLine(broker);
     }
 
     public void Add(string name, string key, double value, string unit, string format)
     {
-        report.Record($"{key}{_brokers[^1]}", value);
+        report.Record($"{key}{_broker}", value);
         Add(name, $"{value.ToString(format, CultureInfo.InvariantCulture)} {unit}");
     }
 
