@@ -17,7 +17,8 @@ public sealed class Chromium : IAsyncDisposable
     private const string Variable = "RAFTMQ_CHROMIUM";
     private const int PatienceMs = 30_000;
 
-    private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome"];
+    /// <summary>The first one is Chromium without the code for windows.</summary>
+    private static readonly string[] Names = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
 
     private IPlaywright? _playwright;
     private IBrowser? _browser;
