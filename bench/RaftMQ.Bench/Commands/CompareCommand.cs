@@ -8,7 +8,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>compare</c>: RaftMQ and then RabbitMQ under the same load, as one table.</summary>
+/// <summary><c>compare</c>: RaftMQ and RabbitMQ under the same load, as one table.</summary>
 internal static class CompareCommand
 {
     public static Command Build()
@@ -19,13 +19,14 @@ internal static class CompareCommand
             Required = true,
         };
         Option<int> seconds = SharedOptions.Bounded(
-            "--seconds", "The length of each load and of its warm-up. A rest takes twice as long.", 5, 1, 600);
+            "--seconds", "The length of each load and of its warm-up. A rest takes twice as long, a round of latency a fifth.",
+            5, 1, 600);
         Option<int> kills = SharedOptions.Bounded("--kills", "How often the leader is killed.", 5, 1, 1_000);
         Option<int> backlog = SharedOptions.Bounded("--backlog", "Messages of 1 KiB in the backlog.", 500_000, 1, 5_000_000);
         Option<string> server = SharedOptions.Server();
         Option<string> data = SharedOptions.Data();
         Option<string?> json = SharedOptions.Json();
-        var command = new Command("compare", "Start RaftMQ and then RabbitMQ, measure both, and print a Markdown table.")
+        var command = new Command("compare", "Start RaftMQ and RabbitMQ, measure both, and print a Markdown table.")
         {
             rabbit, server, seconds, kills, backlog, data, json,
         };

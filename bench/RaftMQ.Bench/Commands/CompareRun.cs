@@ -48,15 +48,19 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
     public Task CompareLatencyAsync(ComparedBroker ours, ComparedBroker theirs) =>
         WithClusterAsync(ours, first => WithClusterAsync(theirs, async second =>
         {
+            // Asking RabbitMQ for its leader starts a process, which would disturb a round.
+            int[] leaders = [first.WaitForLeader(), second.WaitForLeader()];
             AmqpMeasures[] measures = [new(first), new(second)];
+            await ShowAsync("warming up", () => measures[0].LatencyAsync(leaders[0], duration));
+            await ShowAsync("warming up", () => measures[1].LatencyAsync(leaders[1], duration));
+
             List<LatencyHistogram>[] rounds = [[], []];
-            int round = 0;
-            using (new Progress("latency", LatencyRounds, () => round))
+            using (new Progress("latency", LatencyRounds, () => rounds[1].Count))
             {
-                for (; round < LatencyRounds; round++)
+                for (int turn = 0; turn < 2 * LatencyRounds; turn++)
                 {
-                    rounds[0].Add(await measures[0].LatencyAsync(duration / 5));
-                    rounds[1].Add(await measures[1].LatencyAsync(duration / 5));
+                    int broker = turn % 2;
+                    rounds[broker].Add(await measures[broker].LatencyAsync(leaders[broker], duration / 5));
                 }
             }
 

@@ -11,7 +11,10 @@ internal sealed class AmqpMeasures(IBrokerCluster cluster)
     public Task<T> AtLeaderAsync<T>(Func<AmqpClient, Task<T>> measure) => AtNodeAsync(cluster.WaitForLeader(), measure);
 
     /// <summary>The time from a publish to its confirm, with one message in flight.</summary>
-    public Task<LatencyHistogram> LatencyAsync(TimeSpan duration) => AtLeaderAsync(async client =>
+    public Task<LatencyHistogram> LatencyAsync(TimeSpan duration) => LatencyAsync(cluster.WaitForLeader(), duration);
+
+    /// <summary>The same at this node.</summary>
+    public Task<LatencyHistogram> LatencyAsync(int node, TimeSpan duration) => AtNodeAsync(node, async client =>
     {
         await client.PublishAsync(100, 1, duration);
         var latency = new LatencyHistogram();
