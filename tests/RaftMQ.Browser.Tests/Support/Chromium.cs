@@ -39,8 +39,9 @@ public sealed class Chromium : IAsyncDisposable
 
     /// <summary>The program that is named, or the first one in these folders.</summary>
     internal static string Find(string? named, string? folders) => named is { Length: > 0 } ? named
-        : (folders ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
-            .SelectMany(folder => Names.Select(name => Path.Combine(folder, name)))
+        : Names.SelectMany(
+                _ => (folders ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries),
+                (name, folder) => Path.Combine(folder, name))
             .FirstOrDefault(File.Exists)
         ?? throw new FileNotFoundException($"chromium is not on PATH; install it, or name the program in {Variable}");
 

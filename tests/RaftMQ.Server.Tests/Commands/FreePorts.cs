@@ -7,26 +7,19 @@ namespace RaftMQ.Server.Tests.Commands;
 /// <summary>Free ports of the loopback interface, from the system.</summary>
 internal static class FreePorts
 {
-    /// <summary>The system may give a port again before the node of a test has bound it.</summary>
-    private static readonly ConcurrentDictionary<int, bool> Given = new();
+    /// <summary>
+    /// The sockets stay bound, so the system gives their ports to no other test. They do not
+    /// listen, so a node can still use the ports: .NET sets SO_REUSEADDR (socket(7)).
+    /// </summary>
+    private static readonly ConcurrentBag<Socket> Reserved = [];
 
     public static int[] Take(int count) => [.. Enumerable.Range(0, count).Select(_ => Take())];
 
     public static int Take()
     {
-        for (int attempt = 0; attempt < 1_000; attempt++)
-        {
-            // It does not listen. A process that another test starts now would keep it open for a
-            // moment, and only a listening socket blocks its port.
-            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-            int port = ((IPEndPoint)socket.LocalEndPoint!).Port;
-            if (Given.TryAdd(port, true))
-            {
-                return port;
-            }
-        }
-
-        throw new InvalidOperationException("the system gives only ports that tests have had already");
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        Reserved.Add(socket);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return ((IPEndPoint)socket.LocalEndPoint!).Port;
     }
 }
