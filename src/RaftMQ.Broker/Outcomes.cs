@@ -91,7 +91,10 @@ public static class Outcomes
         Advice = "send fewer or smaller messages in one request",
     };
 
-    private static Problem? ProblemOf(in RequestResult reply, string queue) => reply.Refusal switch
+    /// <summary>Why the queues have refused a request, or null if they have not.</summary>
+    /// <param name="reply">Their answer.</param>
+    /// <param name="queue">The queue that the request names.</param>
+    public static Problem? ProblemOf(in RequestResult reply, string queue) => reply.Refusal switch
     {
         Refusal.None => null,
         Refusal.QueueExists => new Problem(Reason.QueueExists, $"\"{queue}\"") { Queue = queue },
@@ -102,7 +105,8 @@ public static class Outcomes
         },
         Refusal.SettingsDiffer => OfTheQueue(
             Reason.SettingsDiffer, queue, reply,
-            $"{SettingText.NameOf(reply.Setting)} of \"{queue}\" is {SettingText.ValueOf(reply.Setting, reply.Limit)}"),
+            $"the setting {SettingText.NameOf(reply.Setting)} of \"{queue}\" is "
+            + SettingText.ValueOf(reply.Setting, reply.Limit)),
         Refusal.NoSuchQueue or Refusal.NoRoute => NoSuchQueue(queue),
         Refusal.NotEmpty => new Problem(Reason.QueueNotEmpty, $"\"{queue}\"") { Queue = queue },
         Refusal.InUse => new Problem(Reason.QueueInUse, $"\"{queue}\"") { Queue = queue },

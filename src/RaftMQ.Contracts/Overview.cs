@@ -24,7 +24,7 @@ public sealed record Overview
     public required bool Stale { get; init; }
 
     /// <summary>What is wrong, the critical problems first.</summary>
-    public required IReadOnlyList<Alert> Problems { get; init; }
+    public required IReadOnlyList<OverviewProblem> Problems { get; init; }
 
     /// <summary>The members.</summary>
     public required IReadOnlyList<OverviewNode> Nodes { get; init; }

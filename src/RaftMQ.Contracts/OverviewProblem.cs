@@ -8,7 +8,7 @@ namespace RaftMQ.Contracts;
 /// <param name="Node">The node that it is about, if it is one.</param>
 /// <param name="Vhost">The virtual host of the queue.</param>
 /// <param name="Queue">The queue that it is about, if it is one.</param>
-public sealed record Alert(
+public sealed record OverviewProblem(
     string Severity, string Code, string Text, string Advice, uint? Node = null, string? Vhost = null, string? Queue = null)
 {
     /// <summary>Clients are refused now, or soon will be.</summary>

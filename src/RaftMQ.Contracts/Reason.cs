@@ -357,11 +357,11 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>No token has this id.</summary>
     public static readonly Reason NoSuchToken = new(
-        "no-such-token", 404, "the token does not exist", "raftmq token list shows all ids");
+        "no-such-token", 404, "the token does not exist", "list the ids with raftmq token list");
 
     /// <summary>No node has a connection with this id.</summary>
     public static readonly Reason NoSuchConnection = new(
-        "no-such-connection", 404, "the connection does not exist", "raftmq connection list shows all ids");
+        "no-such-connection", 404, "the connection does not exist", "list the ids with raftmq connection list");
 
     /// <summary>There are too many users, permissions or tokens.</summary>
     public static readonly Reason TooManyAccounts = new(

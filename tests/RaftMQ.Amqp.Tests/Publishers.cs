@@ -21,6 +21,7 @@ public sealed class Publishers : ChannelTest
         await FillAsync("a", 2);
 
         await TestCluster.EventuallyAsync(() => isBlocked && Connection.CloseReason?.ReplyCode == 506);
+        Connection.CloseReason!.ReplyText.ShouldContain("(limits.maxMessages)");
     }
 
     [Fact]

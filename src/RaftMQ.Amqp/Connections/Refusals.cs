@@ -18,7 +18,10 @@ internal static class Refusals
             RequestOutcome.Stopping => "this node is stopping; connect to another one",
             RequestOutcome.NoLeader or RequestOutcome.NotReady => "the cluster has no leader at the moment; connect again",
             RequestOutcome.OutcomeUnknown => "no result in time; the last method may have been carried out",
-            _ => $"the node cannot do this now ({outcome}); try again",
+            RequestOutcome.Overloaded => "the node is overloaded; try again",
+            RequestOutcome.DiskFull => "a disk is full; consume messages",
+            RequestOutcome.MemoryFull => "the memory is full; consume messages",
+            _ => "the node cannot do this now; try again",
         });
 
     /// <summary>Why a client may not do something, or why that cannot be checked now.</summary>
@@ -28,9 +31,7 @@ internal static class Refusals
     /// <summary>Why a message of a client without confirms was not stored.</summary>
     public static AmqpException OfLostMessage(in RequestResult result) => result.Refusal == Refusal.NoSuchVirtualHost
         ? new(ReplyCode.ConnectionForced, "the vhost was deleted")
-        : new(
-            ReplyCode.ResourceError,
-            $"a message was refused ({result.Refusal}, the limit is {result.Limit}); consume messages or raise the limit");
+        : new(ReplyCode.ResourceError, $"a message was refused: {TextOf(result)}");
 
     /// <summary>Why a request was refused.</summary>
     /// <param name="result">Its result.</param>
@@ -60,11 +61,15 @@ internal static class Refusals
         Refusal.InvalidName => new(
             ReplyCode.PreconditionFailed,
             $"the name of {what} is not allowed; use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"),
-        _ => new(
-            ReplyCode.PreconditionFailed,
-            $"{what}: {result.Refusal}" + (result.Limit == 0 ? "" : $", the limit is {result.Limit}")),
+        Refusal.TooManyConsumers => new(
+            ReplyCode.PreconditionFailed, $"{what}: the cluster has {result.Limit} consumers, its limit; cancel some"),
+        _ => new(ReplyCode.PreconditionFailed, $"{what}: {TextOf(result)}"),
     };
 
-    private static string ArgumentOf(in RequestResult result) =>
-        result.Setting == QueueSetting.None ? "" : $"'{result.Setting}' (it is {result.Limit}) ";
+    /// <summary>The same words as in HTTP.</summary>
+    private static string TextOf(in RequestResult result) => Outcomes.ProblemOf(result, result.FullQueue ?? "")!.Text;
+
+    private static string ArgumentOf(in RequestResult result) => result.Setting == QueueSetting.None ? ""
+        : result.Setting == QueueSetting.DeadLetters ? "for dead letters "
+        : $"'{SettingText.NameOf(result.Setting)}' (it is {SettingText.ValueOf(result.Setting, result.Limit)}) ";
 }

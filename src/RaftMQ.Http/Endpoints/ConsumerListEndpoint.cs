@@ -65,8 +65,8 @@ internal sealed class ConsumerListEndpoint(HttpService service)
         writer.WriteNumber("held", consumer.Held);
         writer.WriteNumber("prefetch", consumer.Credit);
 
-        // The engine counts from 0. The x-priority of AMQP starts at -128.
-        writer.WriteNumber("priority", consumer.Priority + sbyte.MinValue);
+        // The engine counts from 0, x-priority from -128. A client of basic.get has no priority.
+        writer.WriteNumber("priority", consumer.IsSubscribed ? consumer.Priority + sbyte.MinValue : 0);
         writer.WriteBoolean("exclusive", consumer.IsExclusive);
         writer.WriteEndObject();
     }

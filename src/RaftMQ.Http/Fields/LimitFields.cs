@@ -37,7 +37,7 @@ internal static class LimitFields
         }
 
         return ClusterLimits.CheckMaxBytes(changed) is { } wrong
-                ? throw new ProblemException(new Problem(Reason.BadLimit, $"limits.maxBytes: {wrong}"))
+            ? throw new ProblemException(new Problem(Reason.BadLimit, $"the setting limits.maxBytes: {wrong}"))
             : _names.Any(fields.Has) ? changes
             : throw new ProblemException(Problem.Of(Reason.MissingField, "the body names no limit", $"send {Example}"));
     }

@@ -27,7 +27,7 @@ internal sealed class StatusMetrics(HttpService service, Meter meter)
 
     private void AddNode()
     {
-        Gauges("raftmq.node.info", null, "Always 1, with the id of the node and the version of the program", () =>
+        Gauges("raftmq.node.info", null, "Always 1, with the number of the node and the version of the program", () =>
             [new(1, new("node", $"{service.Options.Node.Value}"), new("version", service.Version))]);
         Flag("raftmq.node.ready", "1 if /healthz/ready succeeds", () => Health.ReasonNotReady(
             Status, service.Options.Forward, service.Connections.IsDraining, Environment.TickCount64) is null);

@@ -4,11 +4,12 @@ using RaftMQ.Http.Peers;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Events;
+using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Http.Overviews;
 
 /// <summary>What is wrong with the cluster and its nodes, and what to do.</summary>
-internal static class ClusterAlerts
+internal static class ClusterProblems
 {
     /// <summary>From this share on, a limit or a budget is nearly reached.</summary>
     private const double NearlyFull = 0.9;
@@ -21,71 +22,71 @@ internal static class ClusterAlerts
         "consume or purge messages, or give the node more disk or memory (docs/guides/full-disks.md)";
 
     /// <summary>Why this node refuses requests. Every user may know that.</summary>
-    public static IEnumerable<Alert> OfService(ClusterReport own, NodeStatus status, bool isHanging)
+    public static IEnumerable<OverviewProblem> OfService(ClusterReport own, NodeStatus status, bool isHanging)
     {
         if (status.Phase == NodePhase.Recovering)
         {
-            yield return new(Alert.Critical, "starting", $"node {own.Node} is reading its disk", "wait, or ask another node");
+            yield return new(Critical, "starting", $"node {own.Node} is reading its disk", "wait, or ask another node");
         }
         else if (status.Phase == NodePhase.Removed)
         {
-            yield return new(Alert.Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and ask another node");
+            yield return new(Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and ask another node");
         }
         else if (isHanging)
         {
             yield return new(
-                Alert.Critical, "not-responding", $"node {own.Node} is overloaded or hangs: it cannot read its queues in time",
+                Critical, "not-responding", $"node {own.Node} is overloaded or hangs: it cannot read its queues in time",
                 "ask another node; if it lasts, check the CPU and the log of this node, and restart it");
         }
         else if (own.Leader is null)
         {
             (string what, string advice) = StatusText.Awaited(own) ?? StatusText.Missing(own)
                 ?? ($"node {own.Node} knows none at the moment", "an election takes seconds; if it lasts, read the nodes' logs");
-            yield return new(Alert.Critical, "no-leader", $"no leader: {what}", advice);
+            yield return new(Critical, "no-leader", $"no leader: {what}", advice);
         }
         else if (status.IsClusterFull)
         {
             yield return new(
-                Alert.Critical, "nodes-full", "publishes are refused, because disks or memory are full", FreeSpace);
+                Critical, "nodes-full", "publishes are refused, because disks or memory are full", FreeSpace);
         }
     }
 
     /// <summary>The problems of the members, and of the limits of the cluster.</summary>
-    public static IEnumerable<Alert> OfMembers(ClusterSurvey survey, NodeStatus status)
+    public static IEnumerable<OverviewProblem> OfMembers(ClusterSurvey survey, NodeStatus status)
     {
-        IEnumerable<Alert> members = survey.Members.SelectMany(member =>
-            OfMember(member, survey).Select(alert => alert with { Node = member.Node }));
+        IEnumerable<OverviewProblem> members = survey.Members.SelectMany(member =>
+            OfMember(member, survey).Select(problem => problem with { Node = member.Node }));
         string delay = StatusText.VersionDelay(survey.Report);
         return delay.Length == 0 ? members.Concat(OfLimits(status)) : members.Concat(OfLimits(status))
-            .Append(new(Alert.Warning, "upgrade", delay, "run the same program on all nodes (docs/guides/upgrade.md)"));
+            .Append(new(Warning, "upgrade", delay, "run the same program on all nodes (docs/guides/upgrade.md)"));
     }
 
-    private static IEnumerable<Alert> OfMember(ClusterMember member, ClusterSurvey survey)
+    private static IEnumerable<OverviewProblem> OfMember(ClusterMember member, ClusterSurvey survey)
     {
         NodeFacts? facts = survey.Answers.GetValueOrDefault(member.Node);
         if (StateOf(member, facts, survey) is var (code, otherwise, advice))
         {
-            yield return new(Alert.Warning, code, $"node {member.Node}: {survey.RemarkFor(member) ?? otherwise}", advice);
+            yield return new(Warning, code, $"node {member.Node}: {survey.RemarkFor(member) ?? otherwise}", advice);
         }
 
         if (facts is { AcceptsPublishes: true, MemoryBudgetBytes: { } budget } && facts.Gauges.MemoryBytes >= budget * NearlyFull)
         {
             string share = $"{facts.Gauges.MemoryBytes * 100 / Math.Max(1, budget)} %";
-            yield return new(Alert.Warning, "memory", $"node {member.Node} uses {share} of its memory budget", FreeSpace);
+            yield return new(Warning, "memory", $"node {member.Node} uses {share} of its memory budget", FreeSpace);
         }
 
         if (facts is { AcceptsPublishes: true, Gauges: { FolderBytes: > 0 } used }
             && used.FolderBytes >= ((double)used.FolderBytes + used.FreeBytes) * NearlyFull)
         {
             yield return new(
-                Alert.Warning, "disk", $"node {member.Node} has {used.FreeBytes >> 20:N0} MiB left on its disk", FreeSpace);
+                Warning, "disk", $"node {member.Node} has {used.FreeBytes >> 20:N0} MiB left on its disk", FreeSpace);
         }
 
         if (facts?.CertificateDaysLeft is { } days and < CertificateWarningDays)
         {
             string state = days < 0 ? "has expired" : $"expires within {Plural.Of(days + 1, "day")}";
             yield return new(
-                days < CertificateCriticalDays ? Alert.Critical : Alert.Warning, "certificate",
+                days < CertificateCriticalDays ? Critical : Warning, "certificate",
                 $"a certificate of node {member.Node} {state}",
                 "renew it with raftmq secure (docs/guides/secure-a-cluster.md)");
         }
@@ -116,15 +117,15 @@ internal static class ClusterAlerts
             : null;
     }
 
-    private static IEnumerable<Alert> OfLimits(NodeStatus status)
+    private static IEnumerable<OverviewProblem> OfLimits(NodeStatus status)
     {
         (string Name, long Used, long Limit)[] uses = status.Limits is not EngineLimits limits ? [] :
         [
             ("maxQueues", status.Gauges.Queues, limits.MaxQueues), ("maxMessages", status.MessageCount, limits.MaxMessages),
             ("maxBytes", status.Gauges.Bytes, limits.MaxBytes), ("maxKeys", status.Gauges.RequestKeys, limits.MaxKeys),
         ];
-        return uses.Where(use => use.Used > 0 && use.Used >= use.Limit * NearlyFull).Select(use => new Alert(
-            Alert.Warning, "limit", $"the cluster uses {use.Used:N0} of its limit of {use.Limit:N0} ({use.Name})",
+        return uses.Where(use => use.Used > 0 && use.Used >= use.Limit * NearlyFull).Select(use => new OverviewProblem(
+            Warning, "limit", $"the cluster uses {use.Used:N0} of its limit of {use.Limit:N0} ({use.Name})",
             $"use less, or raise the limit: raftmq cluster limits --set {use.Name}=NUMBER"));
     }
 }

@@ -14,8 +14,8 @@ namespace RaftMQ.Http.Overviews;
 internal sealed class OverviewSample(
     ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? earlier, bool isHanging)
 {
-    private readonly Alert[] _ofService = [.. ClusterAlerts.OfService(cluster.Own.Cluster, status, isHanging)];
-    private readonly Alert[] _ofMembers = [.. ClusterAlerts.OfMembers(cluster, status)];
+    private readonly OverviewProblem[] _ofService = [.. ClusterProblems.OfService(cluster.Own.Cluster, status, isHanging)];
+    private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.OfMembers(cluster, status)];
     private readonly OverviewNode[] _nodes = [.. cluster.Members.Select(cluster.Describe)];
 
     /// <summary>When it began, in milliseconds since 1970.</summary>
@@ -29,7 +29,8 @@ internal sealed class OverviewSample(
         Func<uint, bool>? maySee = caller.Role >= UserRole.Monitor ? null : caller.MaySee;
         Reading? now = queues?.Sum(maySee);
         HostSurvey[] hosts = queues?.Visible(maySee).ToArray() ?? [];
-        IEnumerable<Alert> problems = _ofService.Concat(maySee is null ? _ofMembers : []).Concat(QueueAlerts.Of(hosts));
+        IEnumerable<OverviewProblem> problems =
+            _ofService.Concat(maySee is null ? _ofMembers : []).Concat(QueueProblems.Of(hosts));
         ClusterReport own = cluster.Own.Cluster;
         ClusterReport newest = own.Leader is null ? own : cluster.Report;
         return new Overview
@@ -40,7 +41,7 @@ internal sealed class OverviewSample(
             Term = newest.Term,
             Leader = newest.Leader,
             Stale = IsStale,
-            Problems = [.. problems.OrderBy(alert => alert.Severity != Alert.Critical)],
+            Problems = [.. problems.OrderBy(problem => problem.Severity != OverviewProblem.Critical)],
             Nodes = maySee is null ? _nodes : [],
             Totals = now?.Totals,
             Rates = IsStale ? null : now?.RatesSince(earlier?.Sum(maySee)),

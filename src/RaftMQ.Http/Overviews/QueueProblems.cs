@@ -1,11 +1,12 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Http.Overviews;
 
 /// <summary>What is wrong with queues, and what to do.</summary>
-internal static class QueueAlerts
+internal static class QueueProblems
 {
     private static readonly Kind[] _kinds =
     [
@@ -29,7 +30,7 @@ internal static class QueueAlerts
     ];
 
     /// <summary>The worst queues of each kind, and one line for the others.</summary>
-    public static IEnumerable<Alert> Of(IReadOnlyList<HostSurvey> hosts)
+    public static IEnumerable<OverviewProblem> Of(IReadOnlyList<HostSurvey> hosts)
     {
         foreach (Kind kind in _kinds)
         {
@@ -44,19 +45,19 @@ internal static class QueueAlerts
             int all = hosts.Sum(host => kind.Queues(host).Count);
             if (all > WorstQueues.MaxKept)
             {
-                yield return new Alert(
-                    Alert.Warning, kind.Code, $"in all, {all:N0} queues {kind.OfMany}",
+                yield return new OverviewProblem(
+                    Warning, kind.Code, $"in all, {all:N0} queues {kind.OfMany}",
                     $"to see them, sort the list of queues by {kind.Sort}");
             }
         }
     }
 
-    private static Alert Describe(Kind kind, VirtualHostInfo host, string queue, long messages)
+    private static OverviewProblem Describe(Kind kind, VirtualHostInfo host, string queue, long messages)
     {
         string hostName = host.Name.ToString();
         (string place, string option) = host.Number == 0 ? ("", "") : ($" in {hostName}", $" --vhost {Quoted(hostName)}");
-        return new Alert(
-            Alert.Warning, kind.Code, $"{queue}{place} {kind.Text(messages)}", kind.Advice(Quoted(queue) + option),
+        return new OverviewProblem(
+            Warning, kind.Code, $"{queue}{place} {kind.Text(messages)}", kind.Advice(Quoted(queue) + option),
             Vhost: hostName, Queue: queue);
     }
 

@@ -17,6 +17,9 @@ internal static partial class ErrorText
         ("PATCH /v1/queues/", "raftmq queue set "),
         ("PUT /v1/exchanges/", "raftmq exchange create "),
         ("PUT /v1/vhosts/", "raftmq vhost create "),
+        ("GET /v1/policies", "raftmq policy list"),
+        ("GET /v1/connections", "raftmq connection list --json"),
+        (", or send mustRoute false", ""),
         ("GET /v1/cluster/limits", "raftmq cluster limits"),
         ("GET /v1/cluster", "raftmq cluster status"),
     ];

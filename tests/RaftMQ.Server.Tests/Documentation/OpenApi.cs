@@ -28,6 +28,10 @@ public sealed class OpenApi : IAsyncLifetime
             .ShouldBe(Routes.All.Select(route => $"{route.Method} {route.Path}"), ignoreOrder: true);
 
     [Fact]
+    public void Each_operation_has_its_own_id() =>
+        Operations().Select(each => each.Item3.GetProperty("operationId").GetString()).ShouldBeUnique();
+
+    [Fact]
     public void It_has_version_3_1_and_all_its_references_lead_somewhere()
     {
         _document.GetProperty("openapi").GetString().ShouldBe("3.1.0");

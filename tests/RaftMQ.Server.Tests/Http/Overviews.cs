@@ -101,7 +101,7 @@ public sealed class Overviews
             Followers = [new FollowerProgress(new NodeId(2), new LogIndex(1), SnapshotBytes: 0, null, AcceptsPublishes: false)],
         };
 
-        Alert problem = (await GetAsync(nodes.Leader)).Problems.ShouldHaveSingleItem();
+        OverviewProblem problem = (await GetAsync(nodes.Leader)).Problems.ShouldHaveSingleItem();
 
         problem.Code.ShouldBe("member-full");
         problem.Advice.ShouldContain("stop node 2 and empty its data folder");
@@ -121,7 +121,7 @@ public sealed class Overviews
             await ParkAsync(service, $"p{i}", i);
         }
 
-        Alert[] problems = [.. (await GetAsync(service)).Problems.Where(problem => problem.Node is null)];
+        OverviewProblem[] problems = [.. (await GetAsync(service)).Problems.Where(problem => problem.Node is null)];
 
         problems.Select(problem => $"{problem.Code} {problem.Queue}").ShouldBe(
         [
@@ -151,7 +151,7 @@ public sealed class Overviews
         await AcceptFirstAsync(service, QueueName.Of("slow"));
         service.Node.Advance(1_000);
 
-        Alert problem = (await GetAsync(service)).Problems.Where(problem => problem.Node is null).ShouldHaveSingleItem();
+        OverviewProblem problem = (await GetAsync(service)).Problems.Where(each => each.Node is null).ShouldHaveSingleItem();
 
         (problem.Code, problem.Text).ShouldBe(
             ("stalled-consumer", "hung has 4 messages held by consumers that have settled none for over five minutes"));

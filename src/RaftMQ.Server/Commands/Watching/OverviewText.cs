@@ -27,7 +27,7 @@ internal static class OverviewText
         return string.Join("\n\n", parts.Where(part => part.Length > 0));
     }
 
-    private static string Problems(IReadOnlyList<Alert> problems, string ifNone)
+    private static string Problems(IReadOnlyList<OverviewProblem> problems, string ifNone)
     {
         IEnumerable<string> lines = problems.Take(MaxProblems).SelectMany(problem =>
             new[] { $"{problem.Severity.ToUpperInvariant()}: {problem.Text}", $"  {problem.Advice}" });

@@ -44,7 +44,7 @@ export const publishToQueue = queue => ({
     fields: MESSAGE_FIELDS,
     takesKey: true,
     request: values => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/messages`), body: bodyOf(values) }),
-    command: values => raftmq('publish', [queue, values.body ?? ''], optionsOf(values)),
+    command: values => raftmq('publish', [queue, values.body || 'BODY'], optionsOf(values)),
     done: ({ messages }) => `Published ${messages[0].id}.`,
 });
 
@@ -53,7 +53,7 @@ export const publishToExchange = exchange => ({
     text: 'This is a real message. Each queue with a matching binding will get it.',
     fields: [{ id: 'routingKey', label: 'Routing key', isWide: true }, ...MESSAGE_FIELDS],
     request: values => ({ method: 'POST', path: inHost(path`/v1/exchanges/${exchange}/messages`), body: bodyOf(values) }),
-    command: values => raftmq('publish', [values.body ?? ''], { exchange, ...optionsOf(values) }),
+    command: values => raftmq('publish', [values.body || 'BODY'], { exchange, ...optionsOf(values) }),
     done: ({ messages }) => `Published to ${count(messages[0].queues, 'queue')}.`,
 });
 

@@ -52,7 +52,7 @@ const CONSUMER_COLUMNS = [
     },
     { title: 'Node', isNumber: true, cell: ({ node }) => node },
     { title: 'Held', isNumber: true, cell: ({ held }) => html`<${Count} value=${held} />` },
-    { title: 'Prefetch', isNumber: true, cell: ({ prefetch }) => (prefetch ? number(prefetch) : 'no limit') },
+    { title: 'Prefetch', isNumber: true, cell: ({ prefetch }) => (prefetch ? number(prefetch) : '–') },
 ];
 
 function Consumers({ name }) {
