@@ -144,6 +144,7 @@ public sealed record NodeOptions
             SnapshotPatienceTicks = InTicks(SnapshotPatienceMs),
             MaxUncommittedBytes = MaxUncommittedBytes,
             MaxUncommittedEntries = MaxUncommittedEntries,
+            TailBytes = Wal.TailBytes,
         },
         LeaderWaitMilliseconds = LeaderWaitMilliseconds,
         RequestTimeoutMilliseconds = RequestTimeoutMilliseconds,

@@ -9,6 +9,7 @@ using RaftMQ.Replica;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Logging;
+using RaftMQ.Storage.Wal;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Commands;
@@ -109,7 +110,7 @@ internal static class ClassroomCommand
                 IdleAfterMilliseconds = null,
                 MaxRequestBytes = budgets.MaxRequestBytes,
                 MaxUncommittedBytes = budgets.MaxUncommittedBytes,
-                MemoryBudgetBytes = budgets.MemoryBytesHere,
+                MemoryBudgetBytes = budgets.MemoryBytesHere(new WalOptions()),
             },
             Clients = clients,
             Peers = new PeerNetworkOptions

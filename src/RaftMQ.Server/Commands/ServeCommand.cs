@@ -162,7 +162,7 @@ internal static partial class ServeCommand
         MaxRequestBytes = configuration.Budgets.MaxRequestBytes,
         MaxUncommittedEntries = configuration.Budgets.MaxUncommittedEntries,
         MaxUncommittedBytes = configuration.Budgets.MaxUncommittedBytes,
-        MemoryBudgetBytes = configuration.Budgets.MemoryBytesHere,
+        MemoryBudgetBytes = configuration.Budgets.MemoryBytesHere(configuration.Wal),
         DiskBudgetBytes = configuration.Budgets.DiskBytes > 0 ? configuration.Budgets.DiskBytes : null,
         TickMilliseconds = configuration.Timeouts.TickMs,
         ElectionTimeoutMilliseconds = configuration.Timeouts.ElectionMs,

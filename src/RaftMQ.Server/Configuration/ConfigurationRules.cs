@@ -95,12 +95,13 @@ internal static class ConfigurationRules
 
     private static void CheckBudgets(Budgets budgets, WalOptions wal)
     {
+        long minMemoryBytes = budgets.MinMemoryBytes(wal);
         Require(
-            budgets.MemoryBytes == 0 || budgets.MemoryBytes >= budgets.MinMemoryBytes,
+            budgets.MemoryBytes == 0 || budgets.MemoryBytes >= minMemoryBytes,
             "budgets.memoryBytes",
-            $"{budgets.MemoryBytes} is less than what requests under way may take by themselves, {budgets.MinMemoryBytes}: "
+            $"{budgets.MemoryBytes} is less than what requests under way may take by themselves, {minMemoryBytes}: "
             + $"budgets.maxRequestBytes ({budgets.MaxRequestBytes}), " +
-            $"budgets.maxUncommittedBytes ({budgets.MaxUncommittedBytes}) and the end of the log; lower those, or leave this "
+            $"budgets.maxUncommittedBytes ({budgets.MaxUncommittedBytes}) and wal.tailBytes; lower those, or leave this "
             + "one out");
         long minDiskBytes = (wal.SpareSegments + SegmentsBesideTheSpares) * (long)wal.SegmentBytes;
         Require(

@@ -1,6 +1,5 @@
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
-using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Storage.Wal;
@@ -130,11 +129,6 @@ internal sealed record MemberAddresses(long Id, HostPort Client, HostPort Peer);
 /// </summary>
 internal sealed record Budgets
 {
-    /// <summary>
-    /// The end of the log that stays in memory (<see cref="RaftOptions.TailBytes"/>).
-    /// </summary>
-    private const long LogTailBytes = 8L * 1024 * 1024;
-
     public int MaxRequests { get; init; } = 16_384;
 
     public long MaxRequestBytes { get; init; } = MemoryShares.RequestBytes;
@@ -152,13 +146,14 @@ internal sealed record Budgets
     /// <summary>
     /// The smallest memory budget that leaves space for messages beside the requests.
     /// </summary>
-    public long MinMemoryBytes => MaxRequestBytes + MaxUncommittedBytes + LogTailBytes;
+    public long MinMemoryBytes(WalOptions wal) => MaxRequestBytes + MaxUncommittedBytes + wal.TailBytes;
 
     /// <summary>
     /// The memory budget in force: the configured one, or a share of the memory of the machine or
     /// the container.
     /// </summary>
-    public long MemoryBytesHere => MemoryBytes > 0 ? MemoryBytes : Math.Max(MemoryShares.StateBytes, MinMemoryBytes);
+    public long MemoryBytesHere(WalOptions wal) =>
+        MemoryBytes > 0 ? MemoryBytes : Math.Max(MemoryShares.StateBytes, MinMemoryBytes(wal));
 }
 
 /// <summary>

@@ -86,7 +86,7 @@ public sealed class ConfigurationFiles
             node.MaxRequests, node.MaxRequestBytes, node.MaxUncommittedEntries, node.MaxUncommittedBytes));
         var raft = new Consensus.RaftOptions { Self = default, Seed = 0 };
         (node.MaxUncommittedEntries, node.MaxUncommittedBytes).ShouldBe((raft.MaxUncommittedEntries, raft.MaxUncommittedBytes));
-        (budgets.MinMemoryBytes - budgets.MaxRequestBytes - budgets.MaxUncommittedBytes).ShouldBe(raft.TailBytes);
+        (budgets.MinMemoryBytes(node.Wal) - budgets.MaxRequestBytes - budgets.MaxUncommittedBytes).ShouldBe(raft.TailBytes);
     }
 
     [Fact]
@@ -99,8 +99,9 @@ public sealed class ConfigurationFiles
         using var without = new ConfigurationFile(Good);
         long share = (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2) - (32 * 1024 * 1024);
 
-        small.Load().Configuration.Budgets.MemoryBytesHere.ShouldBe(50_331_648);
-        without.Load().Configuration.Budgets.MemoryBytesHere.ShouldBe(Math.Max(share, new Budgets().MinMemoryBytes));
+        small.Load().Configuration.Budgets.MemoryBytesHere(new()).ShouldBe(50_331_648);
+        without.Load().Configuration.Budgets.MemoryBytesHere(new())
+            .ShouldBe(Math.Max(share, new Budgets().MinMemoryBytes(new())));
     }
 
     [Fact]
