@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -30,7 +31,7 @@ public sealed class Dev : IDisposable
     [CiFact]
     public async Task A_taken_AMQP_port_is_named_and_another_one_is_used()
     {
-        int port = DevRun.ConsecutivePorts(2);
+        int port = FreePorts.TakeInARow(2);
         using var other = new TcpListener(IPAddress.Loopback, port);
         other.Start();
 
@@ -70,8 +71,8 @@ public sealed class Dev : IDisposable
     public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
     {
         using Process dev = RaftMqProcess.StartUnread(
-            "dev", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(DevRun.ConsecutivePorts(3)),
-            "--management-port", DevRun.Text(DevRun.ConsecutivePorts(3)), "--data", _run.Folder);
+            "dev", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(FreePorts.TakeInARow(3)),
+            "--management-port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "member", () => "no cluster");
         int first = _run.PidOf(1);
         Process.GetProcessById(first).Kill();
@@ -177,7 +178,7 @@ public sealed class Dev : IDisposable
     {
         await _run.StartAsync();
 
-        RaftMqProcess sameFolder = _run.Start("dev", "--port", DevRun.Text(DevRun.ConsecutivePorts(3)), "--data", _run.Folder);
+        RaftMqProcess sameFolder = _run.Start("dev", "--port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await sameFolder.ExitAsync()).ShouldBe(3);
         sameFolder.Output.Trim().ShouldBe(
             $"raftmq: another `raftmq dev` runs on the folder {_run.Folder}; stop that one, or name another folder with --data");
@@ -200,11 +201,11 @@ public sealed class Dev : IDisposable
         await dev.ExitAsync();
 
         RaftMqProcess five = _run.Start(
-            "dev", "--nodes", "5", "--port", DevRun.Text(DevRun.ConsecutivePorts(5)), "--data", _run.Folder);
+            "dev", "--nodes", "5", "--port", DevRun.Text(FreePorts.TakeInARow(5)), "--data", _run.Folder);
 
         (await five.ExitAsync()).ShouldBe(2);
         five.Output.ShouldContain("has 3 nodes, not 5");
-        RaftMqProcess elsewhere = _run.Start("dev", "--port", DevRun.Text(DevRun.ConsecutivePorts(3)), "--data", _run.Folder);
+        RaftMqProcess elsewhere = _run.Start("dev", "--port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await elsewhere.ExitAsync()).ShouldBe(2);
         elsewhere.Output.ShouldContain($"has its clients from port {_run.Port} on");
     }

@@ -18,7 +18,7 @@ internal sealed class DevRun : IDisposable
     /// <summary>
     /// The client port of node 1. The ports of two additional nodes are free as well.
     /// </summary>
-    public int Port { get; } = ConsecutivePorts(5);
+    public int Port { get; } = FreePorts.TakeInARow(5);
 
     /// <summary>A node, as its clients see it.</summary>
     public Node this[int node] => new(node, Port + node - 1);
@@ -31,7 +31,7 @@ internal sealed class DevRun : IDisposable
     {
         bool isCluster = arguments is ["dev", ['-', ..], ..] && !arguments.Contains("--amqp-port");
         RaftMqProcess process = RaftMqProcess.Start(
-            isCluster ? [.. arguments, "--amqp-port", Text(ConsecutivePorts(5)), "--management-port", Text(ConsecutivePorts(5))]
+            isCluster ? [.. arguments, "--amqp-port", FirstOfFive(), "--management-port", FirstOfFive()]
                 : arguments);
         _started.Add(process);
         return process;
@@ -90,21 +90,6 @@ internal sealed class DevRun : IDisposable
 
     public static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>A free port with free ports after it.</summary>
-    public static int ConsecutivePorts(int count)
-    {
-        for (int attempt = 0; attempt < 100; attempt++)
-        {
-            int first = FreePorts.Take();
-            if (Enumerable.Range(first, count).All(IsFree))
-            {
-                return first;
-            }
-        }
-
-        throw new InvalidOperationException($"no {count} free ports in a row");
-    }
-
     public void Dispose()
     {
         foreach (RaftMqProcess process in _started)
@@ -121,17 +106,5 @@ internal sealed class DevRun : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    private static bool IsFree(int port)
-    {
-        try
-        {
-            using var listener = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, port);
-            listener.Start();
-            return true;
-        }
-        catch (System.Net.Sockets.SocketException)
-        {
-            return false;
-        }
-    }
+    private static string FirstOfFive() => Text(FreePorts.TakeInARow(5));
 }

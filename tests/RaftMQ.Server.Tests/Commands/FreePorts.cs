@@ -11,15 +11,46 @@ internal static class FreePorts
     /// The sockets stay bound, so the system gives their ports to no other test. They do not
     /// listen, so a node can still use the ports: .NET sets SO_REUSEADDR (socket(7)).
     /// </summary>
-    private static readonly ConcurrentBag<Socket> Reserved = [];
+    private static readonly ConcurrentDictionary<int, Socket> Reserved = [];
 
     public static int[] Take(int count) => [.. Enumerable.Range(0, count).Select(_ => Take())];
 
-    public static int Take()
+    public static int Take() => TakeInARow(1);
+
+    /// <summary>Returns the first of these ports.</summary>
+    public static int TakeInARow(int count)
+    {
+        for (int attempt = 0; attempt < 100; attempt++)
+        {
+            if (Reserve(0) is { } first && Enumerable.Range(first + 1, count - 1).All(port => Reserve(port) is not null))
+            {
+                return first;
+            }
+        }
+
+        throw new InvalidOperationException($"no {count} free ports in a row");
+    }
+
+    /// <param name="port">0 for any port.</param>
+    /// <returns>The port, or null if it is in use.</returns>
+    private static int? Reserve(int port)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        Reserved.Add(socket);
-        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return ((IPEndPoint)socket.LocalEndPoint!).Port;
+        try
+        {
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            int bound = ((IPEndPoint)socket.LocalEndPoint!).Port;
+            if (Reserved.TryAdd(bound, socket))
+            {
+                return bound;
+            }
+        }
+        catch (SocketException inUse) when (inUse.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            // The caller tries another one.
+        }
+
+        socket.Dispose();
+        return null;
     }
 }
