@@ -35,7 +35,7 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     /// <summary>Questions to and from the other nodes.</summary>
     public PeerQuestions Peers => LazyInitializer.EnsureInitialized(ref _peers, () => new PeerQuestions(this));
 
-    /// <summary>The node. Requests of clients go through their <see cref="Caller"/>.</summary>
+    /// <summary>The node. A <see cref="Caller"/> checks the requests of each client.</summary>
     internal IQueueService Queues => queues;
 
     internal NodeOptions Options => options;

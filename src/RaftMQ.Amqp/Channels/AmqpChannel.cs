@@ -14,6 +14,7 @@ namespace RaftMQ.Amqp.Channels;
 /// </summary>
 internal sealed class AmqpChannel
 {
+    private readonly MessageAssembler _assembler;
     private readonly Publisher _publisher;
     private readonly Confirms _confirms;
     private readonly QueueMethods _queues;
@@ -31,7 +32,8 @@ internal sealed class AmqpChannel
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
         _transaction = new ChannelTransaction(this);
-        _publisher = new Publisher(this, _confirms, _transaction);
+        _publisher = new Publisher(this, _confirms);
+        _assembler = new MessageAssembler(this, _publisher, _transaction);
         _queues = new QueueMethods(this);
         _exchanges = new ExchangeMethods(this);
         _consumers = new ConsumerMethods(this, _queues);
@@ -65,8 +67,8 @@ internal sealed class AmqpChannel
     /// <inheritdoc cref="Confirms.ArePending"/>
     public bool HasPendingConfirms => _confirms.ArePending;
 
-    /// <inheritdoc cref="Publisher.CountTick"/>
-    public int CountPublishTick() => _hasEnded ? 0 : _publisher.CountTick();
+    /// <inheritdoc cref="MessageAssembler.CountTick"/>
+    public int CountPublishTick() => _hasEnded ? 0 : _assembler.CountTick();
 
     /// <summary>Sends a method.</summary>
     public void Reply(AmqpMethod method, Action<FrameWriter>? arguments = null) =>
@@ -75,7 +77,7 @@ internal sealed class AmqpChannel
     /// <summary>Sends what was published and settled since the last call.</summary>
     public ValueTask SendCollectedAsync()
     {
-        ValueTask published = _confirms.SendAsync();
+        ValueTask published = _publisher.SendAsync();
         Settlements.Send();
         Prefetch?.Resume();
         return published;
@@ -104,10 +106,10 @@ internal sealed class AmqpChannel
 
         try
         {
-            if (frame.Type != FrameType.Method || _publisher.IsUnderWay)
+            if (frame.Type != FrameType.Method || _assembler.IsUnderWay)
             {
                 method = AmqpMethod.BasicPublish;
-                await _publisher.AddAsync(frame);
+                await _assembler.AddAsync(frame);
             }
             else
             {
@@ -174,10 +176,10 @@ internal sealed class AmqpChannel
     public async Task EndWithConnectionAsync()
     {
         _hasEnded = true;
-        _publisher.Release();
+        _assembler.Release();
         _transaction.Rollback();
         Replies.End();
-        await _confirms.WhenReportedAsync();
+        await _publisher.FlushAsync();
         _confirms.Complete();
         Settlements.Send();
     }
@@ -237,7 +239,7 @@ internal sealed class AmqpChannel
         switch (method)
         {
             case AmqpMethod.BasicPublish:
-                _publisher.Begin(ref arguments);
+                _assembler.Begin(ref arguments);
                 return ValueTask.CompletedTask;
             case AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject:
                 return SettleAsync(method, payload);
@@ -255,7 +257,7 @@ internal sealed class AmqpChannel
     private async ValueTask HandleInOrderAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         Settlements.Send();
-        await _confirms.WhenReportedAsync();
+        await _publisher.FlushAsync();
         await Settlements.Returned;
         await Session.Outbox.WhenSpaceAsync();
         if (_isClosing)
@@ -281,7 +283,7 @@ internal sealed class AmqpChannel
     /// </summary>
     private async ValueTask SettleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
-        await _confirms.SendAsync();
+        await _publisher.SendAsync();
         var arguments = new ArgumentReader(payload);
         ulong tag = arguments.LongLong();
         byte flags = arguments.Octet();

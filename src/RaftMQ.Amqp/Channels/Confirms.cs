@@ -10,22 +10,14 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
-/// Publishes messages, and tells the client what became of them, in order. Messages that came
-/// together are published together, and several confirms in a row become one.
+/// Tells the client what became of its messages, in order. Several confirms in a row become one.
 /// </summary>
 /// <param name="channel">The channel.</param>
 internal sealed class Confirms(AmqpChannel channel)
 {
-    /// <summary>The most messages that are published together.</summary>
-    private const int MaxMessages = 256;
-
-    /// <summary>The most bytes of these messages. A larger message is published alone.</summary>
-    private const int MaxBytes = 32 * 1024;
-
     private readonly Channel<PublishedList> _published = Channel.CreateUnbounded<PublishedList>(
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
 
-    private readonly RequestList _collected = new();
     private readonly Lock _gate = new();
     private ulong _lastTag;
     private int _underWay;
@@ -43,41 +35,30 @@ internal sealed class Confirms(AmqpChannel channel)
     /// <summary>Whether the client still waits for a confirm. Any thread may ask.</summary>
     public bool ArePending => IsOn && _reported != _added;
 
-    /// <summary>Adds a message to those that are published next. Nothing of it is kept.</summary>
-    /// <returns>Ends when there is space for more.</returns>
-    public ValueTask PublishAsync(in Publish publish)
-    {
-        _added++;
-        bool isFull = _collected.Count == MaxMessages
-            || (_collected.Count > 0 && _collected.Bytes + publish.Content.EncodedBytes > MaxBytes);
-        ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
-        _collected.Add(publish);
-        return sent;
-    }
+    /// <summary>A message has come. It may be submitted later.</summary>
+    public void OnAdded() => _added++;
 
-    /// <summary>Publishes what was collected, as soon as there is space for it.</summary>
-    public ValueTask SendAsync() => _collected.Count == 0 ? ValueTask.CompletedTask : SendAsync(QueueRequest.Of(_collected));
-
-    /// <summary>
-    /// Ends when the client has been told of all its messages. So it learns what became of them
-    /// before it gets the answer to a later method.
-    /// </summary>
-    public async ValueTask WhenReportedAsync()
+    /// <summary>Messages were submitted. They leave the publish window with their result.</summary>
+    public void OnSubmitted(QueueRequest list, ValueTask<OperationResult> result)
     {
-        await SendAsync();
-        Task idle;
         lock (_gate)
         {
-            if (_underWay == 0)
-            {
-                return;
-            }
-
-            _idle ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            idle = _idle.Task;
+            _underWay++;
         }
 
-        await idle;
+        ulong firstTag = IsOn ? _lastTag + 1 : 0;
+        _lastTag += IsOn ? (ulong)list.ListCount : 0;
+        _published.Writer.TryWrite(new PublishedList(firstTag, list, result));
+    }
+
+    /// <summary>Ends when the client has been told of all submitted messages.</summary>
+    public Task WhenReportedAsync()
+    {
+        lock (_gate)
+        {
+            return _underWay == 0 ? Task.CompletedTask
+                : (_idle ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
     }
 
     /// <summary>The channel has ended.</summary>
@@ -94,20 +75,6 @@ internal sealed class Confirms(AmqpChannel channel)
         {
             Session.Fail(defect);
         }
-    }
-
-    private async ValueTask SendAsync(QueueRequest list)
-    {
-        await Session.Publishes.EnterAsync(list.ListCount, list.Encoded.Length);
-        lock (_gate)
-        {
-            _underWay++;
-        }
-
-        ValueTask<OperationResult> result = Session.Queues.SubmitAsync(list, null, CancellationToken.None);
-        ulong firstTag = IsOn ? _lastTag + 1 : 0;
-        _lastTag += IsOn ? (ulong)list.ListCount : 0;
-        _published.Writer.TryWrite(new PublishedList(firstTag, list, result));
     }
 
     private async Task ReportAsync()

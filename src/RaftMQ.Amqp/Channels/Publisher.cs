@@ -1,252 +1,57 @@
-using System.Buffers.Binary;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Node;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>Puts the frames of a publish together: method, header and body.</summary>
+/// <summary>Publishes messages. Messages that came together are one request to the node.</summary>
 /// <param name="channel">The channel.</param>
-/// <param name="confirms">Gets the whole message.</param>
-/// <param name="transaction">Gets it instead, if the channel has transactions.</param>
-internal sealed class Publisher(AmqpChannel channel, Confirms confirms, ChannelTransaction transaction)
+/// <param name="confirms">Tells the client the results.</param>
+internal sealed class Publisher(AmqpChannel channel, Confirms confirms)
 {
-    private const int SizeAt = 4;
-    private const int PropertiesAt = 12;
+    /// <summary>The most messages that are published together.</summary>
+    private const int MaxMessages = 256;
 
-    /// <summary>The flags of the properties that the node has to read.</summary>
-    private const int ReadProperties = PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId;
+    /// <summary>The most bytes of these messages. A larger message is published alone.</summary>
+    private const int MaxBytes = 32 * 1024;
 
-    /// <summary>Each channel has this memory. Exchange and routing key always fit.</summary>
-    private const int HeadBytes = 1_024;
+    private readonly RequestList _collected = new();
 
-    /// <summary>Exchange, routing key and small properties. The next message uses the same
-    /// memory.</summary>
-    private readonly byte[] _head = new byte[HeadBytes];
-
-    /// <summary>The size of large properties, which count as unfinished.</summary>
-    private long _largePropertyBytes;
-    private int _headBytes;
-    private ReadOnlyMemory<byte> _exchange;
-    private ReadOnlyMemory<byte> _routingKey;
-    private ReadOnlyMemory<byte> _properties;
-    private ReadOnlyMemory<byte> _body;
-    private byte[] _parts = [];
-    private int _size;
-    private int _received;
-    private bool _isMandatory;
-    private volatile FrameType _next = FrameType.Method;
-    private int _ticks;
-
-    /// <summary>Whether the rest of a message must follow.</summary>
-    public bool IsUnderWay => _next != FrameType.Method;
-
-    /// <summary>Counts a tick of a timer. Any thread may call it.</summary>
-    /// <returns>How many ticks the current message has been under way; 0 if none is.</returns>
-    public int CountTick() => IsUnderWay ? Interlocked.Increment(ref _ticks) : 0;
-
-    /// <summary>basic.publish</summary>
-    public void Begin(ref ArgumentReader arguments)
+    /// <summary>Adds a message to those that are published next. Nothing of it is kept.</summary>
+    /// <returns>Ends when there is space for more.</returns>
+    public ValueTask PublishAsync(in Publish publish)
     {
-        arguments.Short();
-        _headBytes = 0;
-        _exchange = Keep(arguments.ShortBytes().Span);
-        _routingKey = Keep(arguments.ShortBytes().Span);
-        byte flags = arguments.Octet();
-        _isMandatory = (flags & 1) != 0;
-        if ((flags & 2) != 0)
-        {
-            throw new AmqpException(ReplyCode.NotImplemented, "immediate=true");
-        }
-
-        _ticks = 0;
-        _next = FrameType.Header;
-    }
-
-    /// <summary>A header or a part of a body.</summary>
-    public ValueTask AddAsync(Frame frame)
-    {
-        if (frame.Type != _next)
-        {
-            throw new AmqpException(ReplyCode.UnexpectedFrame, $"a {frame.Type} frame came, and the next one must be {_next}");
-        }
-
-        if (frame.Type == FrameType.Header)
-        {
-            BeginBody(frame.Payload);
-        }
-        else
-        {
-            AddToBody(frame.Payload);
-        }
-
-        if (_received < _size)
-        {
-            // Only a client that may publish this message may keep memory for its parts.
-            var target = new MessageContent(_exchange, _routingKey, default);
-            return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask
-                : channel.Session.RequirePermissionAsync(
-                    new Publish(target) { VirtualHost = channel.Session.VirtualHost.Number });
-        }
-
-        _next = FrameType.Method;
-        Publish operation = ToOperation();
-        ReleaseProperties();
-        (_exchange, _routingKey, _body) = (default, default, default);
-        return _parts.Length == 0 ? PublishAsync(operation) : PublishPartsAsync(operation);
-    }
-
-    /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
-    public void Release()
-    {
-        ReleaseProperties();
-        channel.Unfinished.Release(_parts.Length);
-        (_body, _parts) = (default, []);
-    }
-
-    private void ReleaseProperties()
-    {
-        _properties = default;
-        if (_largePropertyBytes > 0)
-        {
-            channel.Unfinished.Release(_largePropertyBytes);
-            _largePropertyBytes = 0;
-        }
-    }
-
-    private ValueTask PublishAsync(Publish operation)
-    {
-        ValueTask check = channel.Session.RequirePermissionAsync(operation);
-        return check.IsCompletedSuccessfully ? PublishPermittedAsync(operation) : PublishAfterAsync(check, operation);
-    }
-
-    private async ValueTask PublishAfterAsync(ValueTask check, Publish operation)
-    {
-        await check;
-        await PublishPermittedAsync(operation);
-    }
-
-    private ValueTask PublishPermittedAsync(Publish operation)
-    {
-        if (transaction.IsOn)
-        {
-            transaction.Add(operation);
-            return ValueTask.CompletedTask;
-        }
-
         // A client that waits for a direct reply notices if its request or the reply is lost.
-        if (!confirms.IsOn && !channel.Replies.IsOn && !DirectReply.HasPrefix(operation.Content.RoutingKey.Span))
+        if (!confirms.IsOn && !channel.Replies.IsOn && !DirectReply.HasPrefix(publish.Content.RoutingKey.Span))
         {
             channel.Session.RecordUnconfirmedPublish();
         }
 
-        return confirms.PublishAsync(operation);
+        confirms.OnAdded();
+        bool isFull = _collected.Count == MaxMessages
+            || (_collected.Count > 0 && _collected.Bytes + publish.Content.EncodedBytes > MaxBytes);
+        ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
+        _collected.Add(publish);
+        return sent;
     }
 
-    /// <summary>The body counts as unfinished until the publish window counts it.</summary>
-    private async ValueTask PublishPartsAsync(Publish operation)
+    /// <summary>Publishes what was collected, as soon as there is space for it.</summary>
+    public ValueTask SendAsync() => _collected.Count == 0 ? ValueTask.CompletedTask : SendAsync(QueueRequest.Of(_collected));
+
+    /// <summary>
+    /// Publishes what was collected, and ends when the client has been told of all its messages. So
+    /// it learns what became of them before it gets the answer to a later method.
+    /// </summary>
+    public async ValueTask FlushAsync()
     {
-        await PublishAsync(operation);
-        await channel.SendCollectedAsync();
-        Release();
+        await SendAsync();
+        await confirms.WhenReportedAsync();
     }
 
-    private void BeginBody(ReadOnlyMemory<byte> header)
+    private async ValueTask SendAsync(QueueRequest list)
     {
-        if (header.Length < PropertiesAt + sizeof(ushort))
-        {
-            throw new AmqpException(ReplyCode.SyntaxError, "a content header ends too early");
-        }
-
-        ulong size = BinaryPrimitives.ReadUInt64BigEndian(header.Span[SizeAt..]);
-        int max = channel.Session.Queues.MaxMessageBytes;
-        if (size > (ulong)max)
-        {
-            throw new AmqpException(
-                ReplyCode.PreconditionFailed,
-                $"message size {size} is larger than the maximum of {max} (limits.maxMessageBytes)");
-        }
-
-        ReadOnlySpan<byte> properties = header.Span[PropertiesAt..];
-        _properties = properties.Length <= HeadBytes - _headBytes ? Keep(properties) : KeepLarge(properties);
-        (_size, _received, _next) = ((int)size, 0, FrameType.Body);
-    }
-
-    private ReadOnlyMemory<byte> Keep(ReadOnlySpan<byte> part)
-    {
-        part.CopyTo(_head.AsSpan(_headBytes));
-        _headBytes += part.Length;
-        return _head.AsMemory(_headBytes - part.Length, part.Length);
-    }
-
-    private byte[] KeepLarge(ReadOnlySpan<byte> properties)
-    {
-        long counted = BodyBudget.CountedBytes(properties.Length);
-        if (counted > 0)
-        {
-            channel.Unfinished.Reserve(counted);
-            _largePropertyBytes = counted;
-        }
-
-        return properties.ToArray();
-    }
-
-    private void AddToBody(ReadOnlyMemory<byte> part)
-    {
-        if (part.Length > _size - _received)
-        {
-            throw new AmqpException(ReplyCode.FrameError, $"a body is longer than the {_size} bytes of its header");
-        }
-
-        if (part.Length == _size)
-        {
-            (_body, _received) = (part, _size);
-            return;
-        }
-
-        if (part.Length > _parts.Length - _received)
-        {
-            // Memory is taken for what has come, not for what the header announces.
-            int bytes = Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2));
-            channel.Unfinished.Reserve(bytes - _parts.Length);
-            Array.Resize(ref _parts, bytes);
-        }
-
-        part.Span.CopyTo(_parts.AsSpan(_received));
-        _received += part.Length;
-        _body = _parts.AsMemory(0, _received);
-    }
-
-    private Publish ToOperation()
-    {
-        int flags = BinaryPrimitives.ReadUInt16BigEndian(_properties.Span);
-        var operation = new Publish(new MessageContent(_exchange, _routingKey, _body)
-        {
-            Properties = channel.Replies.Address(_properties, flags),
-        })
-        {
-            VirtualHost = channel.Session.VirtualHost.Number,
-            MustRoute = _isMandatory,
-        };
-        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0;
-        if (!isSpecial)
-        {
-            return operation;
-        }
-
-        if (!MessageProperties.TryRead(_properties, out MessageProperties properties))
-        {
-            throw new AmqpException(ReplyCode.SyntaxError, "the properties of a message are not valid");
-        }
-
-        string user = channel.Session.Caller.Login.User;
-        return properties.UserId is null || properties.UserId == user ? PropertyRules.Apply(operation, properties)
-            : throw new AmqpException(
-                ReplyCode.PreconditionFailed,
-                $"user_id property set to '{properties.UserId}' but authenticated user was '{user}'");
+        await channel.Session.Publishes.EnterAsync(list.ListCount, list.Encoded.Length);
+        confirms.OnSubmitted(list, channel.Session.Queues.SubmitAsync(list, null, CancellationToken.None));
     }
 }

@@ -12,7 +12,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// A client that has logged in. Protocols send its requests through it, and it checks them with
+/// A client that has logged in. Protocols let it check each request of the client with
 /// <see cref="PermissionTable"/>. Each check uses the users as they are then.
 /// </summary>
 public sealed class Caller

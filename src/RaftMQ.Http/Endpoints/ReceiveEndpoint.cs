@@ -1,4 +1,3 @@
-using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;

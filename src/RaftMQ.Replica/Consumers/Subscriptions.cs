@@ -1,6 +1,9 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Consumers;
 
@@ -16,25 +19,43 @@ internal sealed class Subscriptions(ReplicaContext context)
     /// <summary>Whether any client of this node consumes.</summary>
     public bool Any => _targets.Count > 0;
 
-    /// <summary>A consumer has subscribed. The same entry may have messages for it.</summary>
-    /// <param name="run">The run of this process.</param>
-    /// <param name="target">The consumer.</param>
-    public void Add(uint run, IDeliveryTarget target)
-    {
-        _targets[Holder.Of(run, target.Number)] = target;
-        target.OnSubscribed();
-    }
-
     /// <summary>
-    /// Forgets a cancelled consumer. The same entry may have had messages for it before that, so
-    /// these must be passed on first.
+    /// An entry was applied. It may have messages for a consumer that it adds or removes. So
+    /// consumers are added first, and removed last.
     /// </summary>
     /// <param name="run">The run of this process.</param>
-    /// <param name="cancelled">The consumer.</param>
-    public void Remove(uint run, IDeliveryTarget cancelled) => _targets.Remove(Holder.Of(run, cancelled.Number));
+    /// <param name="own">The requests of this node in the entry.</param>
+    /// <param name="results">The results of the entry.</param>
+    public void OnApplied(uint run, IReadOnlyList<PendingOperation> own, EngineResults results)
+    {
+        int place = 0;
+        foreach (PendingOperation operation in own)
+        {
+            if (operation is { Request.Kind: not OperationKind.Cancel, Consumer: { } consumer }
+                && results.Requests[place].Refusal == Refusal.None)
+            {
+                _targets[Holder.Of(run, consumer.Number)] = consumer;
+                consumer.OnSubscribed();
+            }
 
-    /// <summary>Like <see cref="Remove"/>, for all consumers of a session that has ended.</summary>
-    public void RemoveSession(uint session)
+            place += Math.Max(1, operation.Request.ListCount);
+        }
+
+        Deliver(results);
+        for (int i = 0; i < own.Count; i++)
+        {
+            if (own[i] is { Request.Kind: OperationKind.Cancel, Consumer: { } cancelled })
+            {
+                _targets.Remove(Holder.Of(run, cancelled.Number));
+            }
+            else if (own[i].Request.Kind == OperationKind.EndSession)
+            {
+                RemoveSession(((EndSession)Request.Decode(own[i].Request.Encoded)).Session);
+            }
+        }
+    }
+
+    private void RemoveSession(uint session)
     {
         foreach ((ulong id, IDeliveryTarget target) in _targets)
         {
@@ -45,8 +66,7 @@ internal sealed class Subscriptions(ReplicaContext context)
         }
     }
 
-    /// <summary>An entry was applied. Passes its deliveries on.</summary>
-    public void OnApplied(EngineResults results)
+    private void Deliver(EngineResults results)
     {
         foreach (DirectReply reply in results.Replies)
         {

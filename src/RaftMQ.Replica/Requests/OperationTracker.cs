@@ -1,6 +1,5 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
@@ -67,32 +66,12 @@ internal sealed class OperationTracker(
     {
         (LogIndex index, uint run) = (entry.Index, batches.Run);
         IReadOnlyList<PendingOperation> own = batches.OnApplied(entry, results);
+
+        // A client gets the messages of a consumer before it learns that the consumer is cancelled.
+        _subscriptions.OnApplied(run, own, results);
         int place = 0;
         foreach (PendingOperation operation in own)
         {
-            if (operation is { Request.Kind: not OperationKind.Cancel, Consumer: { } consumer }
-                && results.Requests[place].Refusal == Refusal.None)
-            {
-                _subscriptions.Add(run, consumer);
-            }
-
-            place += Math.Max(1, operation.Request.ListCount);
-        }
-
-        // A client gets the messages of a consumer before it learns that the consumer is cancelled.
-        _subscriptions.OnApplied(results);
-        place = 0;
-        foreach (PendingOperation operation in own)
-        {
-            if (operation is { Request.Kind: OperationKind.Cancel, Consumer: { } cancelled })
-            {
-                _subscriptions.Remove(run, cancelled);
-            }
-            else if (operation.Request.Kind == OperationKind.EndSession)
-            {
-                _subscriptions.RemoveSession(((EndSession)Request.Decode(operation.Request.Encoded)).Session);
-            }
-
             if (operation.Request.ListCount > 0)
             {
                 EndList(operation, results, place, index);

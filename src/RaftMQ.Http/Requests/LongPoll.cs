@@ -1,12 +1,13 @@
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Broker;
+namespace RaftMQ.Http.Requests;
 
 /// <summary>Takes messages, and waits for them if there are none.</summary>
 /// <param name="deliveries">Returns messages whose client has lost its right to them.</param>
-public sealed class LongPoll(Deliveries deliveries)
+internal sealed class LongPoll(Deliveries deliveries)
 {
     /// <summary>Carries out a take.</summary>
     /// <param name="caller">The client.</param>

@@ -1,14 +1,15 @@
+using RaftMQ.Broker;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Broker;
+namespace RaftMQ.Http.Requests;
 
 /// <summary>
 /// Sends the messages of a take to its client. Messages that did not reach the client return to
 /// their places, as if they had never been taken.
 /// </summary>
 /// <param name="queues">The node that the client is connected to.</param>
-public sealed class Deliveries(IQueueService queues)
+internal sealed class Deliveries(IQueueService queues)
 {
     /// <summary>How long a node has to settle messages that need no receipt.</summary>
     private const int UnsettledMs = 60_000;
