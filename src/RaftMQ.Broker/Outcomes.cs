@@ -1,4 +1,3 @@
-using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -186,14 +185,11 @@ public static class Outcomes
     {
         NodePhase.Recovering => new Problem(Reason.NotReady),
         NodePhase.Uninitialised when status.WaitingFor.Count > 0 => new Problem(
-            Reason.NoLeader, $"the cluster has not been created yet; this node waits for {Nodes(status.WaitingFor)}"),
+            Reason.NoLeader, $"the cluster has not been created yet; this node waits for {Plural.Nodes(status.WaitingFor)}"),
         NodePhase.OlderCopy =>
             new Problem(Reason.NotReady, "its data folder is an older copy; its log and /v1/node say what to do"),
         NodePhase.Removed => new Problem(Reason.NotAMember),
         NodePhase.Uninitialised => new Problem(Reason.NoLeader, "the cluster has not been created yet"),
         _ => new Problem(Reason.NoLeader),
     };
-
-    private static string Nodes(IReadOnlyList<NodeId> nodes) =>
-        (nodes.Count == 1 ? "node " : "nodes ") + string.Join(", ", nodes);
 }

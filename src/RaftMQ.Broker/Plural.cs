@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftMQ.Broker;
 
-/// <summary>Numbers of things in texts for people.</summary>
+/// <summary>Numbers and lists of things in texts for people.</summary>
 public static class Plural
 {
     /// <summary>For example <c>1 queue</c> or <c>2,500 queues</c>.</summary>
@@ -11,4 +11,16 @@ public static class Plural
     /// <param name="several">The plural, if it is not the singular with an s.</param>
     public static string Of(long count, string one, string? several = null) =>
         string.Create(CultureInfo.InvariantCulture, $"{count:N0} {(count == 1 ? one : several ?? one + "s")}");
+
+    /// <summary>For example <c>node 1</c> or <c>nodes 1, 2 and 3</c>.</summary>
+    public static string Nodes<T>(IReadOnlyList<T> nodes) => $"{(nodes.Count == 1 ? "node" : "nodes")} {List(nodes, "and")}";
+
+    /// <summary>For example <c>a, b or c</c>.</summary>
+    /// <param name="items">The items.</param>
+    /// <param name="last">The word before the last item.</param>
+    public static string List<T>(IEnumerable<T> items, string last)
+    {
+        T[] all = [.. items];
+        return all.Length < 2 ? string.Concat(all) : $"{string.Join(", ", all[..^1])} {last} {all[^1]}";
+    }
 }

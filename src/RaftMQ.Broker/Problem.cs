@@ -43,7 +43,7 @@ public sealed record Problem(Reason Reason, string? What = null)
         get
         {
             string happened = What is null ? Reason.Title : IsComplete ? What : $"{Reason.Title}: {What}";
-            return Advice is null ? happened : $"{happened}; {Advice}";
+            return Advice is null ? happened : $"{happened}; {AdviceWithNames}";
         }
     }
 
@@ -51,14 +51,17 @@ public sealed record Problem(Reason Reason, string? What = null)
     public string Title => Capitalised(Reason.Title);
 
     /// <summary>What is special about this case, and what to do, in sentences.</summary>
-    public string Detail
+    public string Detail =>
+        string.Join(' ', new[] { What, AdviceWithNames }.OfType<string>().Select(part => $"{Capitalised(part)}."));
+
+    /// <summary>The advice, with the name of the queue or exchange in its paths.</summary>
+    private string? AdviceWithNames
     {
         get
         {
             string host = VirtualHost is null ? "" : $"?vhost={Uri.EscapeDataString(VirtualHost)}";
             (string place, string? name) = Queue is null ? ("{exchange}", Exchange) : ("{queue}", Queue);
-            string?[] parts = [What, name is null ? Advice : Advice?.Replace(place, Uri.EscapeDataString(name) + host)];
-            return string.Join(' ', parts.OfType<string>().Select(part => $"{Capitalised(part)}."));
+            return name is null ? Advice : Advice?.Replace(place, Uri.EscapeDataString(name) + host);
         }
     }
 

@@ -13,7 +13,7 @@ public static class StatusText
 
     /// <summary>Which nodes are missing to create the cluster; null if none is.</summary>
     public static (string What, string Advice)? Awaited(ClusterReport report) => report.WaitingFor is { Count: > 0 } awaited
-        ? ($"node {report.Node} waits for {Nodes(awaited)}",
+        ? ($"node {report.Node} waits for {Plural.Nodes(awaited)}",
             "start the missing nodes, or correct members in the configuration file of every node")
         : null;
 
@@ -26,7 +26,7 @@ public static class StatusText
         if (report.LostFolders is { } lost)
         {
             return (
-                $"the data folders of {Nodes(lost)} are empty, and the other voters are too few to elect a leader",
+                $"the data folders of {Plural.Nodes(lost)} are empty, and the other voters are too few to elect a leader",
                 "if the old folders cannot be restored: raftmq recover (docs/guides/recover-from-losing-a-majority.md)");
         }
 
@@ -41,7 +41,7 @@ public static class StatusText
             if (missing.Length > 0 && voters.Length - missing.Length < needed)
             {
                 return (
-                    $"node {report.Node} has no link with {Nodes(missing)}, and {needed} of {voters.Length} voters are "
+                    $"node {report.Node} has no link with {Plural.Nodes(missing)}, and {needed} of {voters.Length} voters are "
                         + "needed to elect a leader",
                     "start the missing nodes; if nodes have moved, write the new addresses of all members into the "
                         + "configuration file of one node, and restart that node");
@@ -126,7 +126,4 @@ public static class StatusText
             0 => "",
             var entries => $"{before} {Plural.Of((long)entries, "entry", "entries")} behind",
         };
-
-    private static string Nodes(IReadOnlyList<uint> nodes) =>
-        nodes.Count == 1 ? $"node {nodes[0]}" : $"nodes {string.Join(", ", nodes.SkipLast(1))} and {nodes[^1]}";
 }

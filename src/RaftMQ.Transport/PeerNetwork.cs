@@ -58,12 +58,6 @@ public sealed class PeerNetwork : IPeerNetwork
     public static ReadOnlySpan<byte> Magic => "RAFTMQ\r\n"u8;
 
     /// <summary>
-    /// The address on which the node listens. If the options name port 0, this is the port that the
-    /// system chose. Null before <see cref="Bind"/>, or if the caller accepts connections.
-    /// </summary>
-    public IPEndPoint? LocalAddress => _listener?.Address;
-
-    /// <summary>
     /// Binds the port, so that a port in use is reported before anything else starts. Optional,
     /// because <see cref="Start"/> does it too. Connections that arrive before the start are closed
     /// at once, so that the other nodes soon try again.

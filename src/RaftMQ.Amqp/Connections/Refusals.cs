@@ -19,7 +19,7 @@ internal static class Refusals
             RequestOutcome.NoLeader or RequestOutcome.NotReady => "the cluster has no leader at the moment; connect again",
             RequestOutcome.OutcomeUnknown => "no result in time; the last method may have been carried out",
             RequestOutcome.Overloaded => "the node is overloaded; try again",
-            RequestOutcome.DiskFull => "a disk is full; consume messages",
+            RequestOutcome.DiskFull => "a disk is full; consume messages, or free space on it",
             RequestOutcome.MemoryFull => "the memory is full; consume messages",
             _ => "the node cannot do this now; try again",
         });

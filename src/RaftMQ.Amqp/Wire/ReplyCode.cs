@@ -6,7 +6,6 @@ namespace RaftMQ.Amqp.Wire;
 /// </summary>
 internal enum ReplyCode : ushort
 {
-    Success = 200,
     NoRoute = 312,
     ConnectionForced = 320,
     InvalidPath = 402,

@@ -39,8 +39,7 @@ internal static class ManagementFrame
             _ => (status, problem.Reason.Token.Replace('-', '_')),
         };
         ProblemAnswer.SetReason(context.Response, problem);
-        string queue = Uri.EscapeDataString(problem.Queue ?? "");
-        Refuse(context, known, error, problem.Text.Replace("{queue}", queue, StringComparison.Ordinal));
+        Refuse(context, known, error, problem.Text);
     }
 
     private static void Refuse(HttpContext context, int status, string error, string reason)

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands.Queues;
 using RaftMQ.Server.Commands.Secure;
@@ -96,8 +97,8 @@ internal static class CommandLine
         string wrong = Empty(parsed) is { } empty ? $"{empty} is empty: was a variable not set?"
             : (UnknownOption(parsed) ?? parsed.UnmatchedTokens.FirstOrDefault()) is { } unknown ? Unknown(command, name, unknown)
             : command.Action is null && command.Subcommands.Count > 0
-                ? $"a command is missing: {TextFor(command.Subcommands.Select(each => each.Name), "or")}"
-            : missing.Length > 0 ? $"{TextFor(missing, "and")} {(missing.Length == 1 ? "is" : "are")} missing"
+                ? $"a command is missing: {Plural.List(command.Subcommands.Select(each => each.Name), "or")}"
+            : missing.Length > 0 ? $"{Plural.List(missing, "and")} {(missing.Length == 1 ? "is" : "are")} missing"
             : parsed.Errors[0].Message.TrimEnd('.');
         return $"{wrong}; see `{name} --help`";
     }
@@ -118,7 +119,7 @@ internal static class CommandLine
         if (command.Subcommands.Count == 0 && !unknown.StartsWith('-'))
         {
             string taken = command.Arguments.Count == 0 ? "options"
-                : TextFor(command.Arguments.Select(argument => argument.Name), "and");
+                : Plural.List(command.Arguments.Select(argument => argument.Name), "and");
             return $"`{name}` takes {taken} and no more, not \"{unknown}\"";
         }
 
@@ -139,12 +140,6 @@ internal static class CommandLine
             .Select(argument => argument.Name)
             .Concat(command.Options.Where(option => option.Required && parsed.GetResult(option) is null or { Implicit: true })
                 .Select(option => option.Name));
-    }
-
-    private static string TextFor(IEnumerable<string> names, string last)
-    {
-        string[] all = [.. names];
-        return all.Length == 1 ? all[0] : $"{string.Join(", ", all[..^1])} {last} {all[^1]}";
     }
 
     /// <summary>The option or argument that is empty. None may be.</summary>

@@ -76,7 +76,7 @@ internal sealed class InspectionText(TextWriter output)
     [
         ["cluster", identity.Cluster.IsSet ? identity.Cluster.ToString() : "none yet: the node has no data"],
         ["node", identity.Server.Node.ToString()],
-        ["incarnation", Hex(identity.Server.Incarnation)],
+        ["incarnation", InspectionReport.Hex(identity.Server.Incarnation)],
     ];
 
     private static IEnumerable<string[]> LogRows(InspectedLog log)
@@ -101,7 +101,7 @@ internal sealed class InspectionText(TextWriter output)
             : EntryText.TimeOf(log.LastTime)];
         yield return ["term", log.HardState.CurrentTerm.ToString()];
         yield return [
-            "vote", log.HardState.VotedFor is { } vote ? $"node {vote.Node}, incarnation {Hex(vote.Incarnation)}"
+            "vote", log.HardState.VotedFor is { } vote ? $"node {vote.Node}, incarnation {InspectionReport.Hex(vote.Incarnation)}"
             : "none in this term"];
         yield return ["end", log switch
         {
@@ -123,7 +123,7 @@ internal sealed class InspectionText(TextWriter output)
         yield return ["node", "suffrage", "incarnation", "peer", "client"];
         foreach (Member member in membership.Members)
         {
-            string incarnation = member.Incarnation == 0 ? "" : Hex(member.Incarnation);
+            string incarnation = member.Incarnation == 0 ? "" : InspectionReport.Hex(member.Incarnation);
             yield return [
                 member.Node.ToString(), member.Suffrage.ToString().ToLowerInvariant(), incarnation,
                 EntryText.Printable(member.PeerAddress), EntryText.Printable(member.ClientAddress)];
@@ -142,7 +142,8 @@ internal sealed class InspectionText(TextWriter output)
         {
             yield return
             [
-                segment.Name, Number(segment.Sequence), segment.Id is { } id ? Hex(id) : "unreadable", Number(segment.Records),
+                segment.Name, Number(segment.Sequence), segment.Id is { } id ? InspectionReport.Hex(id) : "unreadable",
+                Number(segment.Records),
                     Number(segment.UsedBytes),
                 Number(segment.FileBytes), segment.FirstIndex is null ? "none" : $"{segment.FirstIndex} to {segment.LastIndex}",
             ];
@@ -161,7 +162,7 @@ internal sealed class InspectionText(TextWriter output)
         {
             yield return [
                 snapshot.Name, Number(snapshot.Bytes), snapshot.Last?.ToString() ?? "damaged", snapshot.Last is null ? ""
-                : Hex(snapshot.StateHash)];
+                : InspectionReport.Hex(snapshot.StateHash)];
         }
     }
 
@@ -200,8 +201,6 @@ internal sealed class InspectionText(TextWriter output)
 
     private static string Number<T>(T value)
         where T : IFormattable => value.ToString("N0", CultureInfo.InvariantCulture);
-
-    private static string Hex(ulong value) => value.ToString("x16", CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Writes a section with aligned columns. A section without rows is left out.

@@ -73,11 +73,11 @@ internal static class EventText
         NodeRemoved => Warn("this node was removed from the cluster: it is no longer a member, and may be stopped"),
         NodePromoted => Info("this node has caught up and is a voter now"),
         ChangeProposed e => Info($"{e.Change}: proposed as entry {e.Position}"),
-        VotersPromoted { Replaced.Count: 0 } e => Info($"caught up and voters from now on: {Nodes(e.Nodes)}"),
+        VotersPromoted { Replaced.Count: 0 } e => Info($"caught up and voters from now on: {Plural.Nodes(e.Nodes)}"),
         VotersPromoted e => Info(
-            $"caught up and voters from now on: {Nodes(e.Nodes)}; they replace {Nodes(e.Replaced)}"),
+            $"caught up and voters from now on: {Plural.Nodes(e.Nodes)}; they replace {Plural.Nodes(e.Replaced)}"),
         MajorityLost e => Warn(
-            $"the data of {Nodes(e.Nodes)} is lost: the data folders are empty, and the other voters are too few "
+            $"the data of {Plural.Nodes(e.Nodes)} is lost: the data folders are empty, and the other voters are too few "
             + "to elect a leader; if the old folders cannot be restored: "
             + "raftmq recover (docs/guides/recover-from-losing-a-majority.md)"),
         VersionRaiseProposed e => Info($"raising the cluster from version {e.From} to {e.To}: every member supports it"),
@@ -146,8 +146,6 @@ internal static class EventText
 
     private static string Addresses(EventList<Member> members) =>
         string.Join(", ", members.Select(member => $"node {member.Node} ({member.PeerAddress})"));
-
-    private static string Nodes(EventList<NodeId> nodes) => $"{(nodes.Count == 1 ? "node" : "nodes")} {nodes}";
 
     private static string Contents(long messages, int queues) =>
         $"{Plural.Of(messages, "message")} in {Plural.Of(queues, "queue")}";

@@ -45,8 +45,6 @@ internal sealed class PeerListener : IDisposable
         }
     }
 
-    public IPEndPoint Address => (IPEndPoint)_socket.LocalEndPoint!;
-
     /// <summary>Accepts connections until the listener is disposed.</summary>
     /// <param name="serve">Receives each accepted connection; must return at once.</param>
     /// <param name="stopping">Ends the wait after a failure.</param>

@@ -122,9 +122,13 @@ public sealed class OutcomeTable
         (unknown.Status, unknown.Body, unknown.Header(HeaderNames.Leader)).ShouldBe((503, """{"success":false}""", null));
     }
 
+    [Fact]
+    public void The_text_for_other_protocols_names_the_queue_in_its_advice() =>
+        Broker.Outcomes.NoSuchQueue("a b").Text.ShouldContain("/v1/queues/a%20b");
+
     [Theory]
     [InlineData(NodePhase.Recovering, "not-ready", "reading its disk", "1")]
-    [InlineData(NodePhase.Uninitialised, "no-leader", "nodes 2, 3", "1")]
+    [InlineData(NodePhase.Uninitialised, "no-leader", "nodes 2 and 3", "1")]
     [InlineData(NodePhase.Removed, "not-a-member", "send the request to a member", null)]
     [InlineData(NodePhase.Member, "no-leader", "no leader", "1")]
     public async Task Without_a_leader_a_node_says_what_is_missing(

@@ -19,7 +19,6 @@ public sealed class SharedPort
         shared.Start();
         var one = new ServerIdentity(new ClusterId(42), TestNode.Id(1));
         await using TestNode node = TestNode.Start(one, ports, options => options with { Listen = null });
-        node.Network.LocalAddress.ShouldBeNull();
         Task accepting = AcceptAsync(shared, node.Network);
         await using TestNode other = TestNode.Start(new ServerIdentity(new ClusterId(42), TestNode.Id(2)), ports);
 

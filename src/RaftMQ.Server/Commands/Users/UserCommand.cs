@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Commands.Queues;
@@ -164,7 +165,7 @@ internal static class UserCommand
         {
             if (result.Tokens is [{ Value: var text }] && !Roles.Contains(text))
             {
-                result.AddError($"--role is {string.Join(", ", Roles[..^1])} or {Roles[^1]}, not \"{text}\"");
+                result.AddError($"--role is {Plural.List(Roles, "or")}, not \"{text}\"");
             }
         });
         command.Add(role);
