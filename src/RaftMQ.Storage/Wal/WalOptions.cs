@@ -31,7 +31,8 @@ public sealed record WalOptions
     public int MaxPayloadBytes { get; init; } = LogEntry.MaxPayloadBytes;
 
     /// <summary>
-    /// How much payload of the last entries a recovery returns, in bytes. Default 8 MiB.
+    /// How much payload of the last entries a recovery returns, and a running node keeps in memory,
+    /// in bytes. Default 8 MiB.
     /// </summary>
     public long TailBytes { get; init; } = 8 * 1024 * 1024;
 
