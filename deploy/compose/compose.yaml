@@ -9,8 +9,6 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 15s
   mem_limit: 1g
-  ulimits:
-    nofile: 65536
   read_only: true
   cap_drop: ["ALL"]
   security_opt: ["no-new-privileges:true"]
