@@ -17,7 +17,7 @@ public static class DamagedFolder
     /// With fewer members, the others have no majority without this node. Only a majority can add
     /// it again.
     /// </summary>
-    public const int FewestMembers = 3;
+    public const int MinMembers = 3;
 
     /// <summary>A new log needs this many segments before it takes the first entry.</summary>
     private const int SegmentsToBegin = 2;
@@ -34,7 +34,7 @@ public static class DamagedFolder
     /// <exception cref="IOException">The disk failed. The next start continues.</exception>
     public static string? SetAside(IFileSystem files, NodeId node, ReplicaOptions options, WalOptions sizes, string damage)
     {
-        string? reason = options.Members.Count < FewestMembers ? "without this node there is no majority that could add it again"
+        string? reason = options.Members.Count < MinMembers ? "without this node there is no majority that could add it again"
             : options.Bootstrap == BootstrapPolicy.Majority ? "nodes with empty folders may create a new cluster"
             : ValidateOwner(files, node)
             ?? (HasSpace(files, sizes) ? null : "the disk has no space for a new log beside the damaged files");

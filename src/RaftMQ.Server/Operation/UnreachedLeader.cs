@@ -11,7 +11,7 @@ internal sealed class UnreachedLeader
     /// <summary>
     /// Longer than the other nodes name a failed leader. A normal election takes a tenth of it.
     /// </summary>
-    private static readonly TimeSpan Least = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(2);
 
     private (uint? Leader, ulong Term) _which;
     private long _since;
@@ -26,6 +26,6 @@ internal sealed class UnreachedLeader
             return false;
         }
 
-        return Stopwatch.GetElapsedTime(_since) > Least + TimeSpan.FromMilliseconds(2.0 * found.Report.ElectionTimeoutMs);
+        return Stopwatch.GetElapsedTime(_since) > MinWait + TimeSpan.FromMilliseconds(2.0 * found.Report.ElectionTimeoutMs);
     }
 }
