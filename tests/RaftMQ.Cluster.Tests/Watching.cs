@@ -35,7 +35,7 @@ public sealed class Watching
         await UntilAsync([other, asked], view => view.Problems is [{ Code: "member-down" } down] && down.Node == other.Id);
         cluster.Kill(leader.Id);
         Overview alone = await UntilAsync([asked], overview => overview.Problems is [{ Code: "no-leader" }, _, _]);
-        (alone.Stale, alone.Totals!.Ready, alone.Totals.Delivered).ShouldBe((true, 1, 1));
+        (alone.Stale, alone.Totals!.Ready, alone.Totals.Delivered).ShouldBe((true, 1, 2));
 
         static IPEndPoint At(int port) => new(IPAddress.Loopback, port);
         static StringContent To(Node node) => new($$"""{"node":{{node.Id}}}""", null, "application/json");
@@ -71,6 +71,18 @@ public sealed class Watching
         await Eventually.TrueAsync(() => connection.CloseReason is not null, () => "the connection is open");
         connection.CloseReason!.ReplyText.ShouldContain("enough");
         await UntilAsync([asked], overview => overview.Totals is { Ready: 1, Consumers: 0 });
+
+        // A client of basic.get has no priority. It is closed by its whole id.
+        await using IConnection getter = await factory.CreateConnectionAsync("getter", Cancellation);
+        IChannel getting = await getter.CreateChannelAsync(cancellationToken: Cancellation);
+        (await getting.BasicGetAsync("jobs", autoAck: false, Cancellation)).ShouldNotBeNull();
+        consumer = CellsOf(await RunAsync("queue", "consumers", "jobs", "--url", $"{asked.Url}"));
+        consumer[2..].ShouldBe(["cancelled", "1", "0", "0"]);
+        await Eventually.TrueAsync(
+            async () => (listed = CellsOf(await ListAsync("getter"))) is [_, _, "getter", ..], () => string.Join(' ', listed));
+        (await RunAsync("connection", "close", listed[0], "--url", $"{asked.Url}")).ShouldBe("closed\n");
+        await Eventually.TrueAsync(() => getter.CloseReason is not null, () => "the connection is open");
+        await UntilAsync([asked], overview => overview.Totals is { Ready: 1, Held: 0 });
 
         Task<string> ListAsync(string text) => RunAsync("connection", "list", "--search", text, "--url", $"{asked.Url}");
     }
