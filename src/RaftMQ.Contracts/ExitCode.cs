@@ -59,9 +59,15 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
         "the login was refused, a permission is missing, or the certificate of the node is not trusted",
         NeedsPerson: true);
 
+    /// <summary>
+    /// Applying a log entry has thrown. A supervisor restarts the node, because a lack of memory may be temporary.
+    /// </summary>
+    public static readonly ExitCode EntryFailed = new(
+        8, "entry-failed", "a log entry cannot be applied, because of a bug or a lack of memory", NeedsPerson: false);
+
     /// <summary>All exit codes, ascending.</summary>
     public static IReadOnlyList<ExitCode> All { get; } =
-        [Ok, Defect, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused];
+        [Ok, Defect, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused, EntryFailed];
 
     /// <summary>
     /// The meaning of a code, or null if RaftMQ does not define it (128 + n: ended by signal n).

@@ -1,3 +1,5 @@
+using RaftMQ.Replica.Apply;
+
 namespace RaftMQ.Node;
 
 /// <summary>Why a node ended.</summary>
@@ -17,6 +19,9 @@ public enum NodeEndReason
 
     /// <summary>A defect: an invariant did not hold.</summary>
     Defect,
+
+    /// <summary>Applying a committed entry has thrown. <see cref="NodeEnd.FailedEntry"/> says which.</summary>
+    EntryFailed,
 }
 
 /// <summary>The end of a node.</summary>
@@ -24,6 +29,9 @@ public enum NodeEndReason
 /// <param name="Message">One line for a person: what happened, why, what to do.</param>
 public sealed record NodeEnd(NodeEndReason Reason, string Message)
 {
+    /// <summary>The failure with <see cref="NodeEndReason.EntryFailed"/>, otherwise null.</summary>
+    public EntryFailedException? FailedEntry { get; init; }
+
     /// <summary>
     /// The end of a node whose user may not use its data folder or a file in it, for example after
     /// one start as root.

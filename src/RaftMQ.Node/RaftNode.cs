@@ -7,6 +7,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica;
+using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
@@ -278,6 +279,10 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
         catch (Exception e) when (e is StorageRefusedException or StorageDamagedException)
         {
             end = new NodeEnd(NodeEndReason.DataRefused, e.Message);
+        }
+        catch (EntryFailedException e)
+        {
+            end = new NodeEnd(NodeEndReason.EntryFailed, e.Message) { FailedEntry = e };
         }
         catch (TooManyOpenFilesException e)
         {

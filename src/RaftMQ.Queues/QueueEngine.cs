@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Rules;
@@ -14,10 +15,10 @@ namespace RaftMQ.Queues;
 /// </summary>
 public sealed class QueueEngine
 {
-    private readonly EngineState _state;
-    private readonly RequestScope _scope = new();
-    private readonly RequestRules _rules;
-    private readonly StateHash _hash;
+    private EngineState _state;
+    private RequestScope _scope;
+    private RequestRules _rules;
+    private StateHash _hash;
 
     /// <summary>An engine that has applied nothing.</summary>
     public QueueEngine()
@@ -25,8 +26,7 @@ public sealed class QueueEngine
     {
     }
 
-    private QueueEngine(EngineState state) =>
-        (_state, _rules, _hash) = (state, new RequestRules(state, _scope), new StateHash(state));
+    private QueueEngine(EngineState state) => Begin(state);
 
     /// <summary>The index of the last entry applied.</summary>
     public ulong LastIndex => _state.LastIndex;
@@ -95,6 +95,7 @@ public sealed class QueueEngine
     /// without the entry would give it another state than others.</exception>
     public void Apply(in CommittedEntry entry, EngineResults results)
     {
+        results.Clear();
         Invariant.Require(entry.Index > _state.LastIndex, "entries are applied in the order of the log");
         Invariant.Require(entry.TimeMs >= _state.NowMs && entry.TimeMs <= Message.MaxTimeMs, "log time never falls");
         if (!Batch.TryRead(entry.Payload, out Batch batch))
@@ -102,7 +103,7 @@ public sealed class QueueEngine
             throw new FormatException($"entry {entry.Index} cannot be read by this version of the program");
         }
 
-        results.Begin(batch.Run, batch.Number);
+        (results.Run, results.Batch) = (batch.Run, batch.Number);
         _state.LastIndex = entry.Index;
         _state.NowMs = entry.TimeMs;
         _state.LogHash = RecordHash.OfBytes((long)_state.LogHash, entry.Payload.Span);
@@ -117,6 +118,30 @@ public sealed class QueueEngine
         {
             results.Add(_rules.Apply(request));
         }
+    }
+
+    /// <summary>
+    /// Passes over an entry without executing its requests. Its batch number is used up, so the later batches of its run are
+    /// still applied. Only a recovery may do this, because the state then differs from that of every node that applies the entry.
+    /// </summary>
+    public void Skip(in CommittedEntry entry)
+    {
+        (_state.LastIndex, _state.NowMs) = (entry.Index, entry.TimeMs);
+        if (entry.Payload.Length >= Batch.HeaderBytes && Batch.ReadHeader(entry.Payload.Span) is (not 0 and var run, var number))
+        {
+            _state.Runs.TryAdvance(run, number);
+        }
+    }
+
+    /// <summary>
+    /// Frees the whole state, and leaves an empty one. After <see cref="Apply"/> has run out of memory, the state is useless,
+    /// and the process needs memory to report the failure.
+    /// </summary>
+    public void Discard()
+    {
+        // Nothing can be allocated before the old state is unreachable.
+        (_state, _scope, _rules, _hash) = (null!, null!, null!, null!);
+        Begin(EngineState.New());
     }
 
     /// <summary>
@@ -296,6 +321,13 @@ public sealed class QueueEngine
 
     /// <summary>All policies, in the order in which they are tried.</summary>
     public IReadOnlyList<Policy> Policies() => _state.Policies.InOrder;
+
+    [MemberNotNull(nameof(_state), nameof(_scope), nameof(_rules), nameof(_hash))]
+    private void Begin(EngineState state)
+    {
+        _scope = new RequestScope();
+        (_state, _rules, _hash) = (state, new RequestRules(state, _scope), new StateHash(state));
+    }
 
     private static bool HasMessagesForTakes(Queue? queue) =>
         queue is not null && queue.Messages.Ready + queue.Messages.Isolated > 0;

@@ -31,6 +31,9 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     /// <summary>The requests of AMQP clients in their order, also those that wait.</summary>
     public ConcurrentQueue<OperationKind> Submitted { get; } = new();
 
+    /// <summary>The user that each request of an AMQP client names for the log.</summary>
+    public ConcurrentQueue<string?> Senders { get; } = new();
+
     public NodeStatus Status => node.Status;
 
     public (int Count, long Bytes) RequestsUnderWay => node.RequestsUnderWay;
@@ -42,6 +45,7 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         Task pause = Pause;
+        Senders.Enqueue(request.User);
         Submitted.Enqueue(request.Kind);
         await pause;
         if (!IsRefusing)

@@ -25,6 +25,17 @@ public sealed class Publishers : ChannelTest
     }
 
     [Fact]
+    public async Task Declarations_publishes_and_acknowledgements_name_their_user_for_the_log()
+    {
+        await FillAsync("a", 1);
+        await WhenReadyAsync("a", 1);
+        await Channel.BasicAckAsync((await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, multiple: false);
+
+        await TestCluster.EventuallyAsync(() => Cluster.Queues.Settles == 1);
+        Cluster.Queues.Senders.Distinct().ShouldBe(["guest"]);
+    }
+
+    [Fact]
     public async Task A_publisher_without_confirms_is_logged_once_and_marked()
     {
         await FillAsync("a", 2);

@@ -155,6 +155,26 @@ public sealed class EntryFormat
     }
 
     [Fact]
+    public void A_batch_stores_the_name_of_a_user_only_where_the_user_changes()
+    {
+        byte[] request = Request.Encode(new EndSession(1, Lost: false));
+        string[] users = ["", "zoë", "zoë", new string('x', BatchWriter.MaxUserBytes), "", "zoë"];
+        var writer = new BatchWriter();
+        Array.ForEach(users, user => writer.TryAdd(request, user).ShouldBeTrue());
+
+        byte[] payload = writer.Complete(1, 1);
+        writer.TryAdd(request, "zoë");
+
+        Batch.TryRead(payload, out Batch batch).ShouldBeTrue();
+        batch.WithUsers().Select(sent => sent.User.ToString()).ShouldBe(users);
+        batch.WithUsers().Select(sent => sent.Request.Place).ShouldBe([0, 1, 2, 3, 4, 5]);
+        payload.Length.ShouldBe(Batch.HeaderBytes + (6 * (1 + request.Length)) + (2 + 4) + (2 + 255) + 2 + (2 + 4));
+        Batch.TryRead(writer.Complete(1, 2), out Batch next).ShouldBeTrue();
+        next.WithUsers().Single().User.ToString().ShouldBe("zoë", "each batch can be read alone");
+        Batch.TryRead(payload.AsMemory(..^(1 + request.Length)), out _).ShouldBeFalse("a name without a request");
+    }
+
+    [Fact]
     public void A_completed_list_does_not_keep_the_memory_of_a_large_request()
     {
         const int BodyBytes = 100_000;

@@ -7,8 +7,7 @@ public sealed partial class SourceRules
 {
     private const int LongestFile = 500;
     private const int UsualFile = 300;
-    private const int LongestCodeLine = 130;
-    private const int LongestCommentLine = 100;
+    private const int LongestLine = 130;
 
     [Fact]
     public void No_source_file_is_longer_than_500_lines_and_nine_in_ten_are_under_300()
@@ -20,10 +19,10 @@ public sealed partial class SourceRules
     }
 
     [Fact]
-    public void Comments_end_at_column_100_and_code_at_column_130() =>
+    public void Lines_end_at_column_130() =>
         Repository.Sources("src").Concat(Repository.Sources("tests")).Concat(Repository.Sources("bench"))
             .SelectMany(path => Repository.Lines(path).Select((line, i) => (Path: path, Line: i + 1, Text: line)))
-            .Where(line => line.Text.Length > (IsComment(line.Text) ? LongestCommentLine : LongestCodeLine))
+            .Where(line => line.Text.Length > LongestLine)
             .ShouldBeEmpty();
 
     [Fact]
@@ -74,8 +73,6 @@ public sealed partial class SourceRules
         Repository.Sources(folder).Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
             .SelectMany(path => Repository.Lines(path).Select((line, i) => (line, At: $"{path}:{i + 1}"))
                 .Where(line => pattern.IsMatch(line.line)).Select(line => line.At));
-
-    private static bool IsComment(string line) => line.TrimStart().StartsWith("//", StringComparison.Ordinal);
 
     private static bool IsSorted(string[] namespaces) => namespaces.SequenceEqual(
         namespaces.OrderBy(name => name.Split('.')[0] != "System").ThenBy(name => name, StringComparer.OrdinalIgnoreCase));

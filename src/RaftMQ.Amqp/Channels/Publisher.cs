@@ -51,6 +51,7 @@ internal sealed class Publisher(AmqpChannel channel, Confirms confirms)
 
     private async ValueTask SendAsync(QueueRequest list)
     {
+        list = channel.Session.Caller.AsSender(list);
         await channel.Session.Publishes.EnterAsync(list.ListCount, list.Encoded.Length);
         confirms.OnSubmitted(list, channel.Session.Queues.SubmitAsync(list, null, CancellationToken.None));
     }

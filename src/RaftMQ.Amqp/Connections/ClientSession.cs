@@ -152,6 +152,7 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <returns>Ends after the first attempt.</returns>
     public async Task DoOrRepeatAsync(QueueRequest request, IDeliveryTarget? consumer = null)
     {
+        request = Caller.AsSender(request);
         if (MustRepeat(await queues.SubmitAsync(request, consumer, CancellationToken.None)))
         {
             _ = RepeatAsync(request, consumer);

@@ -45,6 +45,9 @@ public sealed class Caller
     public byte[] KeyOf(byte[] key) =>
         Login.Method == LoginMethod.Guest ? key : SHA256.HashData([.. Encoding.UTF8.GetBytes(Login.User), 0, .. key]);
 
+    /// <summary>Adds the name of the user to a request, so that the log says who sent it.</summary>
+    public QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
+
     /// <summary>Whether it has a permission in a virtual host.</summary>
     public bool MayUse(uint virtualHost) => Current is { } rights && rights.MissingVirtualHost(virtualHost) is null;
 
@@ -94,7 +97,7 @@ public sealed class Caller
     /// <exception cref="ProblemException">It is refused.</exception>
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         Role == UserRole.Admin && !ChangeText.IsChange(request.Kind)
-            ? _access.Queues.SubmitAsync(request, cancellation)
+            ? _access.Queues.SubmitAsync(AsSender(request), cancellation)
             : SubmitAsync(request, null, cancellation);
 
     /// <inheritdoc cref="SubmitAsync(QueueRequest, CancellationToken)"/>
@@ -106,8 +109,8 @@ public sealed class Caller
     {
         await RequireAsync(request, cancellation);
         OperationResult result = await (_access.Queues is IConsumerService node
-            ? node.SubmitAsync(request, consumer, cancellation)
-            : _access.Queues.SubmitAsync(request, cancellation));
+            ? node.SubmitAsync(AsSender(request), consumer, cancellation)
+            : _access.Queues.SubmitAsync(AsSender(request), cancellation));
         if (ChangeText.IsChange(request.Kind))
         {
             _access.Audit.Record(this, Request.Decode(request.Encoded), result);

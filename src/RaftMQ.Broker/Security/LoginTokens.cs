@@ -62,7 +62,7 @@ public sealed class LoginTokens(AccessControl access)
     private async Task<Problem?> SubmitAsync<T>(Caller caller, T operation, CancellationToken cancellation)
         where T : IOperation
     {
-        OperationResult result = await access.Queues.SubmitAsync(QueueRequest.Of(operation), cancellation);
+        OperationResult result = await access.Queues.SubmitAsync(caller.AsSender(QueueRequest.Of(operation)), cancellation);
         access.Audit.Record(caller, operation, result);
         cancellation.ThrowIfCancellationRequested();
         Problem? problem = Outcomes.ProblemOf(result, caller.Login.User, access.Queues.Status);

@@ -1,3 +1,4 @@
+using RaftMQ.Broker.Security;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
@@ -28,10 +29,12 @@ internal sealed class PublishEndpoint(HttpService service)
     {
         QueryFields query = PublishReader.ReadQuery(context.Request, target, out bool isConfirmed);
         QueueRequest[] requests = await _reader.ReadMessagesAsync(context.Request, target, query);
-        foreach (QueueRequest request in requests)
+        Caller caller = context.Caller();
+        for (int i = 0; i < requests.Length; i++)
         {
             // All are checked first, so that a refusal publishes none.
-            await context.Caller().RequireAsync(request, context.RequestAborted);
+            await caller.RequireAsync(requests[i], context.RequestAborted);
+            requests[i] = caller.AsSender(requests[i]);
         }
 
         if (!isConfirmed)

@@ -4,7 +4,8 @@ namespace RaftMQ.Queues.Entries;
 
 /// <summary>
 /// A log entry: format (1 byte), run (4), number of the batch in its run (8), requests. Before each
-/// request stands its length. All fixed numbers are little-endian.
+/// request stands its length. A length of 0 is followed by the name of the user who sent the next requests, so a name is
+/// stored only where the user changes. All fixed numbers are little-endian.
 /// </summary>
 public readonly struct Batch
 {
@@ -67,6 +68,19 @@ public readonly struct Batch
     /// <summary>Reads the requests in order.</summary>
     public Enumerator GetEnumerator() => new(_payload, isChecked: true);
 
+    /// <summary>
+    /// The requests in order, each with the user who sent it. The name is empty for a request of a node itself. Names are only
+    /// for reports: applying never depends on them.
+    /// </summary>
+    public IEnumerable<(Request Request, Utf8Text User)> WithUsers()
+    {
+        Enumerator requests = GetEnumerator();
+        while (requests.MoveNext())
+        {
+            yield return (requests.Current, requests.User);
+        }
+    }
+
     /// <summary>Reads the requests of a batch in order.</summary>
     public struct Enumerator
     {
@@ -81,6 +95,9 @@ public readonly struct Batch
         /// <summary>The request that the last <see cref="MoveNext"/> read.</summary>
         public Request Current { get; private set; }
 
+        /// <summary>The user who sent <see cref="Current"/>.</summary>
+        internal Utf8Text User { get; private set; }
+
         /// <summary>Whether all requests up to now could be read.</summary>
         internal bool IsValid { get; private set; } = true;
 
@@ -94,6 +111,12 @@ public readonly struct Batch
 
             var reader = new PayloadReader(_payload, _offset);
             long length = reader.Number(int.MaxValue);
+            if (length == 0)
+            {
+                User = reader.Text();
+                length = reader.Number(int.MaxValue);
+            }
+
             int start = reader.Offset;
             IsValid = reader.IsValid && length <= _payload.Length - start;
             if (!IsValid)

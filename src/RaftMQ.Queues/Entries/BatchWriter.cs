@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Entries;
@@ -13,12 +14,19 @@ public sealed class BatchWriter
     public const int DefaultMaxBytes = 256 * 1024;
 
     /// <summary>How much larger than its request an entry with one request is at most.</summary>
-    public const int OverheadBytes = Batch.HeaderBytes + MaxLengthBytes;
+    public const int OverheadBytes = Batch.HeaderBytes + UserPrefixBytes + MaxUserBytes + MaxLengthBytes;
 
+    /// <summary>The most bytes of the name of a user, in UTF-8.</summary>
+    public const int MaxUserBytes = byte.MaxValue;
+
+    private const int UserPrefixBytes = 2;
     private const int MaxLengthBytes = 5;
     private static readonly byte[] Header = new byte[Batch.HeaderBytes];
 
     private readonly PayloadWriter _writer = new();
+
+    /// <summary>The user of the last request of this batch.</summary>
+    private string _user = "";
 
     /// <summary>An empty batch.</summary>
     public BatchWriter() => _writer.Bytes(Header);
@@ -34,11 +42,12 @@ public sealed class BatchWriter
 
     /// <summary>Adds a request.</summary>
     /// <param name="request">What <see cref="Request.Encode"/> made.</param>
+    /// <param name="user">Who sent it, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
     /// <returns>False if it does not fit: complete this batch first. An empty batch takes any
     /// request.</returns>
-    public bool TryAdd(ReadOnlySpan<byte> request)
+    public bool TryAdd(ReadOnlySpan<byte> request, string user = "")
     {
-        if (!HasSpaceFor(1, MaxLengthBytes + request.Length))
+        if (!TryBegin(1, MaxLengthBytes + request.Length, user))
         {
             return false;
         }
@@ -52,10 +61,11 @@ public sealed class BatchWriter
     /// <summary>Adds all requests of a list.</summary>
     /// <param name="requests">What <see cref="RequestList.Complete"/> returned.</param>
     /// <param name="count">How many there are.</param>
+    /// <param name="user">Who sent them, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
     /// <returns>False if they do not fit, as for a single one.</returns>
-    public bool TryAddList(ReadOnlySpan<byte> requests, int count)
+    public bool TryAddList(ReadOnlySpan<byte> requests, int count, string user = "")
     {
-        if (!HasSpaceFor(count, requests.Length))
+        if (!TryBegin(count, requests.Length, user))
         {
             return false;
         }
@@ -76,7 +86,7 @@ public sealed class BatchWriter
         BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(1 + sizeof(uint)), number);
         _writer.Clear();
         _writer.Bytes(Header);
-        Count = 0;
+        (Count, _user) = (0, "");
         return payload;
     }
 
@@ -94,6 +104,27 @@ public sealed class BatchWriter
         var writer = new BatchWriter();
         writer.TryAdd(Request.Encode(operation));
         return writer.Complete(0, 0);
+    }
+
+    /// <summary>If the requests fit, writes the name of their user where it differs from the previous one.</summary>
+    private bool TryBegin(int requests, int bytes, string user)
+    {
+        if (user == _user)
+        {
+            return HasSpaceFor(requests, bytes);
+        }
+
+        Span<byte> name = stackalloc byte[MaxUserBytes];
+        name = name[..Encoding.UTF8.GetBytes(user, name)];
+        if (!HasSpaceFor(requests, UserPrefixBytes + name.Length + bytes))
+        {
+            return false;
+        }
+
+        _writer.Number(0);
+        _writer.ShortBytes(name);
+        _user = user;
+        return true;
     }
 
     private bool HasSpaceFor(int requests, int bytes) =>

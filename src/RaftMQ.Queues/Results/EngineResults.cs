@@ -15,10 +15,10 @@ public sealed class EngineResults
     private readonly List<uint> _readyQueues = [];
 
     /// <summary>The run that sent the batch, also if it was skipped; 0 for none.</summary>
-    public uint Run { get; private set; }
+    public uint Run { get; internal set; }
 
     /// <summary>The number of the batch in its run; 0 for none.</summary>
-    public ulong Batch { get; private set; }
+    public ulong Batch { get; internal set; }
 
     /// <summary>
     /// Whether the batch was skipped: its run has ended, or its number is not the next one. Then
@@ -26,7 +26,7 @@ public sealed class EngineResults
     /// </summary>
     public bool IsSkipped { get; internal set; }
 
-    /// <summary>One result for each request, in their order.</summary>
+    /// <summary>One result for each request, in their order. If applying throws, those of the requests before.</summary>
     public IReadOnlyList<RequestResult> Requests => _requests;
 
     /// <summary>The messages that were handed out, in the order in which they were.</summary>
@@ -55,9 +55,9 @@ public sealed class EngineResults
     public IReadOnlyList<uint> ReadyQueues => _readyQueues;
 
     /// <summary>Begins the results of the next batch.</summary>
-    internal void Begin(uint run, ulong batch)
+    internal void Clear()
     {
-        (Run, Batch, IsSkipped) = (run, batch, false);
+        (Run, Batch, IsSkipped) = (0, 0, false);
         _requests.Clear();
         _deliveries.Clear();
         _settled.Clear();

@@ -186,8 +186,11 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     private void BeginWait(long nowMs) => (_retryFactor, _progressMs) = (1, nowMs);
 
     private bool TryAdd(TRequest next, int messages) =>
-        (messages == 0 || messages + next.Messages <= MaxBatchMessages)
-        && (next.ListCount == 0 ? _writer.TryAdd(next.Encoded.Span) : _writer.TryAddList(next.Encoded.Span, next.ListCount));
+        (messages == 0 || messages + next.Messages <= MaxBatchMessages) && TryWrite(next);
+
+    private bool TryWrite(TRequest next) => next.ListCount == 0
+        ? _writer.TryAdd(next.Encoded.Span, next.User)
+        : _writer.TryAddList(next.Encoded.Span, next.ListCount, next.User);
 
     private bool TryPack([NotNullWhen(true)] out SentBatch<TRequest>? batch)
     {

@@ -8,6 +8,9 @@ internal interface IBatchedRequest
     /// <summary>The encoded request.</summary>
     ReadOnlyMemory<byte> Encoded { get; }
 
+    /// <summary>The user who sent it; empty for the node itself.</summary>
+    string User { get; }
+
     /// <summary>How many requests it has, if it is a <see cref="RequestList"/>; otherwise
     /// 0.</summary>
     int ListCount { get; }

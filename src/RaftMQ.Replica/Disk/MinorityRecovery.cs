@@ -10,10 +10,10 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// The data of one node, for the case that a majority of the folders is lost for good. It includes
-/// all entries of the log, because the node cannot know which of them were committed. The data has
-/// the form of a backup. <see cref="BackupRestore"/> creates a new cluster from it, which members
-/// of the old one cannot join.
+/// The data of one node, for the case that a majority of the folders is lost for good, or that an entry cannot be applied.
+/// It includes all entries of the log that the operator does not drop, because the node cannot know which of them were
+/// committed. The data has the form of a backup. <see cref="BackupRestore"/> creates a new cluster from it, which members of
+/// the old one cannot join.
 /// </summary>
 /// <param name="Machine">The queue after all entries were applied.</param>
 /// <param name="Last">The last entry of the log.</param>
@@ -31,10 +31,12 @@ public sealed record MinorityRecovery(
     /// <summary>Reads a folder.</summary>
     /// <param name="folder">The open folder, which nothing else uses.</param>
     /// <param name="progress">Called with the number of bytes applied so far; may be null.</param>
+    /// <param name="cuts">The entries to drop. Entries in the snapshot of the folder cannot be dropped.</param>
     /// <returns>The data, or null if the node has never belonged to a cluster.</returns>
     /// <exception cref="StorageDamagedException">The data on the disk has changed.</exception>
     /// <exception cref="StorageFailedException">The disk could not be read.</exception>
-    public static MinorityRecovery? Read(ReplicaFolder folder, Action<RecoveryProgress>? progress)
+    /// <exception cref="EntryFailedException">An entry that is not dropped cannot be applied.</exception>
+    public static MinorityRecovery? Read(ReplicaFolder folder, Action<RecoveryProgress>? progress, RecoveryCuts? cuts = null)
     {
         RecoveredLog recovered = folder.Recovered;
         if (recovered.Configurations.Count == 0)
@@ -43,24 +45,7 @@ public sealed record MinorityRecovery(
         }
 
         QueueEngine machine = folder.Restored?.Machine ?? new QueueEngine();
-        var results = new EngineResults();
-        LogIndex applied = folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero;
-        var entries = new List<LogEntry>();
-        long bytes = 0;
-        while (applied < recovered.LastIndex)
-        {
-            entries.Clear();
-            folder.Log.Read(applied.Next, recovered.LastIndex, BytesPerRead, entries);
-            foreach (LogEntry entry in entries)
-            {
-                AppliedEntry.To(machine, entry with { Time = AppliedEntry.TimeFor(machine, entry.Time) }, results);
-                bytes += entry.Payload.Length;
-            }
-
-            applied = entries[^1].Index;
-            progress?.Invoke(new RecoveryProgress(bytes, 0));
-        }
-
+        ApplyLog(folder, machine, cuts ?? new RecoveryCuts(), progress);
         EngineSnapshot state = machine.Capture();
 
         // The last one contains the cluster version of the state.
@@ -73,6 +58,46 @@ public sealed record MinorityRecovery(
         IEnumerable<byte[]> frames = SnapshotFrames.Of(
             metadata, state.Encode(ChunkBytes), RestoredState.LiveIn(state), folder.ReadParts);
         return new MinorityRecovery(machine, last, recovered.CommittedIndex, Combine(frames));
+    }
+
+    /// <summary>
+    /// No entry is rewritten or removed. So messages keep the places of their bodies, and the last configuration stays valid.
+    /// </summary>
+    private static void ApplyLog(ReplicaFolder folder, QueueEngine machine, RecoveryCuts cuts, Action<RecoveryProgress>? progress)
+    {
+        var results = new EngineResults();
+        LogIndex applied = folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero;
+        var entries = new List<LogEntry>();
+        long bytes = 0;
+        bool hasGap = false;
+        while (applied < folder.Recovered.LastIndex)
+        {
+            entries.Clear();
+            folder.Log.Read(applied.Next, folder.Recovered.LastIndex, BytesPerRead, entries);
+            foreach (LogEntry stored in entries)
+            {
+                bytes += stored.Payload.Length;
+                LogEntry entry = stored with { Time = AppliedEntry.TimeFor(machine, stored.Time) };
+                if (AppliedEntry.RequestsOf(entry) is not { } requests)
+                {
+                    continue;
+                }
+
+                if (cuts.Drops(requests.Index))
+                {
+                    hasGap = true;
+                    machine.Skip(requests);
+                    cuts.OnDropped?.Invoke(requests);
+                }
+                else if (AppliedEntry.To(machine, entry, results) && hasGap)
+                {
+                    cuts.OnAppliedAfterGap?.Invoke(requests, results);
+                }
+            }
+
+            applied = entries[^1].Index;
+            progress?.Invoke(new RecoveryProgress(bytes, 0));
+        }
     }
 
     /// <summary>

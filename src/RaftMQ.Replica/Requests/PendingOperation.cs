@@ -89,6 +89,8 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     ReadOnlyMemory<byte> IBatchedRequest.Encoded => request.Encoded;
 
+    string IBatchedRequest.User => request.User ?? "";
+
     int IBatchedRequest.ListCount => request.ListCount;
 
     int IBatchedRequest.Messages => request.Messages;

@@ -1,3 +1,4 @@
+using System.Text;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
@@ -12,6 +13,15 @@ public readonly record struct QueueRequest
 
     /// <summary>Its operation.</summary>
     public OperationKind Kind { get; private init; }
+
+    /// <summary>The user who sends it, for reports about its log entry; null for the node itself.</summary>
+    /// <exception cref="ArgumentException">The name has more than 255 bytes.</exception>
+    public string? User
+    {
+        get;
+        init => field = value is null || Encoding.UTF8.GetByteCount(value) <= BatchWriter.MaxUserBytes ? value
+            : throw new ArgumentException($"the name of a user has at most {BatchWriter.MaxUserBytes} bytes", nameof(value));
+    }
 
     /// <summary>How many publishes it has, if it is a list of them; otherwise 0.</summary>
     public int ListCount { get; private init; }

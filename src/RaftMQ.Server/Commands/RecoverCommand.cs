@@ -1,7 +1,9 @@
 using System.CommandLine;
+using System.Globalization;
 using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
+using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Server.Inspection;
 using RaftMQ.Storage;
@@ -13,8 +15,8 @@ namespace RaftMQ.Server.Commands;
 
 /// <summary>
 /// <c>raftmq recover</c>: creates a new cluster of one node from the folder of one member. It is
-/// for clusters that have lost a majority of their data folders, and it is the only way to continue
-/// without a quorum.
+/// for clusters that have lost a majority of their data folders, or whose log has an entry that
+/// cannot be applied. It is the only way to continue without a quorum.
 /// </summary>
 internal static class RecoverCommand
 {
@@ -42,20 +44,39 @@ internal static class RecoverCommand
                 + "them.",
             HelpName = "DIGITS",
         };
+        var skip = new Option<string[]>("--skip")
+        {
+            Description = "Drop the requests of this log entry, and keep the later entries. May be repeated.",
+            HelpName = "ENTRY",
+        };
+        var stopBefore = new Option<string>("--stop-before")
+        {
+            Description = "Drop the requests of this log entry and of all later ones.",
+            HelpName = "ENTRY",
+        };
         var command = new CommandWithExample(
             "recover",
-            "Make a new cluster from one data folder, after a majority of the folders is lost for good.",
+            "Make a new cluster from one data folder, after a majority of the folders is lost or a log entry has failed.",
             "raftmq recover node2/data --data node2/recovered")
         {
-            folder, data, client, peer, confirm,
+            folder, data, client, peer, skip, stopBefore, confirm,
         };
         command.SetAction(arguments => Run(
             arguments.GetRequiredValue(folder), arguments.GetRequiredValue(data), arguments.GetValue(client),
-            arguments.GetValue(peer), arguments.GetValue(confirm)));
+            arguments.GetValue(peer), arguments.GetValue(confirm),
+            new RecoveryCuts
+            {
+                Skip = [.. (arguments.GetValue(skip) ?? []).Select(text => IndexOf(skip, text)).Distinct().Order()],
+                StopBefore = arguments.GetValue(stopBefore) is { } text ? IndexOf(stopBefore, text) : null,
+            }));
         return command;
     }
 
-    private static int Run(string path, string data, string? client, string? peer, string? confirmation)
+    private static ulong IndexOf(Option option, string text) =>
+        ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong index) && index > 0 ? index
+        : throw Wrong($"{option.Name} needs the index of a log entry, a whole number from 1, not \"{text}\"");
+
+    private static int Run(string path, string data, string? client, string? peer, string? confirmation, RecoveryCuts cuts)
     {
         try
         {
@@ -72,12 +93,15 @@ internal static class RecoverCommand
             using ReplicaFolder folder = ReplicaFolder.Open(
                 new ShadowFileSystem(files), old.Server.Node, new WalOptions(), RestoreCommand.DrawId, progress is null ? null
                 : progress.Report);
-            MinorityRecovery found = MinorityRecovery.Read(folder, progress is null ? null : progress.Report)
+            var dropped = new DroppedRequests(cuts.Skip);
+            MinorityRecovery found = Read(path, folder, cuts, dropped, progress)
                 ?? throw Refused(
                     HasSetAsideFiles(files) ? OnlySetAsideFiles(path)
                     : $"{path} contains no data: its node was never a member of a cluster");
             Member member = RestoreCommand.Validated(MemberOf(path, folder, old.Server.Node, client, peer));
-            Console.WriteLine(Warning(path, folder.Identity, found) + (HasSetAsideFiles(files) ? SetAsideNote : ""));
+            string warning = cuts is { Skip.Count: 0, StopBefore: null } ? MajorityWarning(found) : CutWarning(cuts, dropped);
+            Console.WriteLine(Summary(path, folder.Identity, found));
+            Console.WriteLine(warning + (HasSetAsideFiles(files) ? SetAsideNote : ""));
             RequireConfirmed(folder.Identity.Cluster, confirmation);
             ServerIdentity identity = Fill(data, found, member);
             Console.WriteLine(
@@ -85,6 +109,18 @@ internal static class RecoverCommand
                 + "this folder as its dataFolder and this node as its only member; "
                 + "then add nodes with empty folders (raftmq serve --join, raftmq cluster add)");
             return ExitCode.Ok.Value;
+        }
+        catch (EntryFailedException failure)
+        {
+            string skipped = string.Concat(cuts.Skip.Select(index => $"--skip {index} "));
+            throw FailedEntries.Report(
+                failure,
+                $"nothing was written; to drop the entry, run this command with {skipped}--skip {failure.Entry.Index} or with "
+                + $"{skipped}--stop-before {failure.Entry.Index}, as {FailedEntries.Guide} describes");
+        }
+        catch (OutOfMemoryException)
+        {
+            throw Refused($"the state in {path} does not fit into memory; nothing was written: give this command more memory");
         }
         catch (StorageDamagedException damaged)
         {
@@ -100,6 +136,36 @@ internal static class RecoverCommand
         {
             throw NewDataFolder.WriteFailed(path, data, failure);
         }
+    }
+
+    private static MinorityRecovery? Read(
+        string path, ReplicaFolder folder, RecoveryCuts cuts, DroppedRequests dropped, ProgressLine? progress)
+    {
+        ulong snapshot = folder.Restored?.Metadata.Last.Index.Value ?? 0;
+        ulong last = folder.Recovered.LastIndex.Value;
+        foreach (ulong index in cuts.StopBefore is { } stop ? cuts.Skip.Append(stop) : cuts.Skip)
+        {
+            if (index > last)
+            {
+                throw Wrong($"{path} has no entry {index}: its log ends at entry {last}");
+            }
+
+            if (index <= snapshot)
+            {
+                throw Wrong(
+                    $"entry {index} cannot be dropped: the node has applied it, and its snapshot ends at entry {snapshot}; "
+                    + "name a later entry, or restore a backup (raftmq restore)");
+            }
+        }
+
+        MinorityRecovery? found = MinorityRecovery.Read(
+            folder,
+            progress is null ? null : progress.Report,
+            cuts with { OnDropped = dropped.OnDropped, OnAppliedAfterGap = dropped.OnAppliedAfterGap });
+        return dropped.Unmatched.Any()
+            ? throw Wrong(
+                $"entry {dropped.Unmatched.First()} has no requests to skip; raftmq inspect {path} --entries shows the entries")
+            : found;
     }
 
     /// <summary>The old folder is only read, so the new one must be outside it.</summary>
@@ -171,17 +237,35 @@ internal static class RecoverCommand
         "\n- The damaged files that were set aside in this folder (aside.*) are not used. They may contain more data: see "
         + "docs/reference/damage-and-repair.md.";
 
-    private static string Warning(string path, ServerIdentity identity, MinorityRecovery found)
+    private static string Summary(string path, ServerIdentity identity, MinorityRecovery found) =>
+        $"{path}: node {identity.Server.Node} of cluster {identity.Cluster}, {Plural.Of(found.Machine.MessageCount, "message")} "
+        + $"in {Plural.Of(found.Machine.QueueCount, "queue")}. The log ends at entry {found.Last}.";
+
+    private static string MajorityWarning(MinorityRecovery found) => $"""
+        This command makes a new cluster from this folder. Use it only if a majority of the data folders is lost for good.
+        - Messages that are only in the lost folders are lost. Use the folder with the newest log.
+          raftmq inspect shows where a log ends.
+        - Log entries after entry {found.KnownCommitted} are kept. They may never have been confirmed to a client.
+        - Messages that were received recently may be delivered again.
+        - Never start the old nodes beside the new cluster. If a majority of them can return, start them instead.
+        """;
+
+    private static string CutWarning(RecoveryCuts cuts, DroppedRequests dropped)
     {
-        string messages = $"{Plural.Of(found.Machine.MessageCount, "message")} in {Plural.Of(found.Machine.QueueCount, "queue")}";
+        ulong first = cuts.Skip.Append(cuts.StopBefore ?? ulong.MaxValue).Min();
+        string risk = cuts.Skip.Count == 0 ? $"""
+            - Stopping is safe only if no node has applied entry {first}. Otherwise confirmed messages may be lost.
+            """ : $"""
+            - Skipping is safe only if no node has applied entry {first}. Otherwise confirmed messages may be lost,
+              and later requests may act on other messages, queues or virtual hosts than their clients meant.
+            """;
         return $"""
-            {path}: node {identity.Server.Node} of cluster {identity.Cluster}, {messages}. The log ends at entry {found.Last}.
-            This command makes a new cluster from this folder. Use it only if a majority of the data folders is lost for good.
-            - Messages that are only in the lost folders are lost. Use the folder with the newest log.
-              raftmq inspect shows where a log ends.
-            - Log entries after entry {found.KnownCommitted} are kept. They may never have been confirmed to a client.
+            {string.Join('\n', dropped.Lines())}
+            This command makes a new cluster from this folder, without the dropped requests.
+            {risk}
+            - Use the folder with the newest log. raftmq inspect shows where a log ends.
             - Messages that were received recently may be delivered again.
-            - Never start the old nodes beside the new cluster. If a majority of them can return, start them instead.
+            - Never start the old nodes beside the new cluster.
             """;
     }
 
@@ -223,6 +307,8 @@ internal static class RecoverCommand
             progress?.Report(new RecoveryProgress(bytes, 0));
         }
     }
+
+    private static CommandFailedException Wrong(string message) => new(ExitCode.Configuration, message);
 
     private static CommandFailedException Refused(string message) => new(ExitCode.DataRefused, message);
 }

@@ -238,7 +238,9 @@ internal static partial class NodeProcess
         }
     }
 
-    private static CommandFailedException Failed(NodeEnd end) => new(ExitCodeOf(end.Reason), end.Message);
+    private static CommandFailedException Failed(NodeEnd end) => end.FailedEntry is { } failure
+        ? FailedEntries.Report(failure, $"if the node ends at this entry again after a restart, follow {FailedEntries.Guide}")
+        : new(ExitCodeOf(end.Reason), end.Message);
 
     private static ExitCode ExitCodeOf(NodeEndReason reason) => reason switch
     {

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 
@@ -43,6 +44,18 @@ internal static class EntryText
         _ => null,
     };
 
+    /// <summary>For example <c>publish "orders" by user "alice"</c>. A request of a node itself has no user.</summary>
+    public static string Describe(in Request request, Utf8Text user)
+    {
+        string queue = QueueOf(request) is { } name ? $" \"{Printable(name)}\"" : "";
+        string exchange = request.ReadOperation() is Publish { Content.Exchange: { IsEmpty: false } target }
+            ? $" to exchange \"{Printable(Encoding.UTF8.GetString(target.Span))}\""
+            : "";
+        string key = request.Key.IsEmpty ? "" : " with an idempotency key";
+        string sender = user.IsEmpty ? "" : $" by user \"{Escaped(user.ToString())}\"";
+        return NameOf(request.Kind) + queue + exchange + key + sender;
+    }
+
     /// <summary>The log time, in UTC.</summary>
     public static string TimeOf(LogTime time) =>
         time.Milliseconds >= 0 && time.Milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
@@ -70,11 +83,11 @@ internal static class EntryText
     }
 
     /// <summary>Text from a log or a folder, on one line and without control characters.</summary>
-    public static string Printable(string text)
-    {
-        string cut = text.Length > LongestText ? text[..LongestText] + "…" : text;
-        return JsonEncodedText.Encode(cut, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value;
-    }
+    public static string Printable(string text) => Escaped(text.Length > LongestText ? text[..LongestText] + "…" : text);
+
+    /// <summary>Half of a surrogate pair, which a cut may leave, becomes a replacement character.</summary>
+    private static string Escaped(string text) =>
+        JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text), JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value;
 
     private static string FirstEntryOf(BootstrapEntry bootstrap) =>
         $"cluster {bootstrap.Cluster} created by node {bootstrap.Creator.Node}; {MembersOf(bootstrap.Members)}";
@@ -101,19 +114,9 @@ internal static class EntryText
             return "requests that this program does not know";
         }
 
-        var texts = new List<string>();
-        int count = 0;
-        foreach (Request request in batch)
-        {
-            if (count++ < MaxRequests)
-            {
-                string queue = QueueOf(request) is { } name ? $" \"{Printable(name)}\"" : "";
-                texts.Add($"{NameOf(request.Kind)}{queue}{(request.Key.IsEmpty ? "" : " with an idempotency key")}");
-            }
-        }
-
+        IEnumerable<string> texts = batch.WithUsers().Take(MaxRequests).Select(sent => Describe(sent.Request, sent.User));
         string run = batch.Run == 0 ? "" : $"batch {batch.Number} of run {batch.Run}: ";
-        string more = count > MaxRequests ? $" and {count - MaxRequests} more" : "";
+        string more = batch.Count > MaxRequests ? $" and {batch.Count - MaxRequests} more" : "";
         return $"{run}{string.Join(", ", texts)}{more}";
     }
 }

@@ -208,19 +208,15 @@ internal sealed record ListedReport
 /// <summary>An entry among those of its run.</summary>
 internal sealed record BatchReport(uint Run, ulong Number);
 
-/// <summary>A request. The queue is missing if it names none.</summary>
-internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempotencyKey)
+/// <summary>A request. The queue is missing if it names none, and the user if a node itself sent it.</summary>
+internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempotencyKey, string? User)
 {
-    public static IReadOnlyList<RequestReport> AllOf(Batch batch)
-    {
-        var requests = new List<RequestReport>();
-        foreach (Request request in batch)
-        {
-            requests.Add(new RequestReport(EntryText.NameOf(request.Kind), EntryText.QueueOf(request), !request.Key.IsEmpty));
-        }
-
-        return requests;
-    }
+    public static IReadOnlyList<RequestReport> AllOf(Batch batch) =>
+    [
+        .. batch.WithUsers().Select(sent => new RequestReport(
+            EntryText.NameOf(sent.Request.Kind), EntryText.QueueOf(sent.Request), !sent.Request.Key.IsEmpty,
+            sent.User.IsEmpty ? null : sent.User.ToString())),
+    ];
 }
 
 /// <summary>Generated at build time, without reflection.</summary>

@@ -9,6 +9,8 @@ internal sealed class TestRequest(string name, byte[] encoded) : IBatchedRequest
 
     public ReadOnlyMemory<byte> Encoded => encoded;
 
+    public string User { get; init; } = "";
+
     public int ListCount => 0;
 
     public int Messages { get; init; } = 1;

@@ -32,6 +32,16 @@ public sealed class RestartPolicies
     }
 
     [Fact]
+    public void A_node_that_cannot_apply_an_entry_is_restarted_once()
+    {
+        var policy = new RestartPolicy();
+
+        policy.After(ExitCode.EntryFailed.Value, Briefly).ShouldNotBeNull();
+        policy.After(ExitCode.EntryFailed.Value, TimeSpan.FromMinutes(1)).ShouldNotBeNull("it has passed the first entry");
+        policy.After(ExitCode.EntryFailed.Value, Briefly).ShouldBeNull();
+    }
+
+    [Fact]
     public void Only_exit_codes_that_require_a_person_prevent_a_restart()
     {
         foreach (ExitCode code in ExitCode.All)
