@@ -18,6 +18,10 @@ public static class ClusterLimits
     /// <summary>The name of a limit, for example <c>maxQueues</c>.</summary>
     public static string NameOf(EngineLimit limit) => JsonNamingPolicy.CamelCase.ConvertName(limit.ToString());
 
+    /// <summary>The setting that limits a resource in the cluster, for example <c>limits.maxQueues</c>; null for none.</summary>
+    public static string? SettingOf(ResourceRow row) =>
+        All.Contains(row.ClusterLimit) ? $"limits.{NameOf(row.ClusterLimit)}" : null;
+
     /// <summary>The values that a limit may have.</summary>
     public static ValueRange RangeOf(EngineLimit limit) => new(1, EngineLimits.RangeOf(limit).Max);
 

@@ -110,17 +110,12 @@ public static class Outcomes
         Refusal.NotEmpty => new Problem(Reason.QueueNotEmpty, $"\"{queue}\"") { Queue = queue },
         Refusal.InUse => new Problem(Reason.QueueInUse, $"\"{queue}\"") { Queue = queue },
         Refusal.SingleActiveConsumer => new Problem(Reason.SingleActiveConsumer, $"\"{queue}\"") { Queue = queue },
-        Refusal.TooManyQueues => OfTheCluster(
-            Reason.TooManyQueues, EngineLimit.MaxQueues, reply.Limit, $"{reply.Limit} queues (limits.maxQueues)"),
+        Refusal.LimitReached => LimitReached(reply),
         Refusal.QueueFull when reply.Setting == QueueSetting.MaxMessages => OfTheQueue(
             Reason.QueueFull, queue, reply, $"\"{queue}\" holds {Plural.Of(reply.Limit, "message")}, its limit (maxMessages)"),
         Refusal.QueueFull => OfTheQueue(
             Reason.QueueFull, queue, reply,
             $"with this message \"{queue}\" would hold more than {reply.Limit} bytes, its limit (maxBytes)"),
-        Refusal.TooManyMessages => OfTheCluster(
-            Reason.ClusterFull, EngineLimit.MaxMessages, reply.Limit, $"{reply.Limit} messages (limits.maxMessages)"),
-        Refusal.TooManyBytes => OfTheCluster(
-            Reason.ClusterFull, EngineLimit.MaxBytes, reply.Limit, $"{reply.Limit} bytes (limits.maxBytes)"),
         Refusal.MessageTooLarge when reply.Setting == QueueSetting.MaxBytes => OfTheQueue(
             Reason.MessageTooLarge, queue, reply, $"at most {reply.Limit} bytes fit into \"{queue}\" (maxBytes of the queue)"),
         Refusal.MessageTooLarge => MessageTooLarge(reply.Limit, QueueName.Of(queue)),
@@ -129,14 +124,9 @@ public static class Outcomes
         Refusal.NoSuchExchange => new Problem(Reason.NoSuchExchange),
         Refusal.Reserved => new Problem(Reason.ReservedExchange),
         Refusal.InternalExchange => new Problem(Reason.InternalExchange),
-        Refusal.TooManyExchanges => OfTheCluster(
-            Reason.TooManyExchanges, EngineLimit.MaxExchanges, reply.Limit, $"{reply.Limit} (limits.maxExchanges)"),
-        Refusal.TooManyBindings => OfTheCluster(
-            Reason.TooManyBindings, EngineLimit.MaxBindings, reply.Limit, $"{reply.Limit} (limits.maxBindings)"),
         Refusal.NoSuchVirtualHost => new Problem(Reason.NoSuchVirtualHost),
         Refusal.TooManyVirtualHosts => new Problem(Reason.TooManyVirtualHosts, $"{reply.Limit}"),
         Refusal.NoSuchPolicy => new Problem(Reason.NoSuchPolicy, $"\"{queue}\""),
-        Refusal.TooManyPolicies => new Problem(Reason.TooManyPolicies, $"{reply.Limit}"),
         Refusal.StaleReceipt => new Problem(Reason.StaleReceipt, $"one of \"{queue}\"; nothing was done")
         {
             Queue = queue,
@@ -156,13 +146,35 @@ public static class Outcomes
         Refusal.NoSuchToken => new Problem(Reason.NoSuchToken),
         Refusal.TooManyAccounts => new Problem(Reason.TooManyAccounts, $"{reply.Limit}") { Limit = reply.Limit },
         Refusal.KeyReused => new Problem(Reason.IdempotencyKeyReused),
-        Refusal.TooManyKeys => OfTheCluster(
-            Reason.IdempotencyKeysFull, EngineLimit.MaxKeys, reply.Limit, $"{reply.Limit} keys (limits.maxKeys)") with
-        {
-            RetryAfterSeconds = (int)Math.Max(1, (reply.RetryAfterMs + 999) / 1_000),
-        },
         _ => new Problem(Reason.Internal),
     };
+
+    private static Problem LimitReached(in RequestResult reply)
+    {
+        var row = ResourceRow.Of(reply.Resource);
+        bool isOwn = reply.Scope == LimitScope.VirtualHost;
+        string? setting = isOwn ? row.LimitName : ClusterLimits.SettingOf(row);
+        string limit = $"{reply.Limit} {row.Unit}{(setting is null ? "" : $" ({setting})")}";
+        (Reason reason, string remedy) = row.IsSpace ? (Reason.ClusterFull, "consume messages")
+            : row.ClusterLimit == EngineLimit.MaxKeys ? (Reason.IdempotencyKeysFull, "try again later")
+            : (Reason.LimitReached, "delete some");
+        string what = reply.Scope switch
+        {
+            LimitScope.VirtualHost => $"the virtual host may have {limit}",
+            LimitScope.VirtualHostShare => $"the last tenth of {limit} is kept for other virtual hosts",
+            LimitScope.UserShare => $"the last tenth of {limit} is kept for other users",
+            _ => $"the cluster may have {limit}",
+        };
+        return new Problem(reason, what)
+        {
+            Limit = reply.Limit,
+            Setting = setting,
+            Advice = setting is null ? remedy
+                : $"{remedy}, or raise the limit with raftmq {(isOwn ? "vhost" : "cluster")} limits",
+            RetryAfterSeconds = reason == Reason.IdempotencyKeysFull ? (int)Math.Max(1, (reply.RetryAfterMs + 999) / 1_000)
+                : reason.RetryAfterSeconds,
+        };
+    }
 
     private static Problem OfTheQueue(Reason reason, string queue, in RequestResult reply, string what) => new(reason, what)
     {

@@ -51,10 +51,10 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "cluster-full", 507, "the limit for all queues together is reached",
         "consume messages of any queue, or raise the limit with raftmq cluster limits");
 
-    /// <summary>The cluster has the maximum number of queues.</summary>
-    public static readonly Reason TooManyQueues = new(
-        "too-many-queues", 429, "the cluster has the maximum number of queues",
-        "use fewer queues, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
+    /// <summary>The cluster, the virtual host or the user may have no more queues, exchanges, bindings or the like.</summary>
+    public static readonly Reason LimitReached = new(
+        "limit-reached", 429, "a limit is reached",
+        "delete some, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
 
     /// <summary>The message exceeds the size limit.</summary>
     public static readonly Reason MessageTooLarge = new(
@@ -113,21 +113,6 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason NoSuchPolicy = new(
         "no-such-policy", 404, "the policy does not exist",
         "GET /v1/policies lists them");
-
-    /// <summary>The cluster has the maximum number of exchanges.</summary>
-    public static readonly Reason TooManyExchanges = new(
-        "too-many-exchanges", 429, "the cluster has the maximum number of exchanges",
-        "use fewer exchanges, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
-
-    /// <summary>The cluster has the maximum number of bindings.</summary>
-    public static readonly Reason TooManyBindings = new(
-        "too-many-bindings", 429, "the cluster has the maximum number of bindings",
-        "use fewer bindings, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
-
-    /// <summary>The cluster has the maximum number of policies.</summary>
-    public static readonly Reason TooManyPolicies = new(
-        "too-many-policies", 429, "the cluster has the maximum number of policies",
-        "delete some first", RetryAfterSeconds: 60);
 
     /// <summary>No virtual host has this name.</summary>
     public static readonly Reason NoSuchVirtualHost = new(
@@ -396,7 +381,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         Empty,
         QueueFull,
         ClusterFull,
-        TooManyQueues,
+        LimitReached,
         MessageTooLarge,
         BadQueueName,
         QueueLocked,
@@ -408,9 +393,6 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         NoRoute,
         NoSuchBinding,
         NoSuchPolicy,
-        TooManyExchanges,
-        TooManyBindings,
-        TooManyPolicies,
         NoSuchVirtualHost,
         VirtualHostNotEmpty,
         TooManyVirtualHosts,

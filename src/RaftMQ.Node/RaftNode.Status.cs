@@ -74,7 +74,7 @@ public sealed partial class RaftNode
                 Gauges = NodeGauges.Of(replica, disk.FolderBytes),
                 Limits = replica.AppliedIndex > LogIndex.Zero ? replica.Machine.Limits : null,
                 Accounts = replica.Machine.Accounts,
-                VirtualHosts = replica.Machine.OtherVirtualHosts,
+                VirtualHosts = replica.Machine.VirtualHosts(),
             });
     }
 

@@ -49,4 +49,7 @@ public enum EngineLimit : byte
 
     /// <summary><see cref="EngineLimits.MaxBindings"/>.</summary>
     MaxBindings = 14,
+
+    /// <summary><see cref="EngineLimits.MaxPolicies"/>.</summary>
+    MaxPolicies = 15,
 }

@@ -26,11 +26,14 @@ public sealed record EngineLimits
     public const long Highest = 1L << 53;
 
     /// <summary>The limit with the highest number.</summary>
-    internal const EngineLimit Last = EngineLimit.MaxBindings;
+    internal const EngineLimit Last = EngineLimit.MaxPolicies;
 
     private const int HighestMaxQueues = 1_000_000;
     private const int HighestMaxKeys = 64_000_000;
     private const int MaxWork = 1_000_000;
+
+    /// <summary>Each declaration of a queue compares its name with all policies.</summary>
+    private const int HighestMaxPolicies = 1_000;
 
     /// <summary>All limits with their default values.</summary>
     public static EngineLimits Default { get; } = new();
@@ -79,7 +82,7 @@ public sealed record EngineLimits
     /// </summary>
     public long MaxMessages { get; init; } = 100_000_000;
 
-    /// <summary>The most bytes that these messages may have together. Default 1 TiB.</summary>
+    /// <summary>The most bytes of these messages; a shared body counts once. Default 1 TiB.</summary>
     public long MaxBytes { get; init; } = 1L << 40;
 
     /// <summary>The most exchanges. Default 10,000.</summary>
@@ -87,6 +90,9 @@ public sealed record EngineLimits
 
     /// <summary>The most bindings of all exchanges together. Default 100,000.</summary>
     public int MaxBindings { get; init; } = 100_000;
+
+    /// <summary>The most policies. Default and highest value 1,000.</summary>
+    public int MaxPolicies { get; init; } = HighestMaxPolicies;
 
     /// <summary>The value of one limit.</summary>
     /// <param name="limit">Which.</param>
@@ -106,6 +112,7 @@ public sealed record EngineLimits
         EngineLimit.MaxBytes => MaxBytes,
         EngineLimit.MaxExchanges => MaxExchanges,
         EngineLimit.MaxBindings => MaxBindings,
+        EngineLimit.MaxPolicies => MaxPolicies,
         _ => throw new ArgumentOutOfRangeException(nameof(limit), limit, "there is no such limit"),
     };
 
@@ -115,6 +122,7 @@ public sealed record EngineLimits
         EngineLimit.MaxQueues or EngineLimit.MaxConsumers or EngineLimit.MaxExchanges or EngineLimit.MaxBindings =>
             new ValueRange(0, HighestMaxQueues),
         EngineLimit.MaxMessageBytes => new ValueRange(0, MessageContent.MaxBodyBytes),
+        EngineLimit.MaxPolicies => new ValueRange(0, HighestMaxPolicies),
         EngineLimit.MaxKeys => new ValueRange(0, HighestMaxKeys),
         EngineLimit.IdempotencyKeyWindowMs => new ValueRange(0, MaxDelayMs),
         EngineLimit.WorkPerRequest or EngineLimit.WorkPerMessage => new ValueRange(0, MaxWork),
@@ -144,6 +152,7 @@ public sealed record EngineLimits
         EngineLimit.MaxMessages => this with { MaxMessages = value },
         EngineLimit.MaxExchanges => this with { MaxExchanges = (int)value },
         EngineLimit.MaxBindings => this with { MaxBindings = (int)value },
+        EngineLimit.MaxPolicies => this with { MaxPolicies = (int)value },
         _ => this with { MaxBytes = value },
     };
 }

@@ -51,6 +51,9 @@ public readonly record struct Message : IPageValue
 
         /// <summary>The queue knows how it came there; see <see cref="Origin"/>.</summary>
         HasOrigin = 16,
+
+        /// <summary>Other messages have, or had, the same body.</summary>
+        Shared = 32,
     }
 
     /// <summary>The log index of the entry with its content.</summary>
@@ -95,6 +98,9 @@ public readonly record struct Message : IPageValue
     /// <summary>Whether its queue has an <see cref="Origin"/> for it.</summary>
     public bool HasOrigin => Has(Flag.HasOrigin);
 
+    /// <summary>Whether its body was routed to several queues, and is stored once for all of them.</summary>
+    public bool IsShared => Has(Flag.Shared);
+
     uint IPageValue.Bytes => Length;
 
     /// <summary>The failures and flags, for snapshots.</summary>
@@ -122,7 +128,7 @@ public readonly record struct Message : IPageValue
 
     /// <summary>The same content as a new message of another queue.</summary>
     internal Message Renewed(long nowMs, bool hasOrigin) => new Message(Entry, Offset, Length, nowMs, expiresMs: 0)
-        .Returned(hasOrigin ? Flag.HasOrigin : Flag.None);
+        .Returned((hasOrigin ? Flag.HasOrigin : Flag.None) | (IsShared ? Flag.Shared : Flag.None));
 
     /// <summary>The message without a time to live of its own, as if it was published
     /// now.</summary>

@@ -49,11 +49,11 @@ public sealed class QueueEngine
     /// <summary>The number that the next new queue gets.</summary>
     public uint NextQueueNumber => _state.Queues.NextNumber;
 
-    /// <summary>The messages of all queues, whoever holds them.</summary>
-    public long MessageCount => _state.Memory.Messages;
+    /// <summary>The messages of all queues, whoever holds them. The remains of deleted queues do not count.</summary>
+    public long MessageCount => Used(Resource.Messages) - _state.Queues.Remains.Sum(queue => queue.Messages.Count);
 
-    /// <summary>The bytes of these messages in the log.</summary>
-    public long MessageBytes => _state.Memory.MessageBytes;
+    /// <summary>The bytes of these messages in the log. A shared body counts once.</summary>
+    public long MessageBytes => Used(Resource.Bytes);
 
     /// <summary>
     /// How many request keys are in memory. Some may have expired and wait for an
@@ -84,7 +84,8 @@ public sealed class QueueEngine
     /// <see cref="Operations.AdvanceTime"/>, in milliseconds. 0 if it should do so at once;
     /// <see cref="long.MaxValue"/> if nothing is due.
     /// </summary>
-    public long NextAdvanceMs => Math.Min(_state.Queues.NextDueMs, _state.RequestKeys.NextDropMs);
+    public long NextAdvanceMs => _state.VirtualHosts.FirstDeleted is not null || _state.Queues.Remains.Count > 0 ? 0
+        : Math.Min(_state.Queues.NextDueMs, _state.RequestKeys.NextDropMs);
 
     internal EngineState State => _state;
 
@@ -296,14 +297,28 @@ public sealed class QueueEngine
     public Origin? OriginOf(QueueName name, in StoredMessage stored) =>
         _state.Queues.Find(name)?.Messages.OriginOf(stored.Position, stored.Message);
 
-    /// <summary>All virtual hosts but the default one. The list never changes.</summary>
-    public IReadOnlyList<VirtualHostInfo> OtherVirtualHosts => _state.VirtualHosts.Others;
-
-    /// <summary>All virtual hosts, the default one first.</summary>
-    public IEnumerable<VirtualHostInfo> VirtualHosts() => _state.VirtualHosts.All;
+    /// <summary>All virtual hosts, the default one first. The list never changes, so any thread may read it.</summary>
+    public IReadOnlyList<VirtualHostInfo> VirtualHosts() => _state.VirtualHosts.All;
 
     /// <summary>A virtual host, or null if there is none of this name.</summary>
-    public VirtualHostInfo? FindVirtualHost(Utf8Text name) => _state.VirtualHosts.Find(name);
+    public VirtualHostInfo? FindVirtualHost(Utf8Text name) => _state.VirtualHosts.Find(name)?.Info;
+
+    /// <summary>How much of a resource the cluster uses; 0 for a resource that the nodes count.</summary>
+    public long Used(Resource resource) => _state.VirtualHosts.Used(resource);
+
+    /// <summary>How much of a resource a virtual host uses; 0 if there is no such virtual host.</summary>
+    public long Used(uint virtualHost, Resource resource) => _state.VirtualHosts.Find(virtualHost)?.Used(resource) ?? 0;
+
+    /// <summary>How many consumers a user has in a virtual host.</summary>
+    public int ConsumersOfUser(uint virtualHost, string user) =>
+        _state.VirtualHosts.Find(virtualHost)?.ConsumersOf(User.TagOf(user)) ?? 0;
+
+    /// <summary>The refusal that a request would get now if it needed more of a resource, or the default.</summary>
+    /// <param name="virtualHost">The number of its virtual host.</param>
+    /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
+    /// <param name="amount">How much more.</param>
+    public RequestResult Check(uint virtualHost, Resource resource, long amount) =>
+        _state.Check(_state.VirtualHosts.FindOrDeleted(virtualHost), resource, amount);
 
     /// <summary>
     /// All exchanges but the default ones, in the order of their creation. Apply nothing while you

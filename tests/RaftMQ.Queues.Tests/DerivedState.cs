@@ -27,6 +27,12 @@ internal static class DerivedState
         }
 
         yield return new { Keys = state.Memory.RequestKeys.Items, Ids = state.Memory.MessageIds.Items };
-        yield return new { state.Memory.Messages, state.Memory.MessageBytes, state.Queues.NextDueMs };
+        yield return new { state.Queues.NextDueMs, Remains = state.Queues.Remains.Count };
+        foreach (Resource resource in ResourceRow.OfEngine.Select(row => row.Resource))
+        {
+            IEnumerable<long> ofHosts =
+                state.VirtualHosts.All.Select(host => state.VirtualHosts.Find(host.Number)!.Used(resource));
+            yield return new { resource, Used = state.VirtualHosts.Used(resource), OfHosts = string.Join(',', ofHosts) };
+        }
     }
 }

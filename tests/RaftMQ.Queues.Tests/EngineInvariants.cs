@@ -68,9 +68,12 @@ internal sealed class EngineInvariants
 
     private static void CheckTotals(QueueEngine engine)
     {
-        StoredMessage[] messages = [.. engine.State.Queues.InOrder.SelectMany(queue => queue.Messages.InOrder())];
-        (engine.MessageCount, engine.MessageBytes)
-            .ShouldBe((messages.Length, messages.Sum(message => message.Message.Length)), "Q3: totals are the sums");
+        Message[] messages = [.. engine.State.Queues.InOrder.Concat(engine.State.Queues.Remains)
+            .SelectMany(queue => queue.Messages.InOrder(), (_, stored) => stored.Message)];
+        long bytes = messages.DistinctBy(message => (message.Entry, message.Offset)).Sum(message => message.Length);
+        (engine.Used(Resource.Messages), engine.MessageBytes).ShouldBe((messages.Length, bytes), "Q2: totals are the sums");
+        (engine.Used(Resource.IdempotencyKeys), engine.Used(Resource.DeduplicationIds))
+            .ShouldBe((engine.State.Memory.RequestKeys.Items, engine.State.Memory.MessageIds.Items), "Q2: each key counts once");
     }
 
     private static void CheckQueue(Queue queue, EngineState state)

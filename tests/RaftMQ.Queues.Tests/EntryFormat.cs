@@ -34,7 +34,7 @@ public sealed class EntryFormat
         {
             DelayMs = 0,
         },
-        new Subscribe(Name, 1, 2, Subscribe.MaxCredit) { Priority = 255, Exclusive = true },
+        new Subscribe(Name, 1, 2, Subscribe.MaxCredit) { Priority = 255, Exclusive = true, User = 3 },
         new Credit(3, 4),
         new Cancel(5, true),
         new EndSession(6, true),
@@ -44,6 +44,9 @@ public sealed class EntryFormat
         new PurgeQueue(Name, 11) { Number = 12, Below = 13 },
         new RedriveQueue(Name, 14) { Number = 15, Below = 16 },
         new ChangeLimits(LimitChanges.To(new EngineLimits { MaxQueues = 17, MaxBytes = 18 })),
+        new ChangeVirtualHostLimits(19, ResourceLimits.None.With(Resource.Queues, 0).With(Resource.Connections, null)),
+        new DeleteVirtualHost(Utf8Text.Of("shop")) { IfEmpty = true },
+        new Take(Name, 1, 0) { Consumer = 20, User = ulong.MaxValue },
     ];
 
     [Fact]

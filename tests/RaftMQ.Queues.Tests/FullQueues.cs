@@ -122,17 +122,20 @@ public sealed class FullQueues
         _engine.Publish("b", "3");
         (_engine.Engine.MessageCount, _engine.Engine.MessageBytes).ShouldBe((3, 3 * length));
 
-        _engine.Publish("b", "4").ShouldBe(new RequestResult { Refusal = Refusal.TooManyMessages, Limit = 3 });
+        _engine.Publish("b", "4").ShouldBe(RefusedByCluster(Resource.Messages, 3));
         _engine.Publish("nowhere", "4").Refusal.ShouldBe(Refusal.None, "it needs no space");
 
         LimitChanges bytes = new LimitChanges().Set(EngineLimit.MaxMessages, 4).Set(EngineLimit.MaxBytes, (4 * length) - 1);
         _engine.Do(new ChangeLimits(bytes));
-        _engine.Publish("b", "4").ShouldBe(new RequestResult { Refusal = Refusal.TooManyBytes, Limit = (4 * length) - 1 });
+        _engine.Publish("b", "4").ShouldBe(RefusedByCluster(Resource.Bytes, (4 * length) - 1));
 
         _engine.Do(new DeleteQueue(Name));
         _engine.Engine.MessageCount.ShouldBe(1);
         _engine.Publish("b", "4").Refusal.ShouldBe(Refusal.None);
     }
+
+    private static RequestResult RefusedByCluster(Resource resource, long limit) =>
+        new() { Refusal = Refusal.LimitReached, Resource = resource, Scope = LimitScope.Cluster, Limit = limit };
 
     private static RequestResult RefusedByA(Refusal refusal, QueueSetting setting, long limit) =>
         new() { Refusal = refusal, Setting = setting, Limit = limit, FullQueue = "a" };

@@ -190,7 +190,7 @@ public sealed class Routing
 
         _engine.Queue("a").Ready.ShouldBe(0);
         _engine.Engine.FindQueue(name)!.Ready.ShouldBe(1);
-        _engine.Do(new DeleteVirtualHost(Utf8Text.Of("other"))).Refusal.ShouldBe(Refusal.NotEmpty);
+        _engine.Do(new DeleteVirtualHost(Utf8Text.Of("other")) { IfEmpty = true }).Refusal.ShouldBe(Refusal.NotEmpty);
         Do(new DeleteQueue(name));
         Do(new DeleteVirtualHost(Utf8Text.Of("other")));
         _engine.Do(new DeclareQueue(name, QueueSettings.Default)).Refusal.ShouldBe(Refusal.NoSuchVirtualHost);

@@ -160,7 +160,7 @@ public sealed class RunsAndKeys
         _engine.Publish("a", "2", key: "2");
 
         RequestResult refused = _engine.Publish("a", "3", key: "3");
-        refused.Refusal.ShouldBe(Refusal.TooManyKeys);
+        (refused.Refusal, refused.Resource).ShouldBe((Refusal.LimitReached, Resource.IdempotencyKeys));
         _engine.Publish("a", "3").Refusal.ShouldBe(Refusal.None);
 
         // The waiting time may be longer than announced only by the tick at which time advances.

@@ -155,7 +155,7 @@ internal sealed class Confirms(AmqpChannel channel)
 
         Confirm(ref confirmed);
         RefusalCounters.RecordAmqpPublish(new OperationResult(outcome, null) { Reply = reply }, Session.Queues.Status);
-        Session.Blocked.OnRefused(outcome, reply.Refusal, content.EncodedBytes);
+        Session.Blocked.OnRefused(outcome, reply, Session.VirtualHost.Number, content.EncodedBytes);
         if (reply.Refusal is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge)
         {
             string exchange = System.Text.Encoding.UTF8.GetString(content.Exchange.Span);

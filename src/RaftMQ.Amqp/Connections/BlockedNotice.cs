@@ -23,27 +23,28 @@ internal sealed class BlockedNotice(IConsumerService queues, Outbox outbox)
     public bool IsWanted { get; set; }
 
     /// <summary>A message of the client was refused.</summary>
-    public void OnRefused(RequestOutcome outcome, Refusal refusal, int bytes)
+    public void OnRefused(RequestOutcome outcome, in RequestResult reply, uint virtualHost, int bytes)
     {
         string? what = outcome switch
         {
             RequestOutcome.DiskFull => "disk",
             RequestOutcome.MemoryFull => "memory",
-            _ when refusal is Refusal.TooManyMessages or Refusal.TooManyBytes => "space within the limits of the cluster",
+            _ when reply.Refusal == Refusal.LimitReached && ResourceRow.Of(reply.Resource).IsSpace =>
+                $"space within the limits of the {(reply.Scope == LimitScope.VirtualHost ? "virtual host" : "cluster")}",
             _ => null,
         };
         if (IsWanted && what is not null && Interlocked.Exchange(ref _isBlocked, 1) == 0)
         {
             outbox.Send(FrameWriter.Method(
                 0, AmqpMethod.ConnectionBlocked, writer => writer.ShortText($"low on {what}; consume messages to free space")));
-            _ = UnblockAsync(bytes);
+            _ = UnblockAsync(virtualHost, bytes);
         }
     }
 
-    private async Task UnblockAsync(int bytes)
+    private async Task UnblockAsync(uint virtualHost, int bytes)
     {
-        bool HasSpace(QueueEngine state) =>
-            state.MessageCount < state.Limits.MaxMessages && state.MessageBytes + bytes <= state.Limits.MaxBytes;
+        bool HasSpace(QueueEngine state) => ResourceRow.OfEngine.Where(row => row.IsSpace).All(row =>
+            state.Check(virtualHost, row.Resource, row.Resource == Resource.Messages ? 1 : bytes).Refusal == Refusal.None);
 
         NodeStatus status;
         do

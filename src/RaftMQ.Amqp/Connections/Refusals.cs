@@ -61,8 +61,6 @@ internal static class Refusals
         Refusal.InvalidName => new(
             ReplyCode.PreconditionFailed,
             $"the name of {what} is not allowed; use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"),
-        Refusal.TooManyConsumers => new(
-            ReplyCode.PreconditionFailed, $"{what}: the cluster has {result.Limit} consumers, its limit; cancel some"),
         _ => new(ReplyCode.PreconditionFailed, $"{what}: {TextOf(result)}"),
     };
 

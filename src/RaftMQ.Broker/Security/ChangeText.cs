@@ -34,9 +34,11 @@ internal static class ChangeText
         SetPolicy { Policy: var policy } => ($"{policy.Name} for {policy.Pattern}: {policy.Settings}", policy.VirtualHost),
         DeletePolicy delete => (delete.Policy.ToString(), delete.VirtualHost),
         ChangeLimits change => (change.Changes.ToString(), null),
+        ChangeVirtualHostLimits change => (change.Changes.ToString(), change.VirtualHost),
         SetUser set => (
             set.Name + (set.Role is { } role ? $", role {UserRules.NameOf(role)}" : "")
-                + (set.PasswordHash is null ? "" : set.PasswordHash.Length == 0 ? ", no password" : ", new password"),
+                + (set.PasswordHash is null ? "" : set.PasswordHash.Length == 0 ? ", no password" : ", new password")
+                + (set.Limits.Resources.Any() ? $", {set.Limits}" : ""),
             null),
         DeleteUser delete => (delete.Name, null),
         SetPermission { Permission: var set } => (

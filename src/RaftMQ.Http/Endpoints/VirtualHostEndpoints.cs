@@ -71,7 +71,7 @@ internal sealed class VirtualHostEndpoints(HttpService service)
     {
         string name = NameOf(context);
         OperationResult result = await SubmitAsync(context, QueueRequest.Of(
-            new DeleteVirtualHost(Utf8Text.Of(name)), RequestKey.Read(context.Request)));
+            new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = true }, RequestKey.Read(context.Request)));
         if (TryAccept(context, result, name))
         {
             JsonAnswer.Write(context.Response, StatusCodes.Status200OK, result.Index, _ => { });

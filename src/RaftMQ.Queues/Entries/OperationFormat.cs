@@ -92,6 +92,7 @@ internal static class OperationFormat
         OperationKind.DeletePermission => DeletePermission.Read(ref reader),
         OperationKind.AddToken => AddToken.Read(ref reader),
         OperationKind.DeleteToken => DeleteToken.Read(ref reader),
+        OperationKind.ChangeVirtualHostLimits => ChangeVirtualHostLimits.Read(ref reader),
         _ => null,
     };
 }

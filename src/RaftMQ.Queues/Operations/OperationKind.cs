@@ -92,4 +92,7 @@ public enum OperationKind : byte
 
     /// <summary><see cref="Operations.DeleteToken"/>.</summary>
     DeleteToken = 30,
+
+    /// <summary><see cref="Operations.ChangeVirtualHostLimits"/>.</summary>
+    ChangeVirtualHostLimits = 31,
 }

@@ -14,6 +14,9 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     /// <summary>The hash of its password; empty for none, null to keep it.</summary>
     public string? PasswordHash { get; init; }
 
+    /// <summary>Changes of its limits; a value of null removes a limit. Other limits stay.</summary>
+    public ResourceLimits Limits { get; init; } = ResourceLimits.None;
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetUser;
 
@@ -35,6 +38,8 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
         {
             writer.String(PasswordHash);
         }
+
+        Limits.Write(writer);
     }
 
     internal static SetUser Read(ref PayloadReader reader) =>
@@ -42,5 +47,6 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
         {
             Role = reader.Flag() ? (UserRole)reader.Number((byte)UserRole.Admin) : null,
             PasswordHash = reader.Flag() ? reader.String() : null,
+            Limits = ResourceLimits.Read(ref reader),
         };
 }

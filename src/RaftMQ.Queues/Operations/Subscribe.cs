@@ -22,6 +22,9 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     /// <summary>Whether it is refused beside others, and others are refused beside it.</summary>
     public bool Exclusive { get; init; }
 
+    /// <summary>Whose share the consumer counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
+    public ulong User { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Subscribe;
 
@@ -33,6 +36,7 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         writer.Number(Credit);
         writer.Byte(Priority);
         writer.Flag(Exclusive);
+        writer.UInt64(User);
     }
 
     internal static Subscribe Read(ref PayloadReader reader)
@@ -42,6 +46,7 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         {
             Priority = reader.Byte(),
             Exclusive = reader.Flag(),
+            User = reader.UInt64(),
         };
         reader.Require(subscribe.Consumer != 0);
         return subscribe;

@@ -37,6 +37,9 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
     /// </summary>
     public uint Session { get; init; }
 
+    /// <summary>Whose share the consumer counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
+    public ulong User { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Take;
 
@@ -49,6 +52,10 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
         writer.Flag(RemoveAtDeadline);
         writer.Number(Consumer);
         writer.Number(Session);
+        if (Consumer != 0)
+        {
+            writer.UInt64(User);
+        }
     }
 
     internal static Take Read(ref PayloadReader reader)
@@ -63,6 +70,6 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
             Session = reader.SmallNumber(),
         };
         reader.Require(take.MaxMessages > 0 && (take.LeaseMs > 0 || take.RemoveAtDeadline || take.Consumer != 0));
-        return take;
+        return take.Consumer == 0 ? take : take with { User = reader.UInt64() };
     }
 }

@@ -35,14 +35,10 @@ public enum Refusal : byte
     SettingsDiffer,
 
     /// <summary>
-    /// There are too many queues. <see cref="RequestResult.Limit"/> is the limit.
+    /// The request needs more of a <see cref="RequestResult.Resource"/> than a limit allows. <see cref="RequestResult.Scope"/>
+    /// says whose limit it is, and <see cref="RequestResult.Limit"/> is its value.
     /// </summary>
-    TooManyQueues,
-
-    /// <summary>
-    /// There are too many consumers. <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
-    TooManyConsumers,
+    LimitReached,
 
     /// <summary>The run has a consumer with this number.</summary>
     ConsumerExists,
@@ -57,7 +53,9 @@ public enum Refusal : byte
     /// </summary>
     SingleActiveConsumer,
 
-    /// <summary>The queue has consumers, and the request wanted it unused.</summary>
+    /// <summary>
+    /// The queue has consumers, and the request wanted it unused. Or the name is that of a virtual host that is being deleted.
+    /// </summary>
     InUse,
 
     /// <summary>The queue has messages, and the request wanted it empty.</summary>
@@ -77,25 +75,8 @@ public enum Refusal : byte
     /// </summary>
     QueueFull,
 
-    /// <summary>
-    /// All queues together have too many messages. <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
-    TooManyMessages,
-
-    /// <summary>
-    /// The messages of all queues together have too many bytes.
-    /// <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
-    TooManyBytes,
-
     /// <summary>The message leads to no queue, and had to.</summary>
     NoRoute,
-
-    /// <summary>
-    /// Too many keys are remembered. <see cref="RequestResult.RetryAfterMs"/> says when some are
-    /// forgotten.
-    /// </summary>
-    TooManyKeys,
 
     /// <summary>The key was used for another request.</summary>
     KeyReused,
@@ -113,24 +94,9 @@ public enum Refusal : byte
     InternalExchange,
 
     /// <summary>
-    /// There are too many exchanges. <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
-    TooManyExchanges,
-
-    /// <summary>
-    /// There are too many bindings. <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
-    TooManyBindings,
-
-    /// <summary>
     /// There are too many virtual hosts. <see cref="RequestResult.Limit"/> is the limit.
     /// </summary>
     TooManyVirtualHosts,
-
-    /// <summary>
-    /// There are too many policies. <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
-    TooManyPolicies,
 
     /// <summary>There is no such policy.</summary>
     NoSuchPolicy,

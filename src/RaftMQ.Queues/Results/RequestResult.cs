@@ -16,6 +16,12 @@ public readonly record struct RequestResult
     /// <summary>With a refusal because of a setting of the queue: which setting.</summary>
     public QueueSetting Setting { get; init; }
 
+    /// <summary>With <see cref="Refusal.LimitReached"/>: what there is too little of.</summary>
+    public Resource Resource { get; init; }
+
+    /// <summary>With <see cref="Refusal.LimitReached"/>: whose limit it is. For a share, the limit is the cluster's.</summary>
+    public LimitScope Scope { get; init; }
+
     /// <summary>If a message does not fit into a queue: the name of this queue.</summary>
     public string? FullQueue { get; init; }
 
@@ -25,7 +31,7 @@ public readonly record struct RequestResult
     public long Limit { get; init; }
 
     /// <summary>
-    /// With <see cref="Refusal.TooManyKeys"/>: when to try again, in milliseconds from now.
+    /// If too many keys or ids are remembered: when to try again, in milliseconds from now.
     /// </summary>
     public long RetryAfterMs { get; init; }
 
@@ -42,8 +48,8 @@ public readonly record struct RequestResult
     /// <summary>
     /// Publish: how many queues got the message. Take: how many deliveries, from
     /// <see cref="First"/> on. Settle: how many results, from <see cref="First"/> on. Delete,
-    /// purge, redrive: how many messages. DeleteExchange: how many bindings. Transaction: how many
-    /// results of publishes, from <see cref="First"/> on. Declarations and Bind: 1 if something
+    /// purge, redrive: how many messages. DeleteExchange: how many bindings. DeleteVirtualHost: how many queues.
+    /// Transaction: how many results of publishes, from <see cref="First"/> on. Declarations and Bind: 1 if something
     /// changed, 0 if it was so before. SetUser, SetPermission: 1 if it is new.
     /// </summary>
     public int Count { get; init; }

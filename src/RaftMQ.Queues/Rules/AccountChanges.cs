@@ -26,7 +26,10 @@ internal sealed class AccountChanges(EngineState state)
             return Refused(refusal);
         }
 
-        var user = new User(set.Name, set.Role ?? former?.Role ?? UserRole.None, set.PasswordHash ?? former?.PasswordHash ?? "");
+        var user = new User(set.Name, set.Role ?? former?.Role ?? UserRole.None, set.PasswordHash ?? former?.PasswordHash ?? "")
+        {
+            Limits = (former?.Limits ?? ResourceLimits.None).After(set.Limits),
+        };
         bool hasHadFirstAdmin = Accounts.HasHadFirstAdmin || set.Name == User.FirstAdmin;
         return Change(Accounts.With(user) with { HasHadFirstAdmin = hasHadFirstAdmin }, isNew: former is null);
     }

@@ -15,6 +15,7 @@ internal sealed class Arrivals(RequestScope scope)
     {
         ulong position = Position.Of(Math.Min(priority, queue.Settings.MaxPriority), queue.NextSequence++);
         queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
+        queue.Messages.CountNew(message);
         if (isDelayed)
         {
             queue.Messages.AddHeld(position, message, Holder.Delayed, message.PublishedMs);

@@ -27,10 +27,11 @@ internal sealed class DeadLetters(EngineState state, Router router, Space space,
             && router.TryFind(queue.Name.VirtualHost, target.Exchange, origin.RoutingKey, default, _targets)
             && _targets.Count is > 0 and <= MaxQueues
             && !HasCycle(origin)
-            && space.Check(_targets, message.Length).Refusal == Refusal.None;
+            && space.CheckMove(_targets, message.Length).Refusal == Refusal.None;
         if (canGo)
         {
-            Message letter = message.Renewed(state.NowMs, hasOrigin: true);
+            Message letter = message.Renewed(state.NowMs, hasOrigin: true)
+                .Returned(_targets.Count > 1 ? Message.Flag.Shared : Message.Flag.None);
             foreach (Queue to in _targets)
             {
                 arrivals.Add(to, letter, Position.PriorityOf(position), origin);
@@ -55,7 +56,7 @@ internal sealed class DeadLetters(EngineState state, Router router, Space space,
         }
 
         _targets.Add(source);
-        if (space.Check(_targets, message.Length, mayDisplace: false).Refusal != Refusal.None)
+        if (space.CheckMove(_targets, message.Length, mayDisplace: false).Refusal != Refusal.None)
         {
             return false;
         }

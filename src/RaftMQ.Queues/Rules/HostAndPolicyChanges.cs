@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Carries out the operations on virtual hosts and policies.</summary>
-internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope, AccountChanges accounts)
+internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup)
 {
     public RequestResult Apply(in CreateVirtualHost create)
     {
@@ -16,63 +16,60 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
 
         if (state.VirtualHosts.Find(create.Name) is { } existing)
         {
-            return new RequestResult { Number = existing.Number };
+            return existing.Info.IsDeleted ? new RequestResult { Refusal = Refusal.InUse }
+                : new RequestResult { Number = existing.Number };
         }
 
-        if (state.VirtualHosts.Others.Count >= VirtualHostTable.MaxHosts)
+        if (state.VirtualHosts.All.Count > VirtualHostTable.MaxHosts)
         {
             return new RequestResult { Refusal = Refusal.TooManyVirtualHosts, Limit = VirtualHostTable.MaxHosts };
         }
 
-        var host = new VirtualHostInfo(state.VirtualHosts.NextNumber++, create.Name.Copy());
-        state.VirtualHosts.Add(host);
-        state.Topology.AddPredefined(host.Number);
+        VirtualHostState host = state.VirtualHosts.Set(new VirtualHostInfo(state.VirtualHosts.NextNumber++, create.Name.Copy()));
+        state.Topology.AddPredefined(host);
         return new RequestResult { Number = host.Number, Count = 1 };
     }
 
     public RequestResult Apply(in DeleteVirtualHost delete)
     {
-        VirtualHostInfo? found = state.VirtualHosts.Find(delete.Name);
-        Refusal refusal = found is not { } host ? Refusal.NoSuchVirtualHost
+        VirtualHostState? host = state.VirtualHosts.Find(delete.Name);
+        Refusal refusal = host is null ? Refusal.NoSuchVirtualHost
             : host.Number == 0 ? Refusal.Reserved
-            : state.Queues.InOrder.Any(queue => queue.Name.VirtualHost == host.Number) ? Refusal.NotEmpty
+            : delete.IfEmpty && host.Used(Resource.Queues) > 0 ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };
         }
 
-        uint number = found!.Value.Number;
-        foreach (Exchange exchange in state.Topology.Exchanges.Where(exchange => exchange.VirtualHost == number).ToArray())
+        var result = new RequestResult { Number = host!.Number, Count = (int)host.Used(Resource.Queues) };
+        state.VirtualHosts.Set(host.Info with { IsDeleted = true });
+        accounts.RemovePermissionsIn(host.Number);
+        cleanup.Remove(host, state.Limits.WorkPerRequest);
+        return result;
+    }
+
+    public RequestResult Apply(in ChangeVirtualHostLimits change)
+    {
+        if (state.VirtualHosts.Find(change.VirtualHost)?.Info is not { IsDeleted: false } info)
         {
-            state.Topology.Remove(exchange);
+            return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
         }
 
-        foreach (Policy policy in state.Policies.InOrder.Where(policy => policy.VirtualHost == number).ToArray())
-        {
-            state.Policies.Remove(number, policy.Name);
-        }
-
-        accounts.RemovePermissionsIn(number);
-        state.VirtualHosts.Remove(number);
-        return new RequestResult { Number = number };
+        state.VirtualHosts.Set(info with { Limits = info.Limits.After(change.Changes) });
+        return default;
     }
 
     public RequestResult Apply(SetPolicy set)
     {
         Policy policy = set.Policy;
         Policy? former = state.Policies.Find(policy.VirtualHost, policy.Name);
-        Refusal refusal = !new QueueName(policy.Name.Bytes).IsValid ? Refusal.InvalidName
-            : !state.VirtualHosts.Exists(policy.VirtualHost) ? Refusal.NoSuchVirtualHost
-            : former is null && state.Policies.InOrder.Count >= PolicyTable.MaxPolicies ? Refusal.TooManyPolicies
-            : Refusal.None;
-        if (refusal != Refusal.None)
+        RequestResult refused = !new QueueName(policy.Name.Bytes).IsValid ? new() { Refusal = Refusal.InvalidName }
+            : !state.VirtualHosts.Exists(policy.VirtualHost) ? new() { Refusal = Refusal.NoSuchVirtualHost }
+            : state.Check(state.VirtualHosts.Find(policy.VirtualHost)!, Resource.Policies, former is null ? 1 : 0);
+        if (refused.Refusal != Refusal.None)
         {
-            return new RequestResult
-            {
-                Refusal = refusal,
-                Limit = refusal == Refusal.TooManyPolicies ? PolicyTable.MaxPolicies : 0,
-            };
+            return refused;
         }
 
         state.Policies.Set(policy);

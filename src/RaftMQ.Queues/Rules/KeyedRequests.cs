@@ -10,6 +10,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
 {
     private KeyHash _key;
     private uint _request;
+    private VirtualHostState _host = state.VirtualHosts.Default;
 
     /// <summary>
     /// Answers a request with a key, if it can be answered without carrying it out.
@@ -33,9 +34,10 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             }
         }
 
-        bool isFull = state.Memory.RequestKeys.Items >= state.Limits.MaxKeys;
-        result = isFull ? TooManyKeys(state, state.RequestKeys) : default;
-        return isFull;
+        uint host = VirtualHostOf(request);
+        _host = state.VirtualHosts.Find(state.VirtualHosts.Exists(host) ? host : 0)!;
+        result = WithRetry(state.Check(_host, Resource.IdempotencyKeys, 1), state.RequestKeys, state);
+        return result.Refusal != Refusal.None;
     }
 
     /// <summary>
@@ -59,15 +61,42 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             }),
             _ => KeyResult.OfOther(result),
         };
-        state.RequestKeys.Put(_key, remembered, _request, state.NowMs, state.Limits.IdempotencyKeyWindowMs);
+        state.RequestKeys.Put(_host, _key, remembered, _request, state.NowMs, state.Limits.IdempotencyKeyWindowMs);
     }
 
-    /// <summary>Refuses a key because its table is full.</summary>
-    public static RequestResult TooManyKeys(EngineState state, KeyTable table) => new()
+    /// <summary>Adds to a refusal when the table forgets its oldest keys.</summary>
+    public static RequestResult WithRetry(in RequestResult result, KeyTable table, EngineState state) =>
+        result.Refusal == Refusal.None ? result
+            : result with { RetryAfterMs = table.NextDropMs == long.MaxValue ? 1 : Math.Max(table.NextDropMs - state.NowMs, 1) };
+
+    /// <summary>The virtual host that the key of a request counts for. The frequent requests allocate nothing.</summary>
+    private uint VirtualHostOf(in Request request)
     {
-        Refusal = Refusal.TooManyKeys,
-        Limit = state.Limits.MaxKeys,
-        RetryAfterMs = table.NextDropMs == long.MaxValue ? 1 : Math.Max(table.NextDropMs - state.NowMs, 1),
+        PayloadReader reader = request.Reader;
+        return request.Kind switch
+        {
+            OperationKind.Publish => Publish.Read(ref reader).VirtualHost,
+            OperationKind.Take => Take.Read(ref reader).Queue.VirtualHost,
+            _ => VirtualHostOf(request.ReadOperation()),
+        };
+    }
+
+    private uint VirtualHostOf(IOperation operation) => operation switch
+    {
+        Settle settle => state.Queues.Find(settle.Queue)?.Host.Number ?? 0,
+        Transaction { Publishes: [var first, ..] } => first.VirtualHost,
+        Transaction { Settles: [var first, ..] } => VirtualHostOf(first),
+        DeclareQueue declare => declare.Queue.VirtualHost,
+        ChangeQueue change => change.Queue.VirtualHost,
+        DeleteQueue delete => delete.Queue.VirtualHost,
+        PurgeQueue purge => purge.Queue.VirtualHost,
+        RedriveQueue redrive => redrive.Queue.VirtualHost,
+        DeclareExchange declare => declare.VirtualHost,
+        DeleteExchange delete => delete.VirtualHost,
+        Bind bind => bind.VirtualHost,
+        SetPolicy set => set.Policy.VirtualHost,
+        DeletePolicy delete => delete.VirtualHost,
+        _ => 0,
     };
 
     private RequestResult ResultOf(in Request request, KeyResult remembered)

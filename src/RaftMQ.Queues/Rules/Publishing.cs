@@ -98,13 +98,14 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         var message = new Message(entry, id.Offset, (uint)publish.Content.EncodedBytes, published, expires);
         Origin? origin = OriginOf(publish);
         message = origin is null ? message : message.Returned(Message.Flag.HasOrigin);
+        message = _targets.Count == 1 ? message : message.Returned(Message.Flag.Shared);
         foreach (Queue queue in _targets)
         {
             arrivals.Add(queue, message, publish.Priority, origin, isDelayed: publish.DelayMs > 0);
             if (!publish.Id.IsEmpty && queue.Settings.DeduplicationWindowMs > 0)
             {
                 KeyResult result = KeyResult.OfPublish(new RequestResult { Message = id });
-                queue.Ids.Put(_id, result, request: 0, state.NowMs, queue.Settings.DeduplicationWindowMs);
+                queue.Ids.Put(queue.Host, _id, result, request: 0, state.NowMs, queue.Settings.DeduplicationWindowMs);
             }
         }
 
@@ -129,6 +130,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     private RequestResult CheckId(in Publish publish)
     {
         _id = KeyHash.Of(publish.Id.Span);
+        (Queue? remembering, int newIds) = (null, 0);
         for (int i = _targets.Count - 1; i >= 0; i--)
         {
             Queue queue = _targets[i];
@@ -142,12 +144,13 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
                 _first = known.Result;
                 _targets.RemoveAt(i);
             }
-            else if (state.Memory.MessageIds.Items >= state.Limits.MaxKeys)
+            else
             {
-                return KeyedRequests.TooManyKeys(state, queue.Ids);
+                (remembering, newIds) = (queue, newIds + 1);
             }
         }
 
-        return default;
+        return remembering is null ? default
+            : KeyedRequests.WithRetry(state.Check(remembering.Host, Resource.DeduplicationIds, newIds), remembering.Ids, state);
     }
 }

@@ -18,8 +18,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         if (state.Queues.Find(declare.Queue) is not { } queue)
         {
-            return state.Queues.Count < state.Limits.MaxQueues ? default
-                : new RequestResult { Refusal = Refusal.TooManyQueues, Limit = state.Limits.MaxQueues };
+            return state.Check(state.VirtualHosts.Find(declare.Queue.VirtualHost)!, Resource.Queues, 1);
         }
 
         if (declare.MustBeNew)
@@ -50,7 +49,8 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         {
             // The name must not hold on to the memory of the whole entry.
             var name = new QueueName(declare.Queue.Utf8.ToArray(), declare.Queue.VirtualHost);
-            queue = new Queue(state.Memory, state.Queues.NextNumber++, name, OwnerOf(declare))
+            VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
+            queue = new Queue(state.Memory, host, state.Queues.NextNumber++, name, OwnerOf(declare))
             {
                 Declared = declare.Settings,
                 Settings = declare.Settings,

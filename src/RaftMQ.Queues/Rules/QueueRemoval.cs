@@ -4,7 +4,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Deletes queues. The messages go with their collections, so it takes no longer for a long queue.
+/// Deletes queues. The messages go with their collections, so it takes no longer for a long queue. A queue with shared
+/// bodies keeps its messages for <see cref="Cleanup"/>.
 /// </summary>
 internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 {
@@ -14,6 +15,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
         {
             Consumer consumer = state.Consumers.Find(id)!;
             state.Consumers.Remove(consumer);
+            queue.Host.Count(consumer, -1);
             if (consumer.IsSubscribed)
             {
                 scope.Results.Add(new ConsumerEnd(id, queue.Number));
@@ -23,7 +25,11 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
         QueueCounters counters = queue.Counters;
         state.Deleted = state.Deleted.Plus(counters with { Purged = counters.Purged + queue.Messages.Count });
         state.DeliveredByDeleted += queue.Delivered;
-        queue.Messages.Clear();
+        if (queue.Messages.Shared == 0)
+        {
+            queue.Messages.Clear();
+        }
+
         queue.Consumers.Clear();
         queue.Ids.Clear();
         foreach (Binding binding in queue.Bindings.ToArray())

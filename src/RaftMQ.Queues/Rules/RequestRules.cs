@@ -26,6 +26,7 @@ internal sealed class RequestRules
     private readonly Purging _purging;
     private readonly Runs _runs;
     private readonly TimeSteps _time;
+    private readonly Cleanup _cleanup;
     private readonly KeyedRequests _keys;
     private readonly Assignment _assignment;
 
@@ -44,7 +45,8 @@ internal sealed class RequestRules
         _changes = new QueueChanges(state, scope, removal);
         _topology = new TopologyChanges(state, scope);
         _accounts = new AccountChanges(state);
-        _hosts = new HostAndPolicyChanges(state, scope, _accounts);
+        _cleanup = new Cleanup(state, removal);
+        _hosts = new HostAndPolicyChanges(state, scope, _accounts, _cleanup);
         _transactions = new Transactions(state, scope, _settling, _publishing, space);
         _purging = new Purging(state, scope, moves, deadLetters);
         _runs = new Runs(state, scope, _subscribing, removal);
@@ -96,6 +98,7 @@ internal sealed class RequestRules
             case OperationKind.Settle:
                 return _settling.Execute(Settle.Read(ref reader));
             case OperationKind.AdvanceTime:
+                _cleanup.Continue();
                 _time.Execute();
                 return default;
             default:
@@ -138,6 +141,7 @@ internal sealed class RequestRules
             Bind bind => _topology.Apply(bind),
             CreateVirtualHost create => _hosts.Apply(create),
             DeleteVirtualHost delete => _hosts.Apply(delete),
+            ChangeVirtualHostLimits change => _hosts.Apply(change),
             SetPolicy set => _hosts.Apply(set),
             DeletePolicy delete => _hosts.Apply(delete),
             SetUser set => _accounts.Apply(set),

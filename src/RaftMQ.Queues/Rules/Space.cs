@@ -12,30 +12,22 @@ internal sealed class Space(EngineState state)
     private readonly Dictionary<Queue, (long Messages, long Bytes)> _planned = [];
     private (long Messages, long Bytes) _plannedInAll;
 
-    /// <summary>Checks the limits of the queues, and then those of the cluster.</summary>
-    /// <param name="queues">The queues that get the message. Without any, no space is
-    /// needed.</param>
-    /// <param name="bytes">Its length.</param>
-    /// <param name="mayDisplace">Whether a full queue that does not reject may give up other
-    /// messages for it.</param>
-    public RequestResult Check(List<Queue> queues, long bytes, bool mayDisplace = true)
-    {
-        foreach (Queue queue in queues)
-        {
-            if (Check(queue, bytes, mayDisplace) is { Refusal: not Refusal.None } full)
-            {
-                return full with { FullQueue = queue.Name.ToString() };
-            }
-        }
+    /// <summary>Checks a new message: the limits of its queues, and then the shared ones.</summary>
+    /// <param name="queues">The queues that get it, all of one virtual host. Without any, no space is needed.</param>
+    /// <param name="bytes">Its length. It is stored once.</param>
+    public RequestResult Check(List<Queue> queues, long bytes) => queues.Count == 0 ? default
+        : CheckQueues(queues, bytes, mayDisplace: true) is { Refusal: not Refusal.None } full ? full
+        : state.Check(queues[0].Host, Resource.Messages, _plannedInAll.Messages + queues.Count)
+            is { Refusal: not Refusal.None } tooMany ? tooMany
+        : state.Check(queues[0].Host, Resource.Bytes, _plannedInAll.Bytes + bytes);
 
-        EngineLimits limits = state.Limits;
-        long messages = state.Memory.Messages + _plannedInAll.Messages + queues.Count;
-        return queues.Count == 0 ? default
-            : messages > limits.MaxMessages ? Full(Refusal.TooManyMessages, QueueSetting.None, limits.MaxMessages)
-            : state.Memory.MessageBytes + _plannedInAll.Bytes + (bytes * queues.Count) > limits.MaxBytes
-                ? Full(Refusal.TooManyBytes, QueueSetting.None, limits.MaxBytes)
-            : default;
-    }
+    /// <summary>Checks a message that leaves one queue for others. It keeps its body, so only further copies count.</summary>
+    /// <param name="queues">The queues that get it, at least one.</param>
+    /// <param name="bytes">Its length.</param>
+    /// <param name="mayDisplace">Whether a full queue that does not reject may give up other messages for it.</param>
+    public RequestResult CheckMove(List<Queue> queues, long bytes, bool mayDisplace = true) =>
+        CheckQueues(queues, bytes, mayDisplace) is { Refusal: not Refusal.None } full ? full
+            : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1);
 
     /// <summary>Whether one more message of this length makes a queue give one up.</summary>
     public static bool WouldDisplace(Queue queue, long bytes) => queue.Settings.Overflow != QueueOverflow.Reject
@@ -46,11 +38,12 @@ internal sealed class Space(EngineState state)
     /// <param name="queue">The queue.</param>
     /// <param name="messages">1 or −1.</param>
     /// <param name="bytes">Its length; negative if it is removed.</param>
-    public void Plan(Queue queue, int messages, long bytes)
+    /// <param name="countsBody">Whether the bytes also count for the virtual host.</param>
+    public void Plan(Queue queue, int messages, long bytes, bool countsBody)
     {
         (long Messages, long Bytes) planned = _planned.GetValueOrDefault(queue);
         _planned[queue] = (planned.Messages + messages, planned.Bytes + bytes);
-        _plannedInAll = (_plannedInAll.Messages + messages, _plannedInAll.Bytes + bytes);
+        _plannedInAll = (_plannedInAll.Messages + messages, _plannedInAll.Bytes + (countsBody ? bytes : 0));
     }
 
     /// <summary>Forgets the plan.</summary>
@@ -58,6 +51,19 @@ internal sealed class Space(EngineState state)
     {
         _planned.Clear();
         _plannedInAll = default;
+    }
+
+    private RequestResult CheckQueues(List<Queue> queues, long bytes, bool mayDisplace)
+    {
+        foreach (Queue queue in queues)
+        {
+            if (Check(queue, bytes, mayDisplace) is { Refusal: not Refusal.None } full)
+            {
+                return full with { FullQueue = queue.Name.ToString() };
+            }
+        }
+
+        return default;
     }
 
     private RequestResult Check(Queue queue, long bytes, bool mayDisplace)

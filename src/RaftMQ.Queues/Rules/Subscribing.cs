@@ -19,13 +19,9 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         Refusal refusal = queue.IsLockedFor(scope.Run, subscribe.Session) ? Refusal.Locked
             : state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null ? Refusal.ConsumerExists
             : IsExclusive(queue) || (subscribe.Exclusive && queue.Consumers.Subscribed > 0) ? Refusal.ExclusiveConsumer
-            : state.Consumers.Count >= state.Limits.MaxConsumers ? Refusal.TooManyConsumers
             : Refusal.None;
-        return new RequestResult
-        {
-            Refusal = refusal,
-            Limit = refusal == Refusal.TooManyConsumers ? state.Limits.MaxConsumers : 0,
-        };
+        return refusal == Refusal.None ? state.CheckConsumer(queue.Host, subscribe.User)
+            : new RequestResult { Refusal = refusal };
     }
 
     public RequestResult Execute(in Subscribe subscribe)
@@ -39,6 +35,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             subscribe.Priority,
             subscribe.Exclusive)
         {
+            User = subscribe.User,
             Credit = subscribe.Credit,
         };
         state.Consumers.Add(consumer);

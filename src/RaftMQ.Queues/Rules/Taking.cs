@@ -17,13 +17,9 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
         Refusal refusal = queue.IsLockedFor(scope.Run, take.Session) ? Refusal.Locked
             : queue.Settings.SingleActiveConsumer ? Refusal.SingleActiveConsumer
             : take.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, take.Consumer)) is not null ? Refusal.ConsumerExists
-            : take.Consumer != 0 && state.Consumers.Count >= state.Limits.MaxConsumers ? Refusal.TooManyConsumers
             : Refusal.None;
-        return new RequestResult
-        {
-            Refusal = refusal,
-            Limit = refusal == Refusal.TooManyConsumers ? state.Limits.MaxConsumers : 0,
-        };
+        return refusal == Refusal.None && take.Consumer != 0 ? state.CheckConsumer(queue.Host, take.User)
+            : new RequestResult { Refusal = refusal };
     }
 
     public RequestResult Execute(in Take take)
@@ -87,6 +83,7 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
             0,
             isExclusive: false)
         {
+            User = take.User,
             IsCancelled = true,
         };
         state.Consumers.Add(consumer);

@@ -17,18 +17,19 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             : !state.VirtualHosts.Exists(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
             : exchange is not null ? (exchange.Settings.Fits(declare.Settings) ? Refusal.None : Refusal.SettingsDiffer)
             : Topology.IsPredefined(declare.Exchange) ? Refusal.Reserved
-            : Topology.Declared >= state.Limits.MaxExchanges ? Refusal.TooManyExchanges
             : Refusal.None;
         if (refusal != Refusal.None || exchange is not null)
         {
-            return new RequestResult
-            {
-                Refusal = refusal,
-                Limit = refusal == Refusal.TooManyExchanges ? state.Limits.MaxExchanges : 0,
-            };
+            return new RequestResult { Refusal = refusal };
         }
 
-        Topology.Add(new Exchange(Topology.NextExchange++, declare.VirtualHost, declare.Exchange.Copy(), declare.Settings));
+        VirtualHostState host = state.VirtualHosts.Find(declare.VirtualHost)!;
+        if (state.Check(host, Resource.Exchanges, 1) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Topology.Add(new Exchange(Topology.NextExchange++, host, declare.Exchange.Copy(), declare.Settings));
         return new RequestResult { Count = 1 };
     }
 
@@ -87,9 +88,9 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 
     private RequestResult Add(Binding binding)
     {
-        if (Topology.Bindings.Count >= state.Limits.MaxBindings)
+        if (state.Check(binding.Source.Host, Resource.Bindings, 1) is { Refusal: not Refusal.None } refused)
         {
-            return new RequestResult { Refusal = Refusal.TooManyBindings, Limit = state.Limits.MaxBindings };
+            return refused;
         }
 
         Topology.NextBinding++;

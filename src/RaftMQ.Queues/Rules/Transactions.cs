@@ -74,7 +74,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
 
             foreach (Queue queue in publishing.Targets)
             {
-                space.Plan(queue, 1, publish.Content.EncodedBytes);
+                space.Plan(queue, 1, publish.Content.EncodedBytes, countsBody: queue == publishing.Targets[0]);
             }
 
             place++;
@@ -99,7 +99,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
 
             if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
             {
-                space.Plan(queue, -1, -(long)stored.Message.Length);
+                space.Plan(queue, -1, -(long)stored.Message.Length, countsBody: !stored.Message.IsShared);
             }
         }
 

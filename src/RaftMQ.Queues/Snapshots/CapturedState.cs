@@ -12,14 +12,9 @@ internal sealed class CapturedState
         Engine = EngineRecord.Of(state);
         Runs = [.. state.Runs.InOrder];
         Consumers = state.Consumers.Capture();
-        Queues = new CapturedQueue[state.Queues.Count];
-        for (int i = 0; i < Queues.Length; i++)
-        {
-            // Most queues of many have not changed since the last time.
-            Queue queue = state.Queues.InOrder[i];
-            Queues[i] = queue.Captured ??= new CapturedQueue(queue);
-        }
 
+        // Most queues of many have not changed since the last time.
+        Queues = [.. state.Queues.InOrder.Concat(state.Queues.Remains).Select(each => each.Captured ??= new CapturedQueue(each))];
         Topology = new TopologyRecord(state);
         RequestKeys = CapturedKeys.Of(state.RequestKeys);
         Accounts = state.Accounts;

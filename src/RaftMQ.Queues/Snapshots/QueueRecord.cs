@@ -15,12 +15,16 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
 
     public bool HadConsumer { get; private init; }
 
+    /// <summary>Whether it is one of <see cref="QueueTable.Remains"/>.</summary>
+    public bool IsDeleted { get; private init; }
+
     public static QueueRecord Of(Queue queue) => new(queue.Number, queue.Name, queue.Declared, queue.Owner, queue.Counters)
     {
         NextSequence = queue.NextSequence,
         LastServed = queue.LastServed,
         UsedAtMs = queue.UsedAtMs,
         HadConsumer = queue.HadConsumer,
+        IsDeleted = queue.IsDeleted,
     };
 
     public void Write(PayloadWriter writer)
@@ -34,6 +38,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
         writer.UInt64(LastServed);
         writer.Number(UsedAtMs);
         writer.Flag(HadConsumer);
+        writer.Flag(IsDeleted);
     }
 
     public static QueueRecord Read(ref PayloadReader reader)
@@ -47,14 +52,15 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
             LastServed = reader.UInt64(),
             UsedAtMs = reader.Number(long.MaxValue),
             HadConsumer = reader.Flag(),
+            IsDeleted = reader.Flag(),
         };
     }
 
-    public Queue Restore(EngineMemory memory)
+    public Queue Restore(EngineState state)
     {
         // The name must not hold on to the memory of the snapshot.
         var name = new QueueName(Name.Utf8.ToArray(), Name.VirtualHost);
-        return new Queue(memory, Number, name, Owner)
+        return new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Number, name, Owner)
         {
             Declared = Declared,
             Settings = Declared,
@@ -63,6 +69,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
             LastServed = LastServed,
             UsedAtMs = UsedAtMs,
             HadConsumer = HadConsumer,
+            IsDeleted = IsDeleted,
         };
     }
 

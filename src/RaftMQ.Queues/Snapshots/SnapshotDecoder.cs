@@ -10,6 +10,7 @@ namespace RaftMQ.Queues.Snapshots;
 internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
 {
     private readonly EngineState _state = new();
+    private readonly HashSet<uint> _deletedQueues = [];
     private ReadOnlyMemory<byte> _chunk;
     private int _offset;
 
@@ -31,12 +32,12 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
 
         for (long i = 0; i < hosts; i++)
         {
-            _state.VirtualHosts.Add(Next(TopologyRecord.ReadHost));
+            _state.VirtualHosts.Set(Next(TopologyRecord.ReadHost));
         }
 
         for (long i = 0; i < exchanges; i++)
         {
-            Exchange exchange = Next(Exchange.Read);
+            Exchange exchange = Next((ref PayloadReader reader) => Exchange.Read(ref reader, _state.VirtualHosts));
             Require(
                 _state.Topology.Find(exchange.Number) is null
                     && _state.Topology.Find(exchange.VirtualHost, exchange.Name) is null,
@@ -53,8 +54,9 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
         {
             PayloadReader reader = Begin();
             ulong id = reader.UInt64();
-            Consumer consumer = new ConsumerRecord(reader.UInt64(), reader.UInt64(), reader.UInt32(), reader.UInt32()).Restore(
-                id);
+            Consumer consumer =
+                new ConsumerRecord(reader.UInt64(), reader.UInt64(), reader.UInt64(), reader.UInt32(), reader.UInt32())
+                    .Restore(id);
             End(reader);
             Require(_state.Consumers.Find(consumer.Id) is null, "a consumer is there twice");
             _state.Consumers.Add(consumer);
@@ -82,8 +84,11 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
 
     private void ReadQueue()
     {
-        Queue queue = Next(QueueRecord.Read).Restore(_state.Memory);
-        Require(_state.Queues.Find(queue.Number) is null && _state.Queues.Find(queue.Name) is null, "a queue is there twice");
+        Queue queue = Next(QueueRecord.Read).Restore(_state);
+        Require(
+            _state.Queues.Find(queue.Number) is null
+                && (queue.IsDeleted ? _deletedQueues.Add(queue.Number) : _state.Queues.Find(queue.Name) is null),
+            "a queue is there twice");
         _state.Queues.Add(queue);
         (long ready, long held, long origins) = (NextCount(), NextCount(), NextCount());
         var difference = default(MessageDifference);
@@ -94,6 +99,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
             End(reader);
             Require(!queue.Messages.TryGet(position, out _), "a message is there twice");
             queue.Messages.AddReady(position, message);
+            queue.Messages.CountNew(message);
         }
 
         difference = default;
@@ -107,7 +113,8 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
             End(reader);
             Require(!queue.Messages.TryGet(position, out _), "a message is there twice");
             queue.Messages.AddHeld(position, message, holder, until);
-            if (_state.Consumers.Find(holder) is { } consumer)
+            queue.Messages.CountNew(message);
+            if (!queue.IsDeleted && _state.Consumers.Find(holder) is { } consumer)
             {
                 consumer.Held++;
                 consumer.ProgressAtMs = _state.NowMs;
@@ -141,7 +148,14 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
         for (long generations = NextCount(); generations > 0; generations--)
         {
             KeyTable.Generation generation = table.Begin(NextCount());
-            long count = NextCount();
+            long count = 0;
+            for (long owners = NextCount(); owners > 0; owners--)
+            {
+                (uint host, long keys) = (Next((ref PayloadReader reader) => reader.SmallNumber()), NextCount());
+                table.Count(_state.VirtualHosts.FindOrDeleted(host), keys);
+                count += keys;
+            }
+
             for (long i = 0; i < count; i++)
             {
                 PayloadReader reader = Begin();

@@ -8,7 +8,8 @@ namespace RaftMQ.Queues.Snapshots;
 /// Writes a captured state in chunks. The layout: format (1 byte); the engine's record; runs,
 /// virtual hosts, exchanges, policies, consumers, queues, bindings and generations of request keys,
 /// each after their number. After the record of a queue come its ready messages, held ones, origins
-/// and ids. Users, permissions and tokens are last, if there have ever been any. No record crosses
+/// and ids. The remains of deleted queues follow the other queues.
+/// Users, permissions and tokens are last, if there have ever been any. No record crosses
 /// the end of a chunk.
 /// </summary>
 internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
@@ -19,18 +20,19 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     private const int MaxHeadBytes = 256;
     private const int MaxAccountHeadBytes = 20;
     private const int MaxRunBytes = 27;
-    private const int ConsumerBytes = 32;
+    private const int ConsumerBytes = 40;
     private const int MaxQueueBytes = 320;
 
     /// <summary>Its names and its settings.</summary>
     private const int MaxPolicyBytes = (4 * 256) + 200;
-    private const int MaxHostBytes = 5 + 256;
+    /// <summary>Its number, its name, its mark of deletion, and a limit for each resource.</summary>
+    private static readonly int MaxHostBytes = 5 + 256 + 2 + (9 * ResourceRow.All.Count);
 
     /// <summary>The holder and the deadline of a held message.</summary>
     private const int MaxHoldBytes = 20;
 
-    /// <summary>A key, and the generation that may begin with it.</summary>
-    private const int MaxKeyBytes = 32 + 16;
+    /// <summary>A key, and the generation and the count of a virtual host that may begin with it.</summary>
+    private const int MaxKeyBytes = 32 + 16 + 8;
 
     private readonly PayloadWriter _writer = new(chunkBytes);
 
@@ -43,12 +45,12 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         return MaxHeadBytes
             + (state.Runs.InOrder.Count * MaxRunBytes)
             + (state.Consumers.Count * ConsumerBytes)
-            + (state.VirtualHosts.Others.Count * MaxHostBytes)
+            + (state.VirtualHosts.All.Count * MaxHostBytes)
             + (state.Policies.InOrder.Count * MaxPolicyBytes)
             + state.Topology.EncodedBytes
             + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
             + memory.EncodedOriginBytes
-            + (state.Queues.Count * MaxQueueBytes) + state.Queues.NameBytes
+            + ((state.Queues.Count + state.Queues.Remains.Count) * MaxQueueBytes) + state.Queues.NameBytes
             + (memory.Ready.Items * MessageDifference.MaxBytes)
             + (memory.Held.Items * (MessageDifference.MaxBytes + MaxHoldBytes))
             + ((memory.RequestKeys.Items + memory.MessageIds.Items) * MaxKeyBytes);
@@ -114,6 +116,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             _writer.UInt64(id);
             _writer.UInt64(consumer.Session);
             _writer.UInt64(consumer.Since);
+            _writer.UInt64(consumer.User);
             _writer.UInt32(consumer.Queue);
             _writer.UInt32(consumer.Bits);
             yield return default;
@@ -209,7 +212,13 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         foreach (CapturedKeys generation in generations)
         {
             _writer.Number(generation.ExpiresMs);
-            _writer.Number(generation.Records.Count);
+            _writer.Number(generation.Owners.Length);
+            foreach ((uint host, long keys) in generation.Owners)
+            {
+                _writer.Number(host);
+                _writer.Number(keys);
+            }
+
             yield return default;
             foreach ((ulong place, KeyRecord record) in generation.Records.Items())
             {

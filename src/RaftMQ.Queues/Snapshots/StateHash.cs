@@ -18,7 +18,7 @@ internal sealed class StateHash(EngineState state)
     public ulong Compute()
     {
         ulong hash = OfAllButQueues() + state.Topology.ComputeHash();
-        foreach (Queue queue in state.Queues.InOrder)
+        foreach (Queue queue in state.Queues.InOrder.Concat(state.Queues.Remains))
         {
             hash += Of(queue);
         }
@@ -36,7 +36,7 @@ internal sealed class StateHash(EngineState state)
             hash += TakeHash(Identity.Run);
         }
 
-        foreach (VirtualHostInfo host in state.VirtualHosts.Others)
+        foreach (VirtualHostInfo host in state.VirtualHosts.All)
         {
             TopologyRecord.Write(_writer, host);
             hash += TakeHash(Identity.VirtualHost);

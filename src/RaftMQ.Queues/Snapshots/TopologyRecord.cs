@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>The virtual hosts, exchanges, bindings and policies at one moment.</summary>
 internal sealed class TopologyRecord(EngineState state)
 {
-    public VirtualHostInfo[] Hosts { get; } = [.. state.VirtualHosts.Others];
+    public VirtualHostInfo[] Hosts { get; } = [.. state.VirtualHosts.All];
 
     public Exchange[] Exchanges { get; } = [.. state.Topology.Exchanges];
 
@@ -19,9 +19,15 @@ internal sealed class TopologyRecord(EngineState state)
     {
         writer.Number(host.Number);
         writer.Text(host.Name);
+        writer.Flag(host.IsDeleted);
+        host.Limits.Write(writer);
     }
 
-    public static VirtualHostInfo ReadHost(ref PayloadReader reader) => new(reader.SmallNumber(), reader.Text().Copy());
+    public static VirtualHostInfo ReadHost(ref PayloadReader reader) => new(reader.SmallNumber(), reader.Text().Copy())
+    {
+        IsDeleted = reader.Flag(),
+        Limits = ResourceLimits.Read(ref reader),
+    };
 
     /// <summary>Reads a binding. Its queue or exchange was read before.</summary>
     public static Binding? ReadBinding(ref PayloadReader reader, EngineState state)

@@ -25,6 +25,9 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsExclusive => isExclusive;
 
+    /// <summary>Whose share it counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
+    public ulong User { get; init; }
+
     public int Credit { get; set; }
 
     public bool IsCancelled { get; set; }

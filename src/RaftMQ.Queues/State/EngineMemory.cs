@@ -15,6 +15,8 @@ internal sealed class EngineMemory
         MessageIds = new PageStore<ulong, KeyRecord>(Versions, MaxFreeItems);
         Consumers = new PageStore<ulong, ConsumerRecord>(Versions, MaxFreeItems);
         Origins = new PageStore<ulong, OriginPages.Reference>(Versions, MaxFreeItems);
+        BodyCounts = new PageStore<Pair, SharedBodies.Copies>(Versions, MaxFreeItems / 4);
+        SharedBodies = new SharedBodies(BodyCounts);
         Indexes = new PageStore<Pair, PairSet.Nothing>(Versions, MaxFreeItems);
     }
 
@@ -41,13 +43,12 @@ internal sealed class EngineMemory
 
     public PageStore<Pair, PairSet.Nothing> Indexes { get; }
 
+    public PageStore<Pair, SharedBodies.Copies> BodyCounts { get; }
+
+    public SharedBodies SharedBodies { get; }
+
     /// <summary>The memory of all pages in use, in bytes.</summary>
     public long Bytes => Ready.MemoryBytes + Held.MemoryBytes + RequestKeys.MemoryBytes + MessageIds.MemoryBytes
-        + Consumers.MemoryBytes + Indexes.MemoryBytes + Origins.MemoryBytes + OriginBytes + Versions.KeptBytes;
-
-    /// <summary>All messages of all queues, whoever holds them.</summary>
-    public long Messages => Ready.Items + Held.Items;
-
-    /// <summary>The bytes of these messages in the log.</summary>
-    public long MessageBytes => Ready.LogBytes + Held.LogBytes;
+        + Consumers.MemoryBytes + Indexes.MemoryBytes + Origins.MemoryBytes + OriginBytes + BodyCounts.MemoryBytes
+        + Versions.KeptBytes;
 }

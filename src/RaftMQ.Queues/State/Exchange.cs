@@ -4,11 +4,13 @@ using RaftMQ.Queues.Routing;
 namespace RaftMQ.Queues.State;
 
 /// <summary>An exchange with its bindings.</summary>
-internal sealed class Exchange(uint number, uint virtualHost, Utf8Text name, ExchangeSettings settings)
+internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name, ExchangeSettings settings)
 {
     public uint Number => number;
 
-    public uint VirtualHost => virtualHost;
+    public VirtualHostState Host => host;
+
+    public uint VirtualHost => host.Number;
 
     public Utf8Text Name => name;
 
@@ -26,13 +28,13 @@ internal sealed class Exchange(uint number, uint virtualHost, Utf8Text name, Exc
     public void Write(PayloadWriter writer)
     {
         writer.Number(number);
-        writer.Number(virtualHost);
+        writer.Number(VirtualHost);
         writer.Text(name);
         settings.Write(writer);
     }
 
-    public static Exchange Read(ref PayloadReader reader) =>
-        new(reader.SmallNumber(), reader.SmallNumber(), reader.Text().Copy(), ExchangeSettings.Read(ref reader));
+    public static Exchange Read(ref PayloadReader reader, VirtualHostTable hosts) => new(
+        reader.SmallNumber(), hosts.FindOrDeleted(reader.SmallNumber()), reader.Text().Copy(), ExchangeSettings.Read(ref reader));
 
-    public ExchangeInfo ToInfo() => new(virtualHost, name, settings, Outgoing.Count);
+    public ExchangeInfo ToInfo() => new(VirtualHost, name, settings, Outgoing.Count);
 }

@@ -9,7 +9,8 @@ namespace RaftMQ.Queues.State;
 /// <param name="store">Where the pages come from. It counts the keys of all tables that share
 /// it.</param>
 /// <param name="identity">Tells its hashes from those of others.</param>
-internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity)
+/// <param name="resource">What its keys count as in their virtual hosts.</param>
+internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity, Resource resource)
 {
     private const int GenerationsPerWindow = 4;
 
@@ -32,6 +33,10 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity)
             foreach (Generation generation in _generations)
             {
                 hash += generation.Records.Hash + RecordHash.Of(identity, (ulong)generation.ExpiresMs);
+                foreach ((VirtualHostState host, long keys) in generation.Owners.Values)
+                {
+                    hash += RecordHash.Of(identity, (ulong)generation.ExpiresMs, host.Number, (ulong)keys);
+                }
             }
 
             return hash;
@@ -55,12 +60,13 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity)
     }
 
     /// <summary>Remembers a key.</summary>
+    /// <param name="host">The virtual host that it counts for.</param>
     /// <param name="key">The key.</param>
     /// <param name="result">Its result.</param>
     /// <param name="request">What <see cref="KeyRecord.RequestOf"/> made of its request.</param>
     /// <param name="nowMs">The log time.</param>
     /// <param name="windowMs">How long it is remembered.</param>
-    public void Put(KeyHash key, KeyResult result, uint request, long nowMs, long windowMs)
+    public void Put(VirtualHostState host, KeyHash key, KeyResult result, uint request, long nowMs, long windowMs)
     {
         long expires = Math.Min(nowMs + windowMs, Message.MaxTimeMs);
         if (_generations.Count == 0 || _generations[^1].ExpiresMs < expires)
@@ -77,6 +83,15 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity)
         }
 
         records.Add(key.Place, record);
+        Count(host, 1);
+    }
+
+    /// <summary>Counts keys of the newest generation for a virtual host; also when a snapshot is read.</summary>
+    public void Count(VirtualHostState host, long keys)
+    {
+        SortedList<uint, (VirtualHostState Host, long Keys)> owners = _generations[^1].Owners;
+        owners[host.Number] = (host, owners.GetValueOrDefault(host.Number).Keys + keys);
+        host.Count(resource, keys);
     }
 
     /// <summary>Adds a generation; also when a snapshot is read.</summary>
@@ -92,6 +107,11 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity)
     {
         while (NextDropMs <= nowMs)
         {
+            foreach ((VirtualHostState host, long keys) in _generations[0].Owners.Values)
+            {
+                host.Count(resource, -keys);
+            }
+
             _generations[0].Records.Clear();
             _generations.RemoveAt(0);
         }
@@ -104,5 +124,9 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity)
     /// <param name="ExpiresMs">The log time at which all of them have expired, in
     /// milliseconds.</param>
     /// <param name="Records">What is remembered.</param>
-    internal sealed record Generation(long ExpiresMs, SortedPages<ulong, KeyRecord> Records);
+    internal sealed record Generation(long ExpiresMs, SortedPages<ulong, KeyRecord> Records)
+    {
+        /// <summary>How many of the keys each virtual host has, by its number.</summary>
+        public SortedList<uint, (VirtualHostState Host, long Keys)> Owners { get; } = [];
+    }
 }

@@ -3,11 +3,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues.State;
 
 /// <summary>The policies, in the order in which they are tried.</summary>
-internal sealed class PolicyTable
+internal sealed class PolicyTable(VirtualHostTable hosts)
 {
-    /// <summary>The most policies.</summary>
-    public const int MaxPolicies = 1_000;
-
     private readonly List<Policy> _policies = [];
 
     /// <summary>The highest priority first, and equal ones by name.</summary>
@@ -22,10 +19,14 @@ internal sealed class PolicyTable
         Remove(policy.VirtualHost, policy.Name);
         int place = _policies.FindIndex(other => Compare(policy, other) < 0);
         _policies.Insert(place < 0 ? _policies.Count : place, policy);
+        hosts.FindOrDeleted(policy.VirtualHost).Count(Resource.Policies, 1);
     }
 
-    public void Remove(uint virtualHost, Utf8Text name) =>
-        _policies.RemoveAll(policy => policy.VirtualHost == virtualHost && policy.Name == name);
+    public void Remove(uint virtualHost, Utf8Text name) => hosts.FindOrDeleted(virtualHost).Count(
+        Resource.Policies, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost && policy.Name == name));
+
+    public void RemoveAllOf(uint virtualHost) => hosts.FindOrDeleted(virtualHost).Count(
+        Resource.Policies, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost));
 
     /// <summary>Sets the settings in force for a queue.</summary>
     public void Apply(Queue queue)

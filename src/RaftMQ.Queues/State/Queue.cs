@@ -3,11 +3,13 @@ using RaftMQ.Queues.Snapshots;
 namespace RaftMQ.Queues.State;
 
 /// <summary>A queue with all that belongs to it.</summary>
-internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ulong owner)
+internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint number, QueueName name, ulong owner)
 {
     public uint Number => number;
 
     public QueueName Name => name;
+
+    public VirtualHostState Host { get; } = host;
 
     /// <summary>The session that has it alone, or 0.</summary>
     public ulong Owner => owner;
@@ -58,7 +60,7 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
     /// </summary>
     public bool IsAbandoned { get; set; }
 
-    /// <summary>Whether it was deleted while a request still knows it.</summary>
+    /// <summary>Whether it was deleted. A request may still know it, or it may be among the remains.</summary>
     public bool IsDeleted { get; set; }
 
     public QueueCounters Counters { get; set; }
@@ -66,15 +68,15 @@ internal sealed class Queue(EngineMemory memory, uint number, QueueName name, ul
     /// <inheritdoc cref="MessageCounts.Delivered"/>
     public long Delivered { get; set; }
 
-    public QueueMessages Messages { get; } = new(memory, number);
+    public QueueMessages Messages { get; } = new(memory, host, number);
 
-    public QueueConsumers Consumers { get; } = new(memory);
+    public QueueConsumers Consumers { get; } = new(memory, host);
 
     /// <summary>What <see cref="QueueTable"/> has in its indexes for this queue; derived.</summary>
     public QueueIndexEntry Indexed { get; set; } = QueueIndexEntry.Nothing;
 
     /// <summary>The ids of published messages.</summary>
-    public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, number));
+    public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, number), Resource.DeduplicationIds);
 
     /// <summary>Whether it has to give up ready messages.</summary>
     public bool IsOverfull => Settings.Overflow != QueueOverflow.Reject

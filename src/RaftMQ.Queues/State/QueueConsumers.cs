@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.State;
 /// The consumers of a queue in sets by what they can do, each sorted by priority and age. All of it
 /// is derived.
 /// </summary>
-internal sealed class QueueConsumers(EngineMemory memory)
+internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 {
     private readonly PairSet _all = new(memory.Indexes);
     private readonly PairSet _subscribed = new(memory.Indexes);
@@ -31,6 +31,7 @@ internal sealed class QueueConsumers(EngineMemory memory)
     public void Add(Consumer consumer)
     {
         _all.Add(consumer.Order, consumer.Id);
+        host.Count(consumer, 1);
         Update(consumer);
     }
 
@@ -40,9 +41,10 @@ internal sealed class QueueConsumers(EngineMemory memory)
         consumer.IsCancelled = true;
         Update(consumer);
         _all.Remove(consumer.Order, consumer.Id);
+        host.Count(consumer, -1);
     }
 
-    /// <summary>Removes all consumers at once.</summary>
+    /// <summary>Removes all consumers at once. The caller counts each in its virtual host.</summary>
     public void Clear()
     {
         _all.Clear();

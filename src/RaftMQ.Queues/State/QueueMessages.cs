@@ -13,6 +13,8 @@ internal sealed class QueueMessages
     private readonly PairSet _deadlines;
     private readonly PairSet _byHolder;
     private readonly OriginPages _origins;
+    private readonly SharedBodies _sharedBodies;
+    private readonly VirtualHostState _host;
 
     /// <summary>The number of messages of each holder that is nobody.</summary>
     private readonly long[] _heldByNobody = new long[Holder.Parked + 1];
@@ -20,8 +22,9 @@ internal sealed class QueueMessages
     /// <summary>The bytes of delayed and isolated messages.</summary>
     private long _waitingHeldBytes;
 
-    public QueueMessages(EngineMemory memory, uint queue)
+    public QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
     {
+        (_sharedBodies, _host) = (memory.SharedBodies, host);
         _ready = new SortedPages<ulong, Message>(memory.Ready, Identity.Of(Identity.Ready, queue));
         _held = new SortedPages<ulong, Hold>(memory.Held, Identity.Of(Identity.Held, queue));
         _deadlines = new PairSet(memory.Indexes);
@@ -48,6 +51,9 @@ internal sealed class QueueMessages
 
     /// <summary>The bytes of these messages.</summary>
     public long WaitingBytes => _ready.Bytes + _waitingHeldBytes;
+
+    /// <summary>How many of its messages have a shared body.</summary>
+    public long Shared { get; private set; }
 
     public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash;
 
@@ -93,6 +99,9 @@ internal sealed class QueueMessages
         }
     }
 
+    /// <summary>Counts a message that is new in the queue for its virtual host, until <see cref="Forget"/>.</summary>
+    public void CountNew(in Message message) => CountInHost(message, 1);
+
     /// <summary>Remembers how a message came into the queue.</summary>
     public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
 
@@ -102,15 +111,19 @@ internal sealed class QueueMessages
     /// <summary>Forgets what belongs to a message that has left the queue.</summary>
     public void Forget(ulong position, in Message message)
     {
+        CountInHost(message, -1);
         if (message.HasOrigin)
         {
             _origins.Remove(position);
         }
     }
 
-    /// <summary>Removes all messages at once.</summary>
+    /// <summary>Removes all messages at once. None may have a shared body.</summary>
     public void Clear()
     {
+        Invariant.Require(Shared == 0, "shared bodies are released one by one");
+        _host.Count(Resource.Messages, -Count);
+        _host.Count(Resource.Bytes, -Bytes);
         _ready.Clear();
         _held.Clear();
         _deadlines.Clear();
@@ -239,7 +252,7 @@ internal sealed class QueueMessages
     }
 
     /// <summary>Finds the first message at or after a position, whoever holds it.</summary>
-    private bool TryGetFrom(ulong position, out StoredMessage stored)
+    public bool TryGetFrom(ulong position, out StoredMessage stored)
     {
         bool isReady = TryGetReadyFrom(position, out stored);
         if (_held.TryGetFrom(position, out ulong place, out Hold hold) && (!isReady || place < stored.Position))
@@ -249,6 +262,16 @@ internal sealed class QueueMessages
         }
 
         return isReady;
+    }
+
+    private void CountInHost(in Message message, int sign)
+    {
+        _host.Count(Resource.Messages, sign);
+        Shared += message.IsShared ? sign : 0;
+        if (!message.IsShared || _sharedBodies.Count(message, sign))
+        {
+            _host.Count(Resource.Bytes, sign * (long)message.Length);
+        }
     }
 
     private void CountHeldByNobody(ulong holder, in Message message, int sign)

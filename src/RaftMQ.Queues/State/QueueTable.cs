@@ -7,13 +7,14 @@ namespace RaftMQ.Queues.State;
 /// </summary>
 internal sealed class QueueTable(EngineMemory memory)
 {
-    private static readonly Comparer<Queue> ByNumber = Comparer<Queue>.Create((a, b) => a.Number.CompareTo(b.Number));
-
     private readonly Dictionary<QueueName, Queue> _byName = [];
     private readonly Dictionary<uint, Queue> _byNumber = [];
 
-    /// <summary>All queues in the order of their numbers, for snapshots.</summary>
+    /// <summary>All queues in the order of their numbers, for snapshots. Deleted ones are removed many at a time.</summary>
     private readonly List<Queue> _inOrder = [];
+
+    private readonly SortedDictionary<uint, Queue> _remains = [];
+    private readonly PairSet _byHost = new(memory.Indexes);
     private readonly PairSet _byOwner = new(memory.Indexes);
     private readonly PairSet _due = new(memory.Indexes);
     private readonly PairSet _oldIds = new(memory.Indexes);
@@ -43,32 +44,76 @@ internal sealed class QueueTable(EngineMemory memory)
 
     public Queue? Find(uint number) => _byNumber.GetValueOrDefault(number);
 
+    /// <summary>
+    /// Deleted queues that still have messages, in the order of their numbers. Messages with shared bodies must be released one
+    /// by one, and no request may take that long. They count for their virtual host until then.
+    /// </summary>
+    public IReadOnlyCollection<Queue> Remains => _remains.Values;
+
+    /// <summary>The first of <see cref="Remains"/>, or null.</summary>
+    public Queue? FirstRemains => _remains.Count == 0 ? null : _remains.Values.First();
+
+    /// <summary>The oldest queue of a virtual host, or null.</summary>
+    public Queue? FirstOf(VirtualHostState host) =>
+        _byHost.TryGetWithin(host.Number, 0, out Pair pair) ? _byNumber[(uint)pair.Second] : null;
+
+    /// <summary>Adds a queue. One that a snapshot marks as deleted goes to the <see cref="Remains"/>.</summary>
     public void Add(Queue queue)
     {
+        _changed.Add(queue);
+        NameBytes += NameBytesOf(queue);
+        if (queue.IsDeleted)
+        {
+            _remains.Add(queue.Number, queue);
+            return;
+        }
+
+        queue.Host.Count(Resource.Queues, 1);
+        _byHost.Add(queue.Host.Number, queue.Number);
         _byName.Add(queue.Name, queue);
         _byNumber.Add(queue.Number, queue);
         _inOrder.Add(queue);
-        _changed.Add(queue);
-        NameBytes += NameBytesOf(queue);
         if (queue.Owner != 0)
         {
             _byOwner.Add(queue.Owner, queue.Number);
         }
     }
 
+    /// <summary>Removes a deleted queue. If it still has messages, it goes to the <see cref="Remains"/>.</summary>
     public void Remove(Queue queue)
     {
         Reindex(queue, QueueIndexEntry.Nothing);
-        _changed.Remove(queue);
-        _hash -= queue.Hash;
+        queue.Host.Count(Resource.Queues, -1);
+        _byHost.Remove(queue.Host.Number, queue.Number);
         _byName.Remove(queue.Name);
         _byNumber.Remove(queue.Number);
-        NameBytes -= NameBytesOf(queue);
-        _inOrder.RemoveAt(_inOrder.BinarySearch(queue, ByNumber));
         if (queue.Owner != 0)
         {
             _byOwner.Remove(queue.Owner, queue.Number);
         }
+
+        if (_inOrder.Count > 2 * Count)
+        {
+            _inOrder.RemoveAll(each => each.IsDeleted);
+        }
+
+        UpdateRemains(queue);
+    }
+
+    /// <summary>Call it after a deleted queue has changed. The queue is forgotten with its last message.</summary>
+    public void UpdateRemains(Queue queue)
+    {
+        if (queue.Messages.Count > 0)
+        {
+            _remains[queue.Number] = queue;
+            MarkChanged(queue);
+            return;
+        }
+
+        _remains.Remove(queue.Number);
+        _changed.Remove(queue);
+        _hash -= queue.Hash;
+        NameBytes -= NameBytesOf(queue);
     }
 
     /// <summary>Gives a queue other settings.</summary>
@@ -82,13 +127,7 @@ internal sealed class QueueTable(EngineMemory memory)
     /// <summary>Brings the indexes up to date after a queue has changed.</summary>
     public void Reindex(Queue queue)
     {
-        queue.Captured = null;
-        if (queue.IsHashed)
-        {
-            queue.IsHashed = false;
-            _changed.Add(queue);
-        }
-
+        MarkChanged(queue);
         Reindex(queue, new QueueIndexEntry(queue.NextDeadlineMs, queue.Ids.NextDropMs, queue.HasWork));
     }
 
@@ -109,7 +148,18 @@ internal sealed class QueueTable(EngineMemory memory)
     }
 
     /// <summary>All queues in the order of their numbers.</summary>
-    public IReadOnlyList<Queue> InOrder => _inOrder;
+    public IReadOnlyList<Queue> InOrder
+    {
+        get
+        {
+            if (_inOrder.Count > Count)
+            {
+                _inOrder.RemoveAll(each => each.IsDeleted);
+            }
+
+            return _inOrder;
+        }
+    }
 
     /// <summary>
     /// The first exclusive queue whose owner has this id or a higher one; null if there is none.
@@ -130,6 +180,16 @@ internal sealed class QueueTable(EngineMemory memory)
         _withWork.TryGetFrom(after + 1UL, 0, out Pair pair) || _withWork.TryGetFirst(out pair)
             ? _byNumber[(uint)pair.First]
             : null;
+
+    private void MarkChanged(Queue queue)
+    {
+        queue.Captured = null;
+        if (queue.IsHashed)
+        {
+            queue.IsHashed = false;
+            _changed.Add(queue);
+        }
+    }
 
     private static int NameBytesOf(Queue queue) =>
         queue.Name.Utf8.Length

@@ -1,10 +1,11 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
 /// <summary>The exchanges of all virtual hosts, and their bindings.</summary>
-internal sealed class Topology
+internal sealed class Topology(EngineMemory memory)
 {
     /// <summary>The exchanges that each virtual host has from the beginning.</summary>
     private static readonly (string Name, ExchangeType Type)[] Predefined =
@@ -27,6 +28,8 @@ internal sealed class Topology
     private readonly Dictionary<(uint VirtualHost, Utf8Text Name), Exchange> _byName = [];
     private readonly SortedDictionary<uint, Binding> _bindings = [];
     private readonly Dictionary<Utf8Text, Binding> _byIdentity = [];
+    private readonly PairSet _exchangesByHost = new(memory.Indexes);
+    private readonly PairSet _bindingsByHost = new(memory.Indexes);
     private long _bindingParts;
 
     /// <summary>In the order of their numbers.</summary>
@@ -34,9 +37,6 @@ internal sealed class Topology
 
     /// <summary>In the order of their numbers.</summary>
     public IReadOnlyCollection<Binding> Bindings => _bindings.Values;
-
-    /// <summary>How many exchanges clients have declared.</summary>
-    public int Declared { get; private set; }
 
     /// <summary>The number of the next exchange. Numbers are never used again.</summary>
     public uint NextExchange { get; set; } = 1;
@@ -68,12 +68,20 @@ internal sealed class Topology
     /// <summary>An equal binding, or null.</summary>
     public Binding? Find(Utf8Text identity) => _byIdentity.GetValueOrDefault(identity);
 
+    /// <summary>The oldest exchange of a virtual host, or null.</summary>
+    public Exchange? FirstExchangeOf(VirtualHostState host) =>
+        _exchangesByHost.TryGetWithin(host.Number, 0, out Pair pair) ? _exchanges[(uint)pair.Second] : null;
+
+    /// <summary>The oldest binding of a virtual host, or null.</summary>
+    public Binding? FirstBindingOf(VirtualHostState host) =>
+        _bindingsByHost.TryGetWithin(host.Number, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
+
     /// <summary>Adds the predefined exchanges of a new virtual host.</summary>
-    public void AddPredefined(uint virtualHost)
+    public void AddPredefined(VirtualHostState host)
     {
         foreach ((string name, ExchangeType type) in Predefined)
         {
-            Add(new Exchange(NextExchange++, virtualHost, Utf8Text.Of(name), new ExchangeSettings(type)));
+            Add(new Exchange(NextExchange++, host, Utf8Text.Of(name), new ExchangeSettings(type)));
         }
     }
 
@@ -81,6 +89,7 @@ internal sealed class Topology
     {
         _exchanges.Add(exchange.Number, exchange);
         _byName.Add((exchange.VirtualHost, exchange.Name), exchange);
+        _exchangesByHost.Add(exchange.VirtualHost, exchange.Number);
         Count(exchange, 1);
     }
 
@@ -91,6 +100,7 @@ internal sealed class Topology
         binding.Source.Outgoing.Add(binding);
         binding.Source.Index.Add(binding);
         IncomingOf(binding).Add(binding);
+        _bindingsByHost.Add(binding.Source.VirtualHost, binding.Number);
         Count(binding, 1);
     }
 
@@ -119,6 +129,7 @@ internal sealed class Topology
             }
 
             _byName.Remove((next.VirtualHost, next.Name));
+            _exchangesByHost.Remove(next.VirtualHost, next.Number);
             Count(next, -1);
             foreach (Binding binding in next.Outgoing.Union(next.Incoming).ToArray())
             {
@@ -152,24 +163,27 @@ internal sealed class Topology
 
     private static HashSet<Binding> IncomingOf(Binding binding) => binding.Queue?.Bindings ?? binding.Exchange!.Incoming;
 
-    private void Unlink(Binding binding)
+    /// <summary>Removes a binding and nothing else.</summary>
+    public void Unlink(Binding binding)
     {
         _bindings.Remove(binding.Number);
         _byIdentity.Remove(binding.Identity);
         binding.Source.Outgoing.Remove(binding);
         binding.Source.Index.Remove(binding);
         IncomingOf(binding).Remove(binding);
+        _bindingsByHost.Remove(binding.Source.VirtualHost, binding.Number);
         Count(binding, -1);
     }
 
     private void Count(Exchange exchange, int sign)
     {
-        Declared += IsPredefined(exchange.Name) ? 0 : sign;
+        exchange.Host.Count(Resource.Exchanges, IsPredefined(exchange.Name) ? 0 : sign);
         Count(HashOf(exchange, out int bytes), bytes, sign);
     }
 
     private void Count(Binding binding, int sign)
     {
+        binding.Source.Host.Count(Resource.Bindings, sign);
         _bindingParts += sign * Bind.PartsOf(binding.RoutingKey, binding.Arguments);
         Count(HashOf(binding, out int bytes), bytes, sign);
     }

@@ -1,29 +1,112 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>The virtual hosts. The default one, /, always exists.</summary>
+/// <summary>The virtual hosts, and what all of them use together. The default one, /, always exists.</summary>
 internal sealed class VirtualHostTable
 {
     /// <summary>The most beside the default one.</summary>
     public const int MaxHosts = 1_000;
 
-    private static readonly VirtualHostInfo Default = new(0, Utf8Text.Of("/"));
+    private readonly Dictionary<uint, VirtualHostState> _byNumber = [];
+    private readonly Dictionary<Utf8Text, VirtualHostState> _byName = [];
+    private readonly SortedSet<uint> _deleted = [];
+    private readonly long[] _used = new long[ResourceRow.All.Count + 1];
 
     /// <summary>A change makes a new array, so that other threads can read the old one.</summary>
-    private VirtualHostInfo[] _others = [];
+    private VirtualHostInfo[] _all = [];
+
+    public VirtualHostTable() => Default = Set(new VirtualHostInfo(0, Utf8Text.Of("/")));
+
+    public VirtualHostState Default { get; }
 
     /// <summary>The number of the next virtual host. Numbers are never used again.</summary>
     public uint NextNumber { get; set; } = 1;
 
-    /// <summary>All but the default one, in the order of their numbers.</summary>
-    public IReadOnlyList<VirtualHostInfo> Others => _others;
+    /// <summary>In the order of their numbers, also those that are being deleted.</summary>
+    public IReadOnlyList<VirtualHostInfo> All => _all;
 
-    public IEnumerable<VirtualHostInfo> All => _others.Prepend(Default);
+    /// <summary>The one with the lowest number among those that are being deleted, or null.</summary>
+    public VirtualHostState? FirstDeleted => _deleted.Count == 0 ? null : _byNumber[_deleted.Min];
 
-    public bool Exists(uint number) => number == 0 || Array.Exists(_others, host => host.Number == number);
+    /// <summary>How much of a resource the whole cluster uses.</summary>
+    public long Used(Resource resource) => _used[(int)resource];
 
-    public VirtualHostInfo? Find(Utf8Text name) => All.Cast<VirtualHostInfo?>().FirstOrDefault(host => host!.Value.Name == name);
+    /// <summary>Whether there is such a virtual host, and it is not being deleted.</summary>
+    public bool Exists(uint number) => Find(number) is { Info.IsDeleted: false };
 
-    public void Add(VirtualHostInfo host) => _others = [.. _others, host];
+    public VirtualHostState? Find(uint number) => number == 0 ? Default : _byNumber.GetValueOrDefault(number);
 
-    public void Remove(uint number) => _others = [.. _others.Where(host => host.Number != number)];
+    public VirtualHostState? Find(Utf8Text name) => _byName.GetValueOrDefault(name);
+
+    /// <summary>
+    /// Keys and the remains of queues can outlive their virtual host. They still count for the cluster, so they get an object
+    /// that is in no list.
+    /// </summary>
+    public VirtualHostState FindOrDeleted(uint number) =>
+        Find(number) ?? new VirtualHostState(new VirtualHostInfo(number, default) { IsDeleted = true }, _used);
+
+    /// <summary>Adds a virtual host with a higher number than all others, or changes the one with this number.</summary>
+    public VirtualHostState Set(VirtualHostInfo info)
+    {
+        if (_byNumber.TryGetValue(info.Number, out VirtualHostState? host))
+        {
+            host.Info = info;
+            _all = [.. _all.Select(each => each.Number == info.Number ? info : each)];
+        }
+        else
+        {
+            host = _byNumber[info.Number] = _byName[info.Name] = new VirtualHostState(info, _used);
+            _all = [.. _all, info];
+        }
+
+        if (info.IsDeleted)
+        {
+            _deleted.Add(info.Number);
+        }
+
+        return host;
+    }
+
+    public void Remove(VirtualHostState host)
+    {
+        _byNumber.Remove(host.Number);
+        _byName.Remove(host.Info.Name);
+        _deleted.Remove(host.Number);
+        _all = [.. _all.Where(each => each.Number != host.Number)];
+    }
+}
+
+/// <summary>A virtual host and what it uses. The usage is derived: each collection counts what it adds and removes.</summary>
+/// <param name="info">Its name and limits.</param>
+/// <param name="usedByCluster">The usage of all virtual hosts, by resource.</param>
+internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluster)
+{
+    private readonly long[] _used = new long[usedByCluster.Length];
+    private readonly Dictionary<ulong, int> _consumersByUser = [];
+
+    public VirtualHostInfo Info { get; set; } = info;
+
+    public uint Number { get; } = info.Number;
+
+    public long Used(Resource resource) => _used[(int)resource];
+
+    /// <param name="user">See <see cref="Users.User.TagOf"/>.</param>
+    public int ConsumersOf(ulong user) => _consumersByUser.GetValueOrDefault(user);
+
+    /// <summary>Counts something for this virtual host and for the cluster. A negative amount frees it.</summary>
+    public void Count(Resource resource, long amount)
+    {
+        _used[(int)resource] += amount;
+        usedByCluster[(int)resource] += amount;
+    }
+
+    /// <param name="consumer">A consumer that was added or removed.</param>
+    /// <param name="sign">1 or −1.</param>
+    public void Count(Consumer consumer, int sign)
+    {
+        Count(Resource.Consumers, sign);
+        if ((_consumersByUser[consumer.User] = ConsumersOf(consumer.User) + sign) == 0)
+        {
+            _consumersByUser.Remove(consumer.User);
+        }
+    }
 }

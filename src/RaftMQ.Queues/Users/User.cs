@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Users;
 
@@ -12,6 +13,12 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
     /// <summary>The name of the first administrator.</summary>
     public const string FirstAdmin = "admin";
 
+    /// <summary>The limits of its connections and channels in the whole cluster.</summary>
+    public ResourceLimits Limits { get; init; } = ResourceLimits.None;
+
+    /// <summary>The number by which the engine counts the consumers of a user: a hash of the name, never 0.</summary>
+    public static ulong TagOf(string name) => RecordHash.OfBytes(Identity.User, Utf8Text.Of(name).Bytes.Span) | 1;
+
     /// <summary>Only the name, so that the hash gets into no log.</summary>
     public override string ToString() => Name;
 
@@ -20,8 +27,12 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
         writer.String(Name);
         writer.Number((byte)Role);
         writer.String(PasswordHash);
+        Limits.Write(writer);
     }
 
     internal static User Read(ref PayloadReader reader) =>
-        new(reader.String(), (UserRole)reader.Number((byte)UserRole.Admin), reader.String());
+        new(reader.String(), (UserRole)reader.Number((byte)UserRole.Admin), reader.String())
+        {
+            Limits = ResourceLimits.Read(ref reader),
+        };
 }

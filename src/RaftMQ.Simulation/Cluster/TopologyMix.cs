@@ -28,6 +28,8 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle)
             6 when random.Percent(30) => ClientRequest.Of(new DeletePolicy(queue.VirtualHost, DrawPolicyName(random)), key),
             6 => ClientRequest.Of(new SetPolicy(DrawPolicy(random, queue.VirtualHost)), key),
             7 when random.Percent(30) => ClientRequest.Of(new DeleteVirtualHost(Host), key),
+            7 when random.Percent(30) => ClientRequest.Of(new ChangeVirtualHostLimits(
+                queue.VirtualHost, ResourceLimits.None.With(Resource.Bindings, random.Percent(50) ? random.Below(4) : null))),
             7 => ClientRequest.Of(new CreateVirtualHost(Host), key),
             _ => ExchangeMix.DrawChange(random, queue),
         };

@@ -25,6 +25,9 @@ internal sealed class ModelConsumer
     /// </summary>
     public int Since { get; init; }
 
+    /// <summary>The tag of its user, or 0.</summary>
+    public ulong User { get; init; }
+
     public int Priority { get; init; }
 
     public bool IsExclusive { get; init; }

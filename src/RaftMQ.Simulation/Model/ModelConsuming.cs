@@ -17,11 +17,12 @@ internal sealed class ModelConsuming(ModelEngine engine)
         refusal = refusal != Refusal.None ? refusal
             : queue!.Settings.SingleActiveConsumer ? Refusal.SingleActiveConsumer
             : take.Consumer != 0 && FindConsumer(take.Consumer).Consumer is not null ? Refusal.ConsumerExists
-            : take.Consumer != 0 && HasTooManyConsumers ? Refusal.TooManyConsumers
             : Refusal.None;
-        if (refusal != Refusal.None)
+        RequestResult refused = refusal != Refusal.None || take.Consumer == 0 ? new RequestResult { Refusal = refusal }
+            : engine.Shared.CheckConsumer(take.Queue.VirtualHost, take.User);
+        if (refused.Refusal != Refusal.None)
         {
-            return Refused(refusal);
+            return refused;
         }
 
         engine.MarkChanged(queue!);
@@ -35,6 +36,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
                 Id = HolderOf(take),
                 Session = engine.SessionOf(take.Session),
                 Since = ++_lastConsumer,
+                User = take.User,
                 IsCancelled = true,
             });
         }
@@ -67,11 +69,12 @@ internal sealed class ModelConsuming(ModelEngine engine)
             : FindConsumer(subscribe.Consumer).Consumer is not null ? Refusal.ConsumerExists
             : queue!.Consumers.Any(other => other.IsActive && (other.IsExclusive || subscribe.Exclusive))
                 ? Refusal.ExclusiveConsumer
-            : HasTooManyConsumers ? Refusal.TooManyConsumers
             : Refusal.None;
-        if (refusal != Refusal.None)
+        RequestResult refused = refusal != Refusal.None ? new RequestResult { Refusal = refusal }
+            : engine.Shared.CheckConsumer(subscribe.Queue.VirtualHost, subscribe.User);
+        if (refused.Refusal != Refusal.None)
         {
-            return Refused(refusal);
+            return refused;
         }
 
         queue!.Consumers.Add(new ModelConsumer
@@ -81,6 +84,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
             Since = ++_lastConsumer,
             Priority = subscribe.Priority,
             IsExclusive = subscribe.Exclusive,
+            User = subscribe.User,
             Credit = subscribe.Credit,
         });
         queue.HadSubscriber = true;
@@ -119,11 +123,6 @@ internal sealed class ModelConsuming(ModelEngine engine)
     /// <summary>Who gets the messages of a take.</summary>
     public ulong HolderOf(Take take) =>
         take.Consumer == 0 ? Holder.OfTake(engine.Index, engine.Place) : Holder.Of(engine.Run, take.Consumer);
-
-    private RequestResult Refused(Refusal refusal) =>
-        new() { Refusal = refusal, Limit = refusal == Refusal.TooManyConsumers ? engine.Limits.MaxConsumers : 0 };
-
-    private bool HasTooManyConsumers => engine.Queues.Sum(queue => queue.Consumers.Count) >= engine.Limits.MaxConsumers;
 
     private (ModelQueue? Queue, ModelConsumer? Consumer) FindConsumer(uint number) => engine.Queues
         .SelectMany(queue => queue.Consumers, (queue, consumer) => (queue, consumer))

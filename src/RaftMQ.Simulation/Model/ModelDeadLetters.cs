@@ -82,8 +82,9 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// <summary>Moves a message if there is space for it.</summary>
     private bool TryMove(ModelQueue from, ModelMessage message, ModelQueue[] to, ModelOrigin? origin)
     {
-        var leaves = new ModelChange(from.Waiting.Contains(message) ? from : null, -1, -message.Length);
-        if (engine.Publishing.CheckSpace(to, message.Length, [leaves]).Refusal != Refusal.None)
+        var leaves = new ModelChange(from.Waiting.Contains(message) ? from : null, -1, -message.Length, 0);
+        if (ModelPublishing.CheckQueues(to, message.Length, [leaves]).Refusal != Refusal.None
+            || engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, to.Length - 1).Refusal != Refusal.None)
         {
             return false;
         }
@@ -97,6 +98,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
                 Id = message.Id,
                 Length = message.Length,
                 PublishedMs = engine.NowMs,
+                IsShared = message.IsShared || to.Length > 1,
                 Origin = origin,
             });
         }

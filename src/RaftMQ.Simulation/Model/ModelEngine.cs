@@ -25,6 +25,7 @@ internal sealed class ModelEngine
     {
         (_runs, _time, _consuming, _transactions) = (new(this), new(this), new(this), new(this));
         (Exchanges, Policies, QueueChanges) = (new(this), new(this), new(this));
+        Shared = new(this);
         (Publishing, DeadLetters, Keys) = (new(this), new(this), new(this, _consuming));
     }
 
@@ -39,6 +40,8 @@ internal sealed class ModelEngine
     public ModelDeadLetters DeadLetters { get; }
 
     public ModelKeyedRequests Keys { get; }
+
+    public ModelLimits Shared { get; }
 
     public EngineLimits Limits { get; private set; } = new();
 
@@ -67,7 +70,7 @@ internal sealed class ModelEngine
     public int Work { get; set; }
 
     /// <param name="entry">The entry.</param>
-    /// <param name="answers">The results of the engine. Only TooManyKeys is looked for; see
+    /// <param name="answers">The results of the engine. Only refusals of keys are looked for; see
     /// <see cref="ModelKeys"/>.</param>
     public ModelResults Apply(in CommittedEntry entry, IReadOnlyList<RequestResult> answers)
     {
@@ -106,10 +109,13 @@ internal sealed class ModelEngine
     /// <summary>The queue is served after this request.</summary>
     public void MarkChanged(ModelQueue queue) => _changed.Add(queue);
 
-    /// <summary>Whether the engine refused this request with TooManyKeys.</summary>
+    /// <summary>The engine's refusal of this request for lack of a resource, or null.</summary>
+    /// <param name="resource">The resource.</param>
     /// <param name="place">Because of which operation of a transaction.</param>
-    public bool HasTooManyKeys(int place) =>
-        _answers[Place] is { Refusal: Refusal.TooManyKeys } answer && answer.First == place;
+    public RequestResult? RefusalOfEngine(Resource resource, int place) =>
+        _answers[Place] is { Refusal: Refusal.LimitReached } answer && (answer.Resource, answer.First) == (resource, place)
+            ? answer with { RetryAfterMs = 0, First = 0 }
+            : null;
 
     /// <summary>Records what the results do not show.</summary>
     public void Record(string what) => Results.Events.UnionWith([what, $"{_request.Kind} {what}"]);
@@ -130,6 +136,7 @@ internal sealed class ModelEngine
         RedriveQueue redrive => QueueChanges.Do(redrive),
         CreateVirtualHost create => Exchanges.Do(create),
         DeleteVirtualHost delete => Exchanges.Do(delete),
+        ChangeVirtualHostLimits change => Shared.Do(change),
         DeclareExchange declare => Exchanges.Do(declare),
         DeleteExchange delete => Exchanges.Do(delete),
         Bind bind => Exchanges.Do(bind),

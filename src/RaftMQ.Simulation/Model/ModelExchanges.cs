@@ -33,7 +33,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
     /// <summary>In the order of their numbers.</summary>
     public List<BindingInfo> Bindings { get; } = [];
 
-    public bool HasVirtualHost(uint number) => VirtualHosts.Exists(host => host.Number == number);
+    public bool HasVirtualHost(uint number) => VirtualHosts.Exists(host => host.Number == number && !host.IsDeleted);
 
     public ModelExchange? Find(uint virtualHost, Utf8Text name) =>
         All.Find(exchange => exchange.VirtualHost == virtualHost && exchange.Name == name);
@@ -94,6 +94,11 @@ internal sealed class ModelExchanges(ModelEngine engine)
             return new RequestResult { Refusal = Refusal.InvalidName };
         }
 
+        if (existing.IsDeleted)
+        {
+            return new RequestResult { Refusal = Refusal.InUse };
+        }
+
         if (isNew && VirtualHosts.Count > MaxVirtualHosts)
         {
             return new RequestResult { Refusal = Refusal.TooManyVirtualHosts, Limit = MaxVirtualHosts };
@@ -114,18 +119,46 @@ internal sealed class ModelExchanges(ModelEngine engine)
         VirtualHostInfo host = VirtualHosts.Find(host => host.Name == delete.Name);
         Refusal refusal = !VirtualHosts.Exists(host => host.Name == delete.Name) ? Refusal.NoSuchVirtualHost
             : host.Number == 0 ? Refusal.Reserved
-            : engine.Queues.Exists(queue => queue.Name.VirtualHost == host.Number) ? Refusal.NotEmpty
+            : delete.IfEmpty && engine.Queues.Exists(queue => queue.Name.VirtualHost == host.Number) ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal == Refusal.None)
         {
-            VirtualHosts.Remove(host);
-            All.RemoveAll(exchange => exchange.VirtualHost == host.Number);
-            Bindings.RemoveAll(binding => binding.VirtualHost == host.Number);
-            engine.Policies.All.RemoveAll(policy => policy.VirtualHost == host.Number);
-            return new RequestResult { Number = host.Number };
+            int queues = engine.Queues.Count(queue => queue.Name.VirtualHost == host.Number);
+            VirtualHosts[VirtualHosts.IndexOf(host)] = host with { IsDeleted = true };
+            RemoveContents(host.Number, engine.Limits.WorkPerRequest);
+            return new RequestResult { Number = host.Number, Count = queues };
         }
 
         return new RequestResult { Refusal = refusal };
+    }
+
+    /// <summary>Goes on with the deletion of a virtual host. Returns the work that is left.</summary>
+    public int RemoveContents(uint host, int work)
+    {
+        for (; work > 0 && VirtualHosts.Exists(each => each.Number == host); work--)
+        {
+            if (Bindings.Find(each => each.VirtualHost == host) is { } binding)
+            {
+                Bindings.Remove(binding);
+            }
+            else if (engine.Queues.Find(each => each.Name.VirtualHost == host) is { } queue)
+            {
+                work -= queue.Consumers.Count;
+                engine.QueueChanges.Delete(queue);
+            }
+            else if (All.Find(each => each.VirtualHost == host) is { } exchange)
+            {
+                All.Remove(exchange);
+            }
+            else
+            {
+                engine.Record("ends a virtual host");
+                engine.Policies.All.RemoveAll(policy => policy.VirtualHost == host);
+                VirtualHosts.RemoveAll(each => each.Number == host);
+            }
+        }
+
+        return work;
     }
 
     public RequestResult Do(DeclareExchange declare)
@@ -134,17 +167,19 @@ internal sealed class ModelExchanges(ModelEngine engine)
         var exchange = new ModelExchange(declare.VirtualHost, declare.Exchange, declare.Settings);
         ExchangeSettings compared = existing?.Settings.Durable is null || declare.Settings.Durable is null
             ? declare.Settings with { Durable = existing?.Settings.Durable } : declare.Settings;
-        (Refusal refusal, long limit) =
-            !IsValid(declare.Exchange) ? (Refusal.InvalidName, 0)
-            : !HasVirtualHost(declare.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
-            : existing is not null && existing.Settings != compared ? (Refusal.SettingsDiffer, 0)
-            : existing is null && exchange.IsPredefined ? (Refusal.Reserved, 0)
-            : existing is null && All.Count(other => !other.IsPredefined) >= engine.Limits.MaxExchanges
-                ? (Refusal.TooManyExchanges, engine.Limits.MaxExchanges)
-            : (Refusal.None, 0);
+        Refusal refusal = !IsValid(declare.Exchange) ? Refusal.InvalidName
+            : !HasVirtualHost(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
+            : existing is not null && existing.Settings != compared ? Refusal.SettingsDiffer
+            : existing is null && exchange.IsPredefined ? Refusal.Reserved
+            : Refusal.None;
         if (refusal != Refusal.None || existing is not null)
         {
-            return new RequestResult { Refusal = refusal, Limit = limit };
+            return new RequestResult { Refusal = refusal };
+        }
+
+        if (engine.Shared.Check(declare.VirtualHost, Resource.Exchanges, 1) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
         }
 
         All.Add(exchange);
@@ -173,18 +208,17 @@ internal sealed class ModelExchanges(ModelEngine engine)
             && (binding.Target, binding.ToExchange) == (bind.Target, bind.ToExchange)
             && binding.RoutingKey == bind.RoutingKey
             && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span));
-        (Refusal refusal, long limit) =
-            bind.Exchange.IsEmpty || (bind.ToExchange && bind.Target.IsEmpty) ? (Refusal.Reserved, 0)
-            : Find(bind.VirtualHost, bind.Exchange) is null ? (Refusal.NoSuchExchange, 0)
-            : bind.ToExchange && Find(bind.VirtualHost, bind.Target) is null ? (Refusal.NoSuchExchange, 0)
-            : !bind.ToExchange && queue is null ? (Refusal.NoSuchQueue, 0)
-            : queue is not null && !engine.MayUse(queue, bind.Session) ? (Refusal.Locked, 0)
-            : existing is null && !bind.Removes && Bindings.Count >= engine.Limits.MaxBindings
-                ? (Refusal.TooManyBindings, engine.Limits.MaxBindings)
-            : (Refusal.None, 0);
-        if (refusal != Refusal.None)
+        Refusal refusal = bind.Exchange.IsEmpty || (bind.ToExchange && bind.Target.IsEmpty) ? Refusal.Reserved
+            : Find(bind.VirtualHost, bind.Exchange) is null ? Refusal.NoSuchExchange
+            : bind.ToExchange && Find(bind.VirtualHost, bind.Target) is null ? Refusal.NoSuchExchange
+            : !bind.ToExchange && queue is null ? Refusal.NoSuchQueue
+            : queue is not null && !engine.MayUse(queue, bind.Session) ? Refusal.Locked
+            : Refusal.None;
+        RequestResult refused = refusal != Refusal.None ? new RequestResult { Refusal = refusal }
+            : engine.Shared.Check(bind.VirtualHost, Resource.Bindings, existing is null && !bind.Removes ? 1 : 0);
+        if (refused.Refusal != Refusal.None)
         {
-            return new RequestResult { Refusal = refusal, Limit = limit };
+            return refused;
         }
 
         bool changes = bind.Removes == existing is not null;

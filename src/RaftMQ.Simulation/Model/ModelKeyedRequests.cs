@@ -1,3 +1,4 @@
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -7,7 +8,7 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>Carries out a request with a key only once.</summary>
 internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming consuming)
 {
-    private readonly ModelKeys _keys = new();
+    private readonly ModelKeys _keys = new(engine, Resource.IdempotencyKeys);
 
     public void DropForgotten() => _keys.DropForgotten(engine.NowMs);
 
@@ -25,9 +26,10 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
             return repeated with { IsDuplicate = true };
         }
 
-        if (_keys.IsFull(engine.Limits.MaxKeys, engine.NowMs, engine.HasTooManyKeys(0)))
+        uint host = engine.Exchanges.HasVirtualHost(VirtualHostOf(operation)) ? VirtualHostOf(operation) : 0;
+        if (_keys.Check(host, 1, place: 0) is { Refusal: not Refusal.None } refused)
         {
-            return new RequestResult { Refusal = Refusal.TooManyKeys, Limit = engine.Limits.MaxKeys };
+            return refused;
         }
 
         int settled = engine.Results.Settled.Count;
@@ -37,7 +39,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
             && engine.Results.Settled.Skip(settled).All(one => one == SettleResult.Done);
         if (isSuccess)
         {
-            _keys.Add(new ModelKey(name, engine.NowMs, engine.Limits.IdempotencyKeyWindowMs)
+            _keys.Add(new ModelKey(name, host, engine.NowMs, engine.Limits.IdempotencyKeyWindowMs)
             {
                 Operation = bytes,
                 Result = result,
@@ -78,6 +80,26 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
                 return known.Result;
         }
     }
+
+    private uint VirtualHostOf(IOperation operation) => operation switch
+    {
+        Publish publish => publish.VirtualHost,
+        Take take => take.Queue.VirtualHost,
+        Settle settle => engine.Queues.Find(queue => queue.Number == settle.Queue)?.Name.VirtualHost ?? 0,
+        Transaction all => all.Publishes.Cast<IOperation>().Concat(all.Settles.Cast<IOperation>())
+            .Select(VirtualHostOf).FirstOrDefault(),
+        DeclareQueue declare => declare.Queue.VirtualHost,
+        ChangeQueue change => change.Queue.VirtualHost,
+        DeleteQueue delete => delete.Queue.VirtualHost,
+        PurgeQueue purge => purge.Queue.VirtualHost,
+        RedriveQueue redrive => redrive.Queue.VirtualHost,
+        DeclareExchange declare => declare.VirtualHost,
+        DeleteExchange delete => delete.VirtualHost,
+        Bind bind => bind.VirtualHost,
+        SetPolicy set => set.Policy.VirtualHost,
+        DeletePolicy delete => delete.VirtualHost,
+        _ => 0,
+    };
 
     private void AddDone(Settle settle) =>
         engine.Results.Settled.AddRange(Enumerable.Repeat(SettleResult.Done, settle.Receipts.Count));

@@ -1,9 +1,10 @@
+using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>A request key, or the id of a message.</summary>
-internal sealed record ModelKey(string Name, long StoredMs, long WindowMs)
+internal sealed record ModelKey(string Name, uint VirtualHost, long StoredMs, long WindowMs)
 {
     /// <summary>The key is new again from this time on.</summary>
     public long UntilMs => StoredMs + WindowMs;
@@ -27,7 +28,7 @@ internal sealed record ModelKey(string Name, long StoredMs, long WindowMs)
 /// engine drops them, many at a time. The model knows only the latest time for this. Before it,
 /// both answers of the engine are right.
 /// </summary>
-internal sealed class ModelKeys
+internal sealed class ModelKeys(ModelEngine engine, Resource resource)
 {
     private readonly List<ModelKey> _keys = [];
 
@@ -37,12 +38,22 @@ internal sealed class ModelKeys
 
     public void RemoveAll(string prefix) => _keys.RemoveAll(key => key.Name.StartsWith(prefix, StringComparison.Ordinal));
 
-    /// <param name="limit">The most keys.</param>
-    /// <param name="nowMs">The log time.</param>
-    /// <param name="isRefused">Whether the engine refused the request for this reason.</param>
-    public bool IsFull(int limit, long nowMs, bool isRefused) =>
-        _keys.Where(key => nowMs < key.UntilMs).DistinctBy(key => key.Name).Count() >= limit
-            || (isRefused && _keys.Count >= limit);
+    /// <summary>Checks that a virtual host may have more keys.</summary>
+    /// <param name="virtualHost">The virtual host.</param>
+    /// <param name="amount">How many more.</param>
+    /// <param name="place">The place of the operation in its transaction.</param>
+    public RequestResult Check(uint virtualHost, int amount, int place)
+    {
+        // A key that takes the place of a forgotten one may go on counting for the virtual host of that one.
+        IEnumerable<ModelKey> certain = _keys.GroupBy(key => key.Name)
+            .Where(same => same.All(key => key.VirtualHost == same.First().VirtualHost))
+            .SelectMany(same => same.Where(key => engine.NowMs < key.UntilMs).Take(1));
+        return engine.RefusalOfEngine(resource, place) is { } refused && CheckWith(_keys).Refusal != Refusal.None ? refused
+            : CheckWith(certain);
+
+        RequestResult CheckWith(IEnumerable<ModelKey> keys) =>
+            engine.Shared.Check(virtualHost, resource, amount, keys.Select(key => (key.VirtualHost, 1L)));
+    }
 
     /// <summary>
     /// Removes the keys that the engine has certainly dropped: in the order in which they came, and

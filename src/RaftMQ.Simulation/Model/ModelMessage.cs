@@ -32,6 +32,9 @@ internal sealed record ModelMessage
 
     public bool IsRedelivered { get; set; }
 
+    /// <summary>Whether its body has ever been in several queues.</summary>
+    public bool IsShared { get; init; }
+
     /// <summary>0 if the message is ready.</summary>
     public ulong Holder { get; set; }
 
@@ -67,6 +70,7 @@ internal sealed record ModelMessage
         IsAlone = message.IsAlone,
         IsRemovedAtDeadline = message.IsRemovedAtDeadline,
         IsRedelivered = message.IsRedelivered,
+        IsShared = message.IsShared,
         Holder = holder,
         UntilMs = untilMs,
         Origin = ModelOrigin.Of(origin),

@@ -8,8 +8,6 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>Policies, and the settings that they give to queues.</summary>
 internal sealed class ModelPolicies(ModelEngine engine)
 {
-    public const int MaxCount = 1_000;
-
     public List<Policy> All { get; } = [];
 
     /// <summary>The policy that holds for a queue, if there is one.</summary>
@@ -35,18 +33,16 @@ internal sealed class ModelPolicies(ModelEngine engine)
     {
         Policy policy = set.Policy;
         Policy? existing = Find(policy.VirtualHost, policy.Name);
-        (Refusal refusal, long limit) =
-            !new QueueName(policy.Name.Bytes).IsValid ? (Refusal.InvalidName, 0)
-            : !engine.Exchanges.HasVirtualHost(policy.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
-            : existing is null && All.Count >= MaxCount ? (Refusal.TooManyPolicies, MaxCount)
-            : (Refusal.None, 0);
-        if (refusal == Refusal.None)
+        RequestResult refused = !new QueueName(policy.Name.Bytes).IsValid ? new() { Refusal = Refusal.InvalidName }
+            : !engine.Exchanges.HasVirtualHost(policy.VirtualHost) ? new() { Refusal = Refusal.NoSuchVirtualHost }
+            : engine.Shared.Check(policy.VirtualHost, Resource.Policies, existing is null ? 1 : 0);
+        if (refused.Refusal == Refusal.None)
         {
             Replace(existing, policy);
             return new RequestResult { Count = 1 };
         }
 
-        return new RequestResult { Refusal = refusal, Limit = limit };
+        return refused;
     }
 
     public RequestResult Do(DeletePolicy delete)

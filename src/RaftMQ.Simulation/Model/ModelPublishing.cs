@@ -8,15 +8,15 @@ namespace RaftMQ.Simulation.Model;
 
 /// <summary>
 /// A change in the number and size of messages that is not applied yet, but that a space check must
-/// include. If <c>Queue</c> is null, it counts only for the limits of the cluster.
+/// include. If <c>Queue</c> is null, it counts only for the shared limits. <c>BodyBytes</c> count for those.
 /// </summary>
-internal readonly record struct ModelChange(ModelQueue? Queue, int Messages, long Bytes);
+internal readonly record struct ModelChange(ModelQueue? Queue, int Messages, long Bytes, long BodyBytes);
 
 /// <summary>The part of the reference model that checks and stores published messages.</summary>
 internal sealed class ModelPublishing(ModelEngine engine)
 {
     /// <summary>The message ids that queues remember for deduplication.</summary>
-    public ModelKeys Ids { get; } = new();
+    public ModelKeys Ids { get; } = new(engine, Resource.DeduplicationIds);
 
     public RequestResult Do(Publish publish)
     {
@@ -38,25 +38,25 @@ internal sealed class ModelPublishing(ModelEngine engine)
         ModelExchange? exchange = engine.Exchanges.Find(publish.VirtualHost, exchangeName);
         ModelQueue[] all = Route(publish);
         ModelQueue[] queues = [.. all.Where(queue => FindId(queue, publish) is null)];
-        bool addsId = queues.Any(queue => Deduplicates(queue, publish));
+        int newIds = queues.Count(queue => Deduplicates(queue, publish));
         (Refusal refusal, long limit) =
             publish.Content.Body.Length > engine.Limits.MaxMessageBytes ? (Refusal.MessageTooLarge, engine.Limits.MaxMessageBytes)
             : !engine.Exchanges.HasVirtualHost(publish.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
             : exchange is null && !exchangeName.IsEmpty ? (Refusal.NoSuchExchange, 0)
             : exchange?.Settings.IsInternal == true ? (Refusal.InternalExchange, 0)
             : all.Length == 0 && publish.MustRoute ? (Refusal.NoRoute, 0)
-            : addsId && Ids.IsFull(engine.Limits.MaxKeys, engine.NowMs, engine.HasTooManyKeys(place))
-                ? (Refusal.TooManyKeys, engine.Limits.MaxKeys)
             : (Refusal.None, 0L);
         if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal, Limit = limit };
         }
 
-        RequestResult space = CheckSpace(queues, length, changes);
+        RequestResult space = newIds > 0 && Ids.Check(publish.VirtualHost, newIds, place) is { Refusal: not Refusal.None } full
+            ? full
+            : CheckSpace(queues, length, changes);
         if (space.Refusal == Refusal.None)
         {
-            changes.AddRange(queues.Select(queue => new ModelChange(queue, 1, length)));
+            changes.AddRange(queues.Select(queue => new ModelChange(queue, 1, length, queue == queues[0] ? length : 0)));
         }
 
         return space;
@@ -84,7 +84,8 @@ internal sealed class ModelPublishing(ModelEngine engine)
         {
             if (Deduplicates(queue, publish))
             {
-                Ids.Add(new ModelKey(NameOf(queue, publish), engine.NowMs, queue.Settings.DeduplicationWindowMs)
+                Ids.Add(new ModelKey(
+                    NameOf(queue, publish), publish.VirtualHost, engine.NowMs, queue.Settings.DeduplicationWindowMs)
                 { Result = new RequestResult { Message = id } });
             }
 
@@ -92,6 +93,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
             {
                 Id = id,
                 Length = (uint)content.EncodedBytes,
+                IsShared = queues.Length > 1,
                 PublishedMs = publishedMs,
                 ExpiresMs = publishedMs + publish.TimeToLiveMs ?? 0,
                 Holder = publish.DelayMs > 0 ? Holder.Delayed : 0,
@@ -104,28 +106,20 @@ internal sealed class ModelPublishing(ModelEngine engine)
         return new RequestResult { Message = id, Count = queues.Length };
     }
 
-    /// <summary>
-    /// Checks that one more message fits into each of the queues, and that all these copies fit
-    /// into the cluster. Returns the refusal if they do not fit.
-    /// </summary>
-    public RequestResult CheckSpace(IReadOnlyList<ModelQueue> queues, long length, IReadOnlyList<ModelChange> changes)
-    {
-        RequestResult full = queues.Select(queue => CheckSpace(queue, length, changes))
-            .FirstOrDefault(result => result.Refusal != Refusal.None);
-        if (full.Refusal != Refusal.None || queues.Count == 0)
-        {
-            return full;
-        }
+    /// <summary>Checks that one more message fits into each of the queues. Returns the refusal if it does not.</summary>
+    public static RequestResult CheckQueues(IReadOnlyList<ModelQueue> queues, long length, IReadOnlyList<ModelChange> changes) =>
+        queues.Select(queue => CheckSpace(queue, length, changes)).FirstOrDefault(result => result.Refusal != Refusal.None);
 
-        ModelMessage[] all = [.. engine.Queues.SelectMany(queue => queue.Messages)];
-        long messages = all.Length + changes.Sum(change => change.Messages) + queues.Count;
-        long bytes = all.Sum(message => message.Length) + changes.Sum(change => change.Bytes) + (queues.Count * length);
-        return messages > engine.Limits.MaxMessages
-                ? new RequestResult { Refusal = Refusal.TooManyMessages, Limit = engine.Limits.MaxMessages }
-            : bytes > engine.Limits.MaxBytes
-                ? new RequestResult { Refusal = Refusal.TooManyBytes, Limit = engine.Limits.MaxBytes }
-            : default;
-    }
+    /// <summary>Checks the queues, and then that the virtual host may have all copies and one body more.</summary>
+    private RequestResult CheckSpace(ModelQueue[] queues, long length, IReadOnlyList<ModelChange> changes) =>
+        queues.Length == 0 ? default : Array.Find(
+            [
+                CheckQueues(queues, length, changes),
+                engine.Shared.Check(
+                    queues[0].Name.VirtualHost, Resource.Messages, changes.Sum(change => change.Messages) + queues.Length),
+                engine.Shared.Check(queues[0].Name.VirtualHost, Resource.Bytes, changes.Sum(change => change.BodyBytes) + length),
+            ],
+            result => result.Refusal != Refusal.None);
 
     private static RequestResult CheckSpace(ModelQueue queue, long length, IReadOnlyList<ModelChange> changes)
     {

@@ -15,6 +15,9 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     /// <summary>What happened to the messages of deleted queues.</summary>
     public QueueCounters Deleted { get; private set; }
 
+    /// <summary>The messages of deleted queues that had a shared body, by the number of the queue and by position.</summary>
+    public List<(ModelQueue Queue, ModelMessage Message)> Remains { get; private set; } = [];
+
     public RequestResult Do(DeclareQueue declare)
     {
         ulong owner = engine.SessionOf(declare.Owner);
@@ -28,7 +31,6 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             : queue is not null && declare.MustBeNew ? (Refusal.QueueExists, 0)
             : queue is not null && queue.Owner != owner ? (Refusal.Locked, 0)
             : difference != QueueSetting.None ? (Refusal.SettingsDiffer, queue!.Declared[difference] ?? -1)
-            : queue is null && engine.Queues.Count >= engine.Limits.MaxQueues ? (Refusal.TooManyQueues, engine.Limits.MaxQueues)
             : (Refusal.None, 0);
         if (refusal != Refusal.None)
         {
@@ -37,6 +39,11 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         bool isNew = queue is null;
+        if (isNew && engine.Shared.Check(declare.Queue.VirtualHost, Resource.Queues, 1) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
         if (queue is null)
         {
             queue = new ModelQueue(engine, ++_lastQueue, declare, owner);
@@ -148,6 +155,13 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             Deleted.Moved + queue.Counters.Moved);
         engine.Exchanges.RemoveBindingsTo(queue);
         engine.Publishing.Ids.RemoveAll($"{queue.Number} ");
+        if (queue.Messages.Exists(message => message.IsShared))
+        {
+            engine.Record("leaves remains");
+            Remains = [.. Remains.Concat(queue.Messages.Select(message => (Queue: queue, message)))
+                .OrderBy(each => each.Queue.Number)];
+        }
+
         queue.Messages.Clear();
         queue.Consumers.Clear();
     }

@@ -17,6 +17,7 @@ internal sealed class ModelTime(ModelEngine engine)
 
     public RequestResult Advance()
     {
+        CleanUp();
         engine.Keys.DropForgotten();
         engine.Publishing.Ids.DropForgotten(engine.NowMs);
         int work = engine.Limits.WorkPerAdvance / 2;
@@ -42,5 +43,16 @@ internal sealed class ModelTime(ModelEngine engine)
         }
 
         return default;
+    }
+
+    private void CleanUp()
+    {
+        int work = engine.Limits.WorkPerAdvance / 2;
+        foreach (uint host in engine.Exchanges.VirtualHosts.FindAll(host => host.IsDeleted).Select(host => host.Number))
+        {
+            work = engine.Exchanges.RemoveContents(host, work);
+        }
+
+        engine.QueueChanges.Remains.RemoveRange(0, Math.Clamp(work, 0, engine.QueueChanges.Remains.Count));
     }
 }

@@ -54,7 +54,8 @@ internal sealed class ModelTransactions(ModelEngine engine)
 
                 if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
                 {
-                    changes.Add(new ModelChange(queue, -1, -queue.Find(receipt.Position)!.Length));
+                    ModelMessage message = queue.Find(receipt.Position)!;
+                    changes.Add(new ModelChange(queue, -1, -message.Length, message.IsShared ? 0 : -message.Length));
                 }
             }
         }

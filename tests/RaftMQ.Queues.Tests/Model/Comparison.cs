@@ -160,6 +160,15 @@ internal sealed class Comparison
 
         Same("deleted queues", engine.DeletedQueues, Model.QueueChanges.Deleted);
         Same("limits", engine.Limits, Model.Limits);
+        foreach (Resource resource in ResourceRow.OfEngine.Where(row => row.ClusterLimit != EngineLimit.MaxKeys)
+            .Select(row => row.Resource))
+        {
+            ILookup<uint, long> uses = Model.Shared.Uses(resource).ToLookup(use => use.VirtualHost, use => use.Amount);
+            SameItems(
+                $"{resource} of the virtual hosts",
+                engine.VirtualHosts().Select(host => engine.Used(host.Number, resource)),
+                engine.VirtualHosts().Select(host => uses[host.Number].Sum()));
+        }
     }
 
     private void CompareTopology(QueueEngine engine)

@@ -41,7 +41,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         }
 
         IOperation operation = NextOperation();
-        bool hasKey = OperationFormat.MayHaveKey(operation.Kind) && random.OneIn(5);
+        bool hasKey = OperationFormat.MayHaveKey(operation.Kind) && (operation is DeleteVirtualHost || random.OneIn(5));
         byte[] request = Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default);
         _withKeys.AddRange(hasKey ? [request] : []);
         return request;
@@ -50,7 +50,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     public EngineLimits SmallLimits() => new()
     {
         MaxQueues = random.Next(1, 5),
-        MaxConsumers = random.Next(1, 6),
+        MaxConsumers = random.OneIn(4) ? 12 : random.Next(1, 6),
         MaxMessageBytes = random.OneIn(3) ? random.Next(6, 30) : 1_000,
         MaxKeys = random.Next(1, 6),
         IdempotencyKeyWindowMs = random.Next(100),
@@ -59,10 +59,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         WorkPerAdvance = random.Next(2, 11),
         WorkPerTurn = random.Next(1, 5),
         MaxMessagesPerPurge = random.Next(1, 5),
-        MaxMessages = random.OneIn(3) ? random.Next(1, 8) : 1_000,
+        MaxMessages = random.OneIn(3) ? random.Next(1, 14) : 1_000,
         MaxBytes = random.OneIn(3) ? random.Next(10, 100) : 1_000_000,
         MaxExchanges = random.Next(1, 4),
         MaxBindings = random.Next(2, 9),
+        MaxPolicies = random.Next(1, 4),
     };
 
     private IOperation NextOperation()
@@ -102,6 +103,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             44 or 45 => new ChangeQueue(queue, topology.NextChanges(oneIn: 2), session),
             46 when random.OneIn(2) => new DeleteQueue(queue, session) { IfUnused = random.OneIn(3), IfEmpty = random.OneIn(3) },
             47 when random.OneIn(8) => new ChangeLimits(NextLimitChanges()),
+            47 when topology.HasVirtualHosts => NextHostLimits(),
+            46 when topology.HasVirtualHosts => topology.NextHostChange(),
             _ => NextPublish(queue),
         };
     }
@@ -137,6 +140,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             MaxBytes = random.OneIn(3) ? random.Next(30) : 0,
             RemoveAtDeadline = hasDeadline && random.OneIn(5),
             Consumer = consumer,
+            User = consumer == 0 ? 0 : (ulong)random.Next(3),
             Session = session,
         };
     }
@@ -144,6 +148,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     private Subscribe NextSubscribe(QueueName queue, uint session) => new(queue, NewConsumer(), session, random.Next(5))
     {
         Priority = (byte)random.Next(2),
+        User = (ulong)random.Next(3),
         Exclusive = random.OneIn(15),
     };
 
@@ -205,6 +210,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
         return changes;
     }
+
+    private ChangeVirtualHostLimits NextHostLimits() => new(
+        topology.NextVirtualHost(),
+        ResourceRow.All.Where(_ => random.OneIn(2)).Aggregate(ResourceLimits.None, (changes, row) => changes.With(
+            row.Resource, random.OneIn(3) ? random.Next(row.Resource == Resource.Bytes ? 60 : 4) : null)));
 
     private uint Number(QueueName queue) => random.OneIn(3) ? model.Find(queue)?.Number ?? 1 : 0;
 

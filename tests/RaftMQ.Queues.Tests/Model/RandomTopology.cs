@@ -50,13 +50,16 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     public IOperation NextChange(uint session)
     {
         int which = random.Next(20);
-        return HasVirtualHosts && which < 2 ? new CreateVirtualHost(Utf8Text.Of(random.Pick("", "h", "i", "/")))
-            : HasVirtualHosts && which < 4 ? new DeleteVirtualHost(Utf8Text.Of(random.Pick("h", "i", "/")))
+        return HasVirtualHosts && which < 4 ? NextHostChange()
             : HasPolicies && (!HasExchanges || which < 9) ? NextPolicyChange()
             : which < 12 ? new DeclareExchange(NextVirtualHost(), NextExchange(), NextExchangeSettings())
             : which == 12 ? new DeleteExchange(NextVirtualHost(), NextExchange()) { IfUnused = random.OneIn(2) }
             : NextBind(session);
     }
+
+    public IOperation NextHostChange() => random.OneIn(2) || model.Exchanges.VirtualHosts.Count == 1
+        ? new CreateVirtualHost(Utf8Text.Of(random.Pick("", "h", "h", "i", "/")))
+        : new DeleteVirtualHost(Utf8Text.Of(random.Pick("h", "h", "i", "/"))) { IfEmpty = random.OneIn(2) };
 
     /// <summary>
     /// Settings that fit the seed, so that most declarations of a queue are equal.

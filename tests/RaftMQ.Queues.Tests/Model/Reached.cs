@@ -18,7 +18,7 @@ internal sealed class Reached
     /// <see cref="LargeTransactions"/>.
     /// </summary>
     private static readonly Refusal[] TestedAlone =
-        [Refusal.TooManyVirtualHosts, Refusal.TooManyPolicies, Refusal.TooManyReceipts, Refusal.TooManyRoutedMessages];
+        [Refusal.TooManyVirtualHosts, Refusal.TooManyReceipts, Refusal.TooManyRoutedMessages];
 
     public ConcurrentDictionary<string, int> Counts { get; } = new();
 
@@ -44,6 +44,9 @@ internal sealed class Reached
             .SelectMany(_ => Enum.GetValues<SettleResult>(), (outcome, result) => $"{outcome} {result}"),
         .. Enum.GetValues<DeathReason>().Select(reason => $"dead letter: {reason}"),
         .. Enum.GetValues<ExchangeType>().Select(type => $"through {type}"),
+        .. ResourceRow.OfEngine.SelectMany(row => (string[])[$"{row.Resource} VirtualHost", $"{row.Resource} Cluster"]),
+        "Bytes VirtualHostShare", "Messages VirtualHostShare",
+        "leaves remains", "DeleteVirtualHost deletes", "DeleteVirtualHost ends a virtual host", "AdvanceTime ends a virtual host",
         "QueueFull MaxMessages", "QueueFull MaxBytes", "MessageTooLarge MaxBytes",
         "PurgeQueue continued", "RedriveQueue continued", "to source continued", "returned to its source",
         "AdvanceTime deletes", "Cancel deletes", "EndSession deletes", "EndRun deletes",
@@ -84,6 +87,7 @@ internal sealed class Reached
         Add($"{result.Refusal}");
         Add($"{operation.Kind} done", result.Refusal == Refusal.None && !result.IsDuplicate);
         Add($"{result.Refusal} {result.Setting}", result.Setting != QueueSetting.None);
+        Add($"{result.Resource} {result.Scope}", result.Refusal == Refusal.LimitReached);
         Add($"{operation.Kind} duplicate", result.IsDuplicate);
         Add($"{operation.Kind} continued", result.ContinueBelow != 0);
         if (operation is RedriveQueue { ToSource: true })

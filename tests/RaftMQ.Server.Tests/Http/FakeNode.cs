@@ -240,7 +240,7 @@ internal sealed class FakeNode : IQueueService
                 AppliedIndex = new LogIndex(Queues.LastIndex),
                 Limits = Queues.Limits,
                 Accounts = Lags ? Status.Accounts : Queues.Read(queues => queues.Accounts),
-                VirtualHosts = Queues.Read(queues => queues.OtherVirtualHosts),
+                VirtualHosts = Queues.Read(queues => queues.VirtualHosts()),
             };
             TakenBytes += BytesOf(result);
             return (result, Queues.Changed);

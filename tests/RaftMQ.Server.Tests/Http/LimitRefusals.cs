@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Configuration;
@@ -21,8 +22,14 @@ public sealed partial class LimitRefusals
     /// <summary>
     /// All limits of the cluster. Those of a queue have no key in the configuration.
     /// </summary>
-    public static TheoryData<Refusal> OfTheCluster =>
-        [Refusal.TooManyQueues, Refusal.TooManyMessages, Refusal.TooManyBytes, Refusal.MessageTooLarge, Refusal.TooManyKeys];
+    public static TheoryData<Refusal, Resource> OfTheCluster => new()
+    {
+        { Refusal.LimitReached, Resource.Queues },
+        { Refusal.LimitReached, Resource.Messages },
+        { Refusal.LimitReached, Resource.Bytes },
+        { Refusal.LimitReached, Resource.IdempotencyKeys },
+        { Refusal.MessageTooLarge, Resource.None },
+    };
 
     /// <summary>
     /// The outcome for each limit of a node. The size of the disk is left out, because it has no
@@ -39,10 +46,11 @@ public sealed partial class LimitRefusals
 
     [Theory]
     [MemberData(nameof(OfTheCluster))]
-    public async Task The_cluster_names_its_limits_by_key_and_value(Refusal refusal)
+    public async Task The_cluster_names_its_limits_by_key_and_value(Refusal refusal, Resource resource)
     {
         await using Service service = await Service.StartAsync();
-        service.Node.Prescribe(new RequestResult { Refusal = refusal, Limit = Value, RetryAfterMs = 10_000 });
+        service.Node.Prescribe(
+            new RequestResult { Refusal = refusal, Resource = resource, Limit = Value, RetryAfterMs = 10_000 });
 
         ShouldNameALimit(await service.PutMessage("""{"topic":"t","message":"m"}"""), Value);
     }

@@ -19,7 +19,7 @@ public sealed class OutcomeTable
     /// </summary>
     private static readonly Refusal[] _notOfHttp =
     [
-        Refusal.NoSuchConsumer, Refusal.TooManyConsumers, Refusal.ConsumerExists, Refusal.ExclusiveConsumer,
+        Refusal.NoSuchConsumer, Refusal.ConsumerExists, Refusal.ExclusiveConsumer,
         Refusal.NotLastRun,
     ];
 
@@ -63,21 +63,17 @@ public sealed class OutcomeTable
     }
 
     [Theory]
-    [InlineData(Refusal.TooManyQueues, QueueSetting.None, 429, "too-many-queues", "60", "77 queues (limits.maxQueues)")]
     [InlineData(Refusal.QueueFull, QueueSetting.MaxMessages, 429, "queue-full", "1", "77 messages, its limit (maxMessages)")]
     [InlineData(Refusal.QueueFull, QueueSetting.MaxBytes, 429, "queue-full", "1", "77 bytes, its limit (maxBytes)")]
-    [InlineData(Refusal.TooManyMessages, QueueSetting.None, 507, "cluster-full", null, "77 messages (limits.maxMessages)")]
-    [InlineData(Refusal.TooManyBytes, QueueSetting.None, 507, "cluster-full", null, "77 bytes (limits.maxBytes)")]
     [InlineData(Refusal.MessageTooLarge, QueueSetting.None, 413, "message-too-large", null, "77 bytes")]
     [InlineData(Refusal.MessageTooLarge, QueueSetting.MaxBytes, 413, "message-too-large", null, "77 bytes fit into \"t\"")]
     [InlineData(Refusal.InvalidName, QueueSetting.None, 400, "bad-queue-name", null, "slashes")]
     [InlineData(Refusal.KeyReused, QueueSetting.None, 422, "idempotency-key-reused", null, "new key")]
-    [InlineData(Refusal.TooManyKeys, QueueSetting.None, 429, "idempotency-keys-full", "3", "77 keys (limits.maxKeys)")]
     public async Task A_refusal_of_the_queue_names_the_limit_that_was_reached(
         Refusal refusal, QueueSetting setting, int status, string reason, string? retryAfter, string word)
     {
         await using Service service = await Service.StartAsync();
-        service.Node.Prescribe(new RequestResult { Refusal = refusal, Setting = setting, Limit = 77, RetryAfterMs = 2_001 });
+        service.Node.Prescribe(new RequestResult { Refusal = refusal, Setting = setting, Limit = 77 });
 
         Reply[] replies =
         [
@@ -91,6 +87,32 @@ public sealed class OutcomeTable
             reply.Header(HeaderNames.Index).ShouldBe("42");
             reply.ShouldBeProblem(Reason.All.Single(each => each.Token == reason), word);
         }
+    }
+
+    [Theory]
+    [InlineData(Resource.Queues, LimitScope.Cluster, "limit-reached", "60", "cluster may have 77 queues (limits.maxQueues)")]
+    [InlineData(Resource.Queues, LimitScope.VirtualHost, "limit-reached", "60", "host may have 77 queues (maxQueues)")]
+    [InlineData(Resource.Bindings, LimitScope.VirtualHostShare, "limit-reached", "60", "last tenth of 77 bindings (limits.")]
+    [InlineData(Resource.Messages, LimitScope.Cluster, "cluster-full", null, "77 messages (limits.maxMessages)")]
+    [InlineData(Resource.Bytes, LimitScope.Cluster, "cluster-full", null, "77 bytes (limits.maxBytes)")]
+    [InlineData(Resource.IdempotencyKeys, LimitScope.Cluster, "idempotency-keys-full", "3", "keys (limits.maxKeys)")]
+    public async Task A_shared_limit_is_named_with_its_scope(
+        Resource resource, LimitScope scope, string reason, string? retryAfter, string word)
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.Prescribe(new RequestResult
+        {
+            Refusal = Refusal.LimitReached,
+            Resource = resource,
+            Scope = scope,
+            Limit = 77,
+            RetryAfterMs = resource == Resource.IdempotencyKeys ? 2_001 : 0,
+        });
+
+        Reply reply = await service.Post("/v1/queues/t/messages", """{"body":"m"}""");
+
+        reply.Header("Retry-After").ShouldBe(retryAfter);
+        reply.ShouldBeProblem(Reason.All.Single(each => each.Token == reason), word);
     }
 
     [Theory]
@@ -168,7 +190,7 @@ public sealed class OutcomeTable
 
         foreach (Refusal refusal in Enum.GetValues<Refusal>().Except(_notOfHttp))
         {
-            service.Node.Prescribe(new RequestResult { Refusal = refusal });
+            service.Node.Prescribe(new RequestResult { Refusal = refusal, Resource = Resource.Queues });
             (await service.Get("/message/t")).Reason.ShouldNotBe("internal-error", refusal.ToString());
         }
     }

@@ -206,7 +206,7 @@ public sealed class QueueRequests
         Reply full = await service.Post(Jobs + "/messages", """{"body":"m"}""", "second");
 
         (full.Status, full.Reason).ShouldBe((429, "idempotency-keys-full"));
-        full.Detail.ShouldContain("1 keys (limits.maxKeys)");
+        full.Detail.ShouldContain("1 idempotency keys (limits.maxKeys)");
         int seconds = int.Parse(full.Header("Retry-After")!, null);
         seconds.ShouldBeGreaterThanOrEqualTo(100, "the first key is remembered as long as the limits say");
         service.Node.Advance(seconds * 1_000L);

@@ -24,6 +24,7 @@ public sealed class OperationKinds
         new CreateVirtualHost(_name), new DeleteVirtualHost(_name), new SetUser("ann"), new DeleteUser("ann"),
         new SetPermission(new Permission("ann", 0, "", "", "")), new DeletePermission("ann", 0),
         new AddToken(new Token("id", "ann", "hash", 0, "")), new DeleteToken("id"),
+        new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Queues, 1)),
     ];
 
     private static readonly IOperation[] _examples =

@@ -1,0 +1,79 @@
+using System.Text.Json;
+
+namespace RaftMQ.Queues;
+
+/// <summary>What tenants share and limits count. The numbers are part of the log format.</summary>
+public enum Resource : byte
+{
+    /// <summary>No resource.</summary>
+    None = 0,
+
+    /// <summary>All queues, also exclusive ones.</summary>
+    Queues = 1,
+
+    /// <summary>Exchanges that clients have declared. The predefined ones do not count.</summary>
+    Exchanges = 2,
+
+    /// <summary>Bindings to queues and to exchanges.</summary>
+    Bindings = 3,
+
+    /// <summary>Consumers, also cancelled ones that still hold messages.</summary>
+    Consumers = 4,
+
+    /// <summary>Messages in any state. A message counts once for each of its queues.</summary>
+    Messages = 5,
+
+    /// <summary>The bytes of messages in the log. A body counts once, however many queues have it.</summary>
+    Bytes = 6,
+
+    /// <summary>Policies of all priorities.</summary>
+    Policies = 7,
+
+    /// <summary>The message ids that queues remember to find duplicates.</summary>
+    DeduplicationIds = 8,
+
+    /// <summary>The remembered keys of requests.</summary>
+    IdempotencyKeys = 9,
+
+    /// <summary>AMQP connections. The engine stores their limits, and the nodes count them.</summary>
+    Connections = 10,
+
+    /// <summary>AMQP channels. The engine stores their limits, and the nodes count them.</summary>
+    Channels = 11,
+}
+
+/// <summary>One row of the table of resources. Checks, errors, the overview and the APIs are derived from this table.</summary>
+/// <param name="Resource">The resource.</param>
+/// <param name="Unit">What a sentence calls several of it, as in "10 queues".</param>
+/// <param name="ClusterLimit">Its limit in the cluster; <see cref="EngineLimit.None"/> if the nodes count it.</param>
+/// <param name="IsSpace">Whether publishes need it, and consuming messages frees it.</param>
+public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit ClusterLimit, bool IsSpace = false)
+{
+    /// <summary>All rows, in the order of <see cref="Queues.Resource"/>.</summary>
+    public static IReadOnlyList<ResourceRow> All { get; } =
+    [
+        new(Resource.Queues, "queues", EngineLimit.MaxQueues),
+        new(Resource.Exchanges, "exchanges", EngineLimit.MaxExchanges),
+        new(Resource.Bindings, "bindings", EngineLimit.MaxBindings),
+        new(Resource.Consumers, "consumers", EngineLimit.MaxConsumers),
+        new(Resource.Messages, "messages", EngineLimit.MaxMessages, IsSpace: true),
+        new(Resource.Bytes, "bytes", EngineLimit.MaxBytes, IsSpace: true),
+        new(Resource.Policies, "policies", EngineLimit.MaxPolicies),
+        new(Resource.DeduplicationIds, "deduplication ids", EngineLimit.MaxKeys),
+        new(Resource.IdempotencyKeys, "idempotency keys", EngineLimit.MaxKeys),
+        new(Resource.Connections, "connections", EngineLimit.None),
+        new(Resource.Channels, "channels", EngineLimit.None),
+    ];
+
+    /// <summary>The rows of the resources that the engine counts.</summary>
+    public static IReadOnlyList<ResourceRow> OfEngine { get; } = [.. All.Where(row => row.ClusterLimit != EngineLimit.None)];
+
+    /// <summary>Its name in JSON, for example <c>queues</c>.</summary>
+    public string Name { get; } = JsonNamingPolicy.CamelCase.ConvertName(Resource.ToString());
+
+    /// <summary>The name of its limit in a virtual host or a user, for example <c>maxQueues</c>.</summary>
+    public string LimitName { get; } = $"max{Resource}";
+
+    /// <summary>The row of a resource other than <see cref="Resource.None"/>.</summary>
+    public static ResourceRow Of(Resource resource) => All[(int)resource - 1];
+}

@@ -1,0 +1,71 @@
+using RaftMQ.Queues.Entries;
+
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// The limits of a virtual host or of a user, or a change of them. In a change, null removes a limit. The object never changes.
+/// </summary>
+public sealed class ResourceLimits : IEquatable<ResourceLimits>
+{
+    private readonly NumberedValues _values;
+
+    private ResourceLimits(NumberedValues values) => _values = values;
+
+    /// <summary>No limit, or no change.</summary>
+    public static ResourceLimits None { get; } = new([]);
+
+    /// <summary>The values that a limit may have. 0 allows nothing.</summary>
+    public static ValueRange Range { get; } = new(0, EngineLimits.Highest, MayBeNull: true);
+
+    /// <summary>The resources that it names, in the order of their numbers.</summary>
+    public IEnumerable<Resource> Resources => _values.Keys.Select(number => (Resource)number);
+
+    /// <summary>The limit of a resource; null for none.</summary>
+    public long? this[Resource resource] =>
+        _values.Count > 0 && _values.TryGetValue((byte)resource, out long? value) ? value : null;
+
+    /// <summary>These values, and one more.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside <see cref="Range"/>.</exception>
+    public ResourceLimits With(Resource resource, long? value)
+    {
+        NumberedValues values = Copy(_values);
+        values.Set((byte)resource, value, RangeOf((byte)resource));
+        return new ResourceLimits(values);
+    }
+
+    /// <summary>These limits after a change.</summary>
+    public ResourceLimits After(ResourceLimits change) =>
+        new(Copy(_values.Where(pair => !change._values.ContainsKey(pair.Key)).Concat(change._values)
+            .Where(pair => pair.Value is not null)));
+
+    /// <inheritdoc/>
+    public bool Equals(ResourceLimits? other) => other is not null && _values.SequenceEqual(other._values);
+
+    /// <inheritdoc/>
+    public override bool Equals(object? obj) => Equals(obj as ResourceLimits);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => _values.Count;
+
+    /// <summary>For example <c>maxQueues=10, maxBytes=none</c>.</summary>
+    public override string ToString() => string.Join(", ", Resources.Select(resource =>
+        $"{ResourceRow.Of(resource).LimitName}={(this[resource] is { } value ? $"{value}" : "none")}"));
+
+    internal void Write(PayloadWriter writer) => _values.Write(writer);
+
+    internal static ResourceLimits Read(ref PayloadReader reader) =>
+        NumberedValues.Read(ref reader, RangeOf) is { Count: > 0 } values ? new ResourceLimits(values) : None;
+
+    private static ValueRange RangeOf(byte number) => number > 0 && number <= ResourceRow.All.Count ? Range : ValueRange.Empty;
+
+    private static NumberedValues Copy(IEnumerable<KeyValuePair<byte, long?>> pairs)
+    {
+        var values = new NumberedValues();
+        foreach ((byte number, long? value) in pairs)
+        {
+            values.Add(number, value);
+        }
+
+        return values;
+    }
+}

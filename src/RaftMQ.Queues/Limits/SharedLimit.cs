@@ -1,0 +1,35 @@
+namespace RaftMQ.Queues;
+
+/// <summary>Whose limit a request has reached.</summary>
+public enum LimitScope : byte
+{
+    /// <summary>No limit is reached.</summary>
+    None = 0,
+
+    /// <summary>The limit that an operator has set for the virtual host.</summary>
+    VirtualHost,
+
+    /// <summary>The limit of the cluster: nothing is left for anybody.</summary>
+    Cluster,
+
+    /// <summary>The virtual host has its share of the cluster's limit. The rest is kept for other virtual hosts.</summary>
+    VirtualHostShare,
+
+    /// <summary>The user has its share of what the virtual host can get. The rest is kept for other users.</summary>
+    UserShare,
+}
+
+/// <summary>The rule by which tenants share a limit (docs/decisions/0033).</summary>
+public static class SharedLimit
+{
+    private const int Tenth = 10;
+
+    /// <summary>The most that one tenant may use: what the others leave, less a tenth of that, rounded down.</summary>
+    /// <param name="limit">The limit of all tenants together.</param>
+    /// <param name="usedByOthers">What all other tenants use. It may be above a limit that was lowered.</param>
+    public static long ShareOf(long limit, long usedByOthers)
+    {
+        long left = Math.Max(limit - usedByOthers, 0);
+        return left - (left / Tenth);
+    }
+}

@@ -1,0 +1,58 @@
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>Removes the contents of deleted virtual hosts and the remains of deleted queues, a bounded part at a time.</summary>
+internal sealed class Cleanup(EngineState state, QueueRemoval removal)
+{
+    /// <summary>The part of an <see cref="Operations.AdvanceTime"/>.</summary>
+    public void Continue()
+    {
+        int work = state.Limits.WorkPerAdvance / 2;
+        while (work > 0 && state.VirtualHosts.FirstDeleted is { } host)
+        {
+            work = Remove(host, work);
+        }
+
+        while (work > 0 && state.Queues.FirstRemains is { } queue)
+        {
+            for (; work > 0 && queue.Messages.TryGetFrom(0, out StoredMessage stored); work--)
+            {
+                queue.Messages.Remove(stored);
+                queue.Messages.Forget(stored.Position, stored.Message);
+            }
+
+            state.Queues.UpdateRemains(queue);
+        }
+    }
+
+    /// <summary>Removes bindings, then queues, then exchanges, and at last the virtual host with its policies.</summary>
+    /// <returns>The work that is left of the budget.</returns>
+    public int Remove(VirtualHostState host, int work)
+    {
+        for (; work > 0; work--)
+        {
+            if (state.Topology.FirstBindingOf(host) is { } binding)
+            {
+                state.Topology.Unlink(binding);
+            }
+            else if (state.Queues.FirstOf(host) is { } queue)
+            {
+                work -= queue.Consumers.Count;
+                removal.Remove(queue);
+            }
+            else if (state.Topology.FirstExchangeOf(host) is { } exchange)
+            {
+                state.Topology.Remove(exchange);
+            }
+            else
+            {
+                state.Policies.RemoveAllOf(host.Number);
+                state.VirtualHosts.Remove(host);
+                return work - 1;
+            }
+        }
+
+        return work;
+    }
+}

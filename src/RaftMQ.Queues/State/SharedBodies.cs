@@ -1,0 +1,39 @@
+using RaftMQ.Queues.Pages;
+
+namespace RaftMQ.Queues.State;
+
+/// <summary>
+/// How many messages refer to each body that was routed to several queues (<see cref="Message.IsShared"/>); derived.
+/// </summary>
+internal sealed class SharedBodies(PageStore<Pair, SharedBodies.Copies> store)
+{
+    private readonly SortedPages<Pair, Copies> _copies = new(store, identity: 0);
+
+    /// <summary>Counts a message that enters a queue (1) or leaves it (−1).</summary>
+    /// <returns>Whether it is the first message with this body, or was the last one.</returns>
+    public bool Count(in Message message, int sign)
+    {
+        var body = new Pair(message.Entry, message.Offset);
+        if (!_copies.TryGet(body, out Copies copies))
+        {
+            Invariant.Require(sign > 0, "a shared body is counted before it is released");
+            _copies.Add(body, new Copies(1));
+            return true;
+        }
+
+        if (copies.Count + sign == 0)
+        {
+            _copies.Remove(body);
+            return true;
+        }
+
+        _copies.Replace(body, new Copies(copies.Count + sign));
+        return false;
+    }
+
+    /// <summary>The number of messages with one body.</summary>
+    internal readonly record struct Copies(long Count) : IPageValue
+    {
+        public uint Bytes => 0;
+    }
+}

@@ -1,0 +1,82 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Simulation.Model;
+
+/// <summary>What virtual hosts use, and whether they may use more.</summary>
+internal sealed class ModelLimits(ModelEngine engine)
+{
+    /// <summary>The virtual host and amount of each thing that counts. Keys are in <see cref="ModelKeys"/>.</summary>
+    public IEnumerable<(uint VirtualHost, long Amount)> Uses(Resource resource) => resource switch
+    {
+        Resource.Queues => engine.Queues.Select(queue => (queue.Name.VirtualHost, 1L)),
+        Resource.Exchanges => engine.Exchanges.All.Where(each => !each.IsPredefined).Select(each => (each.VirtualHost, 1L)),
+        Resource.Bindings => engine.Exchanges.Bindings.Select(binding => (binding.VirtualHost, 1L)),
+        Resource.Consumers => engine.Queues.Select(queue => (queue.Name.VirtualHost, (long)queue.Consumers.Count)),
+        Resource.Messages => Messages.Select(each => (each.VirtualHost, 1L)),
+        Resource.Bytes => Messages.DistinctBy(each => each.Message.Id)
+            .Select(each => (each.VirtualHost, (long)each.Message.Length)),
+        Resource.Policies => engine.Policies.All.Select(policy => (policy.VirtualHost, 1L)),
+        _ => throw new ArgumentOutOfRangeException(nameof(resource), resource, "the model does not count it here"),
+    };
+
+    public RequestResult Check(uint virtualHost, Resource resource, long amount) =>
+        Check(virtualHost, resource, amount, Uses(resource));
+
+    public RequestResult Check(uint virtualHost, Resource resource, long amount, IEnumerable<(uint Host, long Amount)> uses)
+    {
+        if (amount <= 0)
+        {
+            return default;
+        }
+
+        (long own, long others) = (amount, 0);
+        foreach ((uint host, long used) in uses)
+        {
+            (own, others) = host == virtualHost ? (own + used, others) : (own, others + used);
+        }
+
+        long? ownLimit = engine.Exchanges.VirtualHosts.Find(host => host.Number == virtualHost).Limits[resource];
+        long limit = engine.Limits[ResourceRow.Of(resource).ClusterLimit];
+        return !engine.Exchanges.HasVirtualHost(virtualHost) ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
+            : own > ownLimit ? Reached(resource, LimitScope.VirtualHost, ownLimit.Value)
+            : own + others > limit ? Reached(resource, LimitScope.Cluster, limit)
+            : own > NineTenths(limit - others) ? Reached(resource, LimitScope.VirtualHostShare, limit)
+            : default;
+    }
+
+    public RequestResult CheckConsumer(uint virtualHost, ulong user)
+    {
+        RequestResult refused = Check(virtualHost, Resource.Consumers, 1);
+        ILookup<bool, ModelQueue> isHere = engine.Queues.ToLookup(queue => queue.Name.VirtualHost == virtualHost);
+        ModelConsumer[] here = [.. isHere[true].SelectMany(queue => queue.Consumers)];
+        long ofHost = NineTenths(engine.Limits.MaxConsumers - isHere[false].Sum(queue => queue.Consumers.Count));
+        long ofUser = NineTenths(ofHost - here.Count(consumer => consumer.User != user));
+        return refused.Refusal == Refusal.None && user != 0 && here.Count(consumer => consumer.User == user) + 1 > ofUser
+            ? Reached(Resource.Consumers, LimitScope.UserShare, engine.Limits.MaxConsumers)
+            : refused;
+    }
+
+    public RequestResult Do(ChangeVirtualHostLimits change)
+    {
+        List<VirtualHostInfo> hosts = engine.Exchanges.VirtualHosts;
+        int place = hosts.FindIndex(host => host.Number == change.VirtualHost && !host.IsDeleted);
+        if (place < 0)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };
+        }
+
+        hosts[place] = hosts[place] with { Limits = hosts[place].Limits.After(change.Changes) };
+        return default;
+    }
+
+    private IEnumerable<(uint VirtualHost, ModelMessage Message)> Messages => engine.Queues
+        .SelectMany(queue => queue.Messages, (queue, message) => (queue.Name.VirtualHost, message))
+        .Concat(engine.QueueChanges.Remains.Select(each => (each.Queue.Name.VirtualHost, each.Message)));
+
+    private static long NineTenths(long left) => left - (left / 10);
+
+    private static RequestResult Reached(Resource resource, LimitScope scope, long limit) =>
+        new() { Refusal = Refusal.LimitReached, Resource = resource, Scope = scope, Limit = limit };
+}
