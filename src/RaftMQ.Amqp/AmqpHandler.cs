@@ -45,6 +45,10 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
         await _stopping.CancelAsync();
     }
 
+    /// <summary>Returns a transport whose ports are closed while the node is cut off.</summary>
+    public IConnectionListenerFactory ListenWhileServing(IConnectionListenerFactory transport) =>
+        new ServingTransport(transport, queues, logger);
+
     /// <summary>Applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
     public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
     {

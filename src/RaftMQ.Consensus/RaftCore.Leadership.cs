@@ -185,6 +185,7 @@ public sealed partial class RaftCore
         foreach (PeerProgress peer in _peers)
         {
             peer.OnTick();
+            peer.Waits.OnTick(_options.RecoveryTicks);
             TickSnapshotTransfer(peer);
         }
 

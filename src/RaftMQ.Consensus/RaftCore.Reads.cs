@@ -31,6 +31,18 @@ public sealed partial class RaftCore
     /// </summary>
     public (int Here, int AtTheLeader) PendingReads => (_confirming.Count + _parked.Count, _forwardedReads.Count);
 
+    /// <summary>The newest round of heartbeats that this server has begun. It never falls.</summary>
+    public ulong Round => _readRound;
+
+    /// <summary>
+    /// While leading: the newest round that a majority has answered. No later leader was elected
+    /// before that round began.
+    /// </summary>
+    public ulong ConfirmedRound => Quorum.ReachedByMajority(
+        Membership!, _roundOf ??= server =>
+            server == _options.Self ? _readRound
+            : PeerFor(server)?.AckedRound ?? 0);
+
     /// <summary>
     /// Requests an index to read at (thesis §6.4). A follower asks the leader. The answer appears
     /// in <see cref="RaftOutput.ReadsReady"/> or <see cref="RaftOutput.ReadsLost"/>.
@@ -106,10 +118,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        _roundOf ??= server =>
-            server == _options.Self ? _readRound
-            : PeerFor(server)?.AckedRound ?? 0;
-        ulong confirmed = Quorum.ReachedByMajority(Membership!, _roundOf);
+        ulong confirmed = ConfirmedRound;
         while (_confirming.TryPeek(out PendingRead first) && first.Round <= confirmed)
         {
             _confirming.Dequeue();

@@ -34,6 +34,12 @@ public sealed record RaftOptions
     /// </summary>
     public int WaitWindowTicks { get; init; } = 3_000;
 
+    /// <summary>
+    /// A leader forgets a long response time earlier if all responses were four times faster for
+    /// this long. At least 1.
+    /// </summary>
+    public int RecoveryTicks { get; init; } = 400;
+
     /// <summary>Ticks between the leader's heartbeats. At least 1.</summary>
     public int HeartbeatTicks { get; init; } = 5;
 

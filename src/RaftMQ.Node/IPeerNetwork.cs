@@ -38,8 +38,8 @@ public interface IPeerEvents
     void OnLinkDown(ServerId server);
 
     /// <summary>
-    /// After the link to a server went down, its machine refused a new connection because no
-    /// process listens there. So the process of the server has ended, or no longer listens.
+    /// A server has closed its connection, and its machine refused a new one because no process
+    /// listens there. So its process has ended, unless a proxy or a firewall has done both.
     /// </summary>
     void OnProcessEnded(ServerId server);
 

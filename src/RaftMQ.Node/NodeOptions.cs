@@ -12,6 +12,7 @@ namespace RaftMQ.Node;
 public sealed record NodeOptions
 {
     private const int WaitWindowMs = 30_000;
+    private const int RecoveryMs = 4_000;
     private const int SnapshotPatienceMs = 20_000;
 
     /// <summary>The id of this node.</summary>
@@ -91,6 +92,12 @@ public sealed record NodeOptions
     /// </summary>
     public int RequestTimeoutMilliseconds { get; init; } = 10_000;
 
+    /// <inheritdoc cref="ReplicaOptions.CutOffMilliseconds"/>
+    public int CutOffMilliseconds { get; init; } = 7_000;
+
+    /// <inheritdoc cref="ReplicaOptions.LostNodeMilliseconds"/>
+    public int LostNodeMilliseconds { get; init; } = 10_000;
+
     /// <summary>The most requests under way on this node. Default 16,384.</summary>
     public int MaxRequests { get; init; } = 16_384;
 
@@ -141,6 +148,7 @@ public sealed record NodeOptions
             Self = default,
             Seed = 0,
             WaitWindowTicks = InTicks(WaitWindowMs),
+            RecoveryTicks = InTicks(Math.Max(RecoveryMs, 4 * HeartbeatMilliseconds)),
             SnapshotPatienceTicks = InTicks(SnapshotPatienceMs),
             MaxUncommittedBytes = MaxUncommittedBytes,
             MaxUncommittedEntries = MaxUncommittedEntries,
@@ -148,6 +156,8 @@ public sealed record NodeOptions
         },
         LeaderWaitMilliseconds = LeaderWaitMilliseconds,
         RequestTimeoutMilliseconds = RequestTimeoutMilliseconds,
+        CutOffMilliseconds = CutOffMilliseconds,
+        LostNodeMilliseconds = LostNodeMilliseconds,
     };
 
     private int InTicks(int milliseconds) => Math.Max(1, milliseconds / TickMilliseconds);

@@ -241,7 +241,8 @@ internal sealed class NodeRun : IReplicaPorts
         }
     }
 
-    private static long MonotonicMs() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000);
+    /// <summary>The clock of the replica. It also runs while the process is paused.</summary>
+    public static long MonotonicMs() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000);
 
     private static long WallMs() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 

@@ -93,6 +93,12 @@ public sealed record NodeStatus
     public bool IsCaughtUp { get; init; }
 
     /// <summary>
+    /// The latest period in which the node may serve connections. The node is cut off if it has
+    /// ended. Null before the node has started.
+    /// </summary>
+    public ServingPeriod? Serving { get; init; }
+
+    /// <summary>
     /// When <see cref="IsCaughtUp"/> was last true, as <see cref="Environment.TickCount64"/>; null
     /// if it never was.
     /// </summary>

@@ -32,6 +32,8 @@ public sealed partial class RaftNode
         NodeEnd? end;
         while ((end = RunOnce()) is null)
         {
+            // The next replica does not know the consumers of this one.
+            _serving.End();
             KeepRequestsOnly();
         }
 

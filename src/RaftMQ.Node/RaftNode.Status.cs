@@ -22,8 +22,9 @@ public sealed partial class RaftNode
             : replica.IsRemoved ? NodePhase.Removed
             : NodePhase.AwaitingPromotion;
         NodeStatus before = Status;
+        _serving = _serving.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
-            || before.Leader != core.Leader?.Node || before.Identity != replica.Identity;
+            || before.Leader != core.Leader?.Node || before.Identity != replica.Identity || before.Serving != _serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
@@ -55,6 +56,7 @@ public sealed partial class RaftNode
                 CommitIndex = core.CommitIndex,
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
+                Serving = _serving,
                 CaughtUpAtMs = before.IsCaughtUp ? Environment.TickCount64 : before.CaughtUpAtMs,
                 LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - Environment.TickCount64 : null,
                 StateHash = isNews || before.AppliedIndex != replica.AppliedIndex ? replica.Machine.StateHash : before.StateHash,

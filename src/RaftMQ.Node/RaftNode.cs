@@ -38,6 +38,7 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly BodyBudget _popped;
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
+    private ServingPeriod _serving = new();
     private NodeStatus _status;
     private bool _networkStarted;
     private int _stopRequested;
@@ -52,7 +53,11 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
         _report = report;
         _requests = new ClientRequests(options, _inbox, () => Status.Leader);
         _popped = new BodyBudget(options.MaxPoppedBytes);
-        _status = new NodeStatus { Identity = new ServerIdentity(ClusterId.None, new ServerId(options.Node, 0)) };
+        _status = new NodeStatus
+        {
+            Identity = new ServerIdentity(ClusterId.None, new ServerId(options.Node, 0)),
+            Serving = _serving,
+        };
         Inquiries = new PeerInquiries(network, () => Status.Identity, logger);
     }
 

@@ -33,6 +33,13 @@ public sealed partial class QueueReplica
     /// </summary>
     public bool HasRequestsUnderWay => _requests.Operations.IsBusy;
 
+    /// <summary>
+    /// Until when this node may serve its connections, in monotonic milliseconds. Compare it with
+    /// the clock itself before each delivery, because the process may have been paused. Once the
+    /// time was reached, all connections must be closed, even if it is extended later.
+    /// </summary>
+    public long ServesUntilMs => _cutOff.ServesUntilMs;
+
     /// <summary>The log time now. It also advances while no entry is appended.</summary>
     public LogTime Now => _context.Clock.Now;
 

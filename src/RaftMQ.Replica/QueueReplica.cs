@@ -35,6 +35,7 @@ public sealed partial class QueueReplica
     private readonly StatusReports _reports;
     private readonly PeerMessageRouter _messages;
     private readonly IdleDetector _idle;
+    private readonly CutOffDetector _cutOff;
     private readonly PeerLinks _links;
     private readonly Bootstrap _bootstrap;
     private readonly OutputPersister _persister;
@@ -75,11 +76,12 @@ public sealed partial class QueueReplica
         _relay = new SnapshotRelay(_context);
         _backups = new BackupReader(_context, _snapshots);
         var peers = new PeerDirectory(_context);
+        _cutOff = new CutOffDetector(_context, peers);
         _entries = new EntrySources(_context, _capacity, peers);
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
         _apply = new ApplyLoop(_context, _snapshots, _requests.Operations);
-        _idle = new IdleDetector(_context);
-        _reports = new StatusReports(_context, _capacity, _requests.Operations, _idle);
+        _idle = new IdleDetector(_context, _cutOff);
+        _reports = new StatusReports(_context, _capacity, _requests.Operations, _idle, _cutOff, _entries.LostRuns, peers);
         _bootstrap = new Bootstrap(_context, peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, peers, _snapshots);
@@ -283,6 +285,12 @@ public sealed partial class QueueReplica
         _persister.OnTick();
         _requests.OnTick();
         _entries.OnTick();
+        _cutOff.OnTick(_entries.LostRuns.Contacts.LedMs);
+        if (_cutOff.IsCutOff)
+        {
+            _requests.Operations.EndLongPolls();
+        }
+
         _idle.OnTick();
         _reports.OnTick();
         if (IsHandingOver)

@@ -90,8 +90,14 @@ public sealed record ReplicaOptions
     public int RequestTimeoutMilliseconds { get; init; } = 10_000;
 
     /// <summary>
-    /// How long a node may be silent before the leader gives the messages of its consumers to
-    /// others.
+    /// How long this node serves its connections after a leader last heard it, as far as a leader
+    /// has confirmed that (docs/decisions/0031).
+    /// </summary>
+    public int CutOffMilliseconds { get; init; } = 7_000;
+
+    /// <summary>
+    /// How long this node may be silent before a leader gives the messages of its consumers to
+    /// others. More than <see cref="CutOffMilliseconds"/>.
     /// </summary>
     public int LostNodeMilliseconds { get; init; } = 10_000;
 
@@ -125,6 +131,9 @@ public sealed record ReplicaOptions
     /// on how entries are applied.
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The time between two status reports. A confirmation takes up to two.</summary>
+    internal int ReportMilliseconds => Math.Min(1_000, CutOffMilliseconds / 4);
 
     /// <summary>Whether the configuration names a node.</summary>
     internal bool HasMember(NodeId node)

@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
@@ -15,6 +17,7 @@ using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Transport.Tests.Support;
 
@@ -79,20 +82,23 @@ internal sealed class AmqpCluster : IAsyncDisposable
     /// <summary>Stops a node without a transfer of its leadership.</summary>
     public Task StopNodeAsync(uint node) => _nodes.StopAsync(node, handOver: false);
 
-    /// <summary>Lets the leader take a running follower for dead, until it ends its run.</summary>
+    /// <summary>Lets the others take a running follower for dead, until its run ends.</summary>
     public async Task EndRunOfAsync(uint follower)
     {
         RaftNode leader = _nodes[Leader!.Value];
-        IPeerEvents links = leader;
+        List<IPeerEvents> others = [.. _nodes.Ids.Where(id => id != follower).Select(id => _nodes[id])];
         NodeStatus status = _nodes[follower].Status;
         uint? LiveRun() => leader.ReadAsync(state => state.LastRunOf(follower), default).AsTask().Result.Value
             is { HasEnded: false } run ? run.Number : null;
         uint? before = LiveRun();
-        links.OnLinkDown(status.Identity.Server);
-        links.OnProcessEnded(status.Identity.Server);
+        others.ForEach(links => links.OnLinkDown(status.Identity.Server));
+        others.ForEach(links => links.OnProcessEnded(status.Identity.Server));
         await TestCluster.EventuallyAsync(() => LiveRun() != before);
-        links.OnLinkUp(status.Identity.Server, status.Understands);
+        others.ForEach(links => links.OnLinkUp(status.Identity.Server, status.Understands));
     }
+
+    /// <summary>Chooses the messages to other nodes that a node loses; null for none.</summary>
+    public void Lose(uint node, Func<PeerMessage, bool>? lost) => _nodes.NetworkOf(node).Loses = lost;
 
     /// <summary>A node as other protocols see it.</summary>
     public IQueueService QueuesOf(uint node) => new NodeQueues(_nodes[node]);
@@ -131,6 +137,8 @@ internal sealed class AmqpCluster : IAsyncDisposable
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseSockets(transport => transport.UnsafePreferInlineScheduling = true);
+        builder.Services.RemoveAll<IConnectionListenerFactory>().AddSingleton(
+            services => handler.ListenWhileServing(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services)));
         builder.WebHost.ConfigureKestrel(kestrel =>
             kestrel.Listen(System.Net.IPAddress.Loopback, 0, listen => listen.Use(handler.LimitHandshakes).Run(connection =>
             {

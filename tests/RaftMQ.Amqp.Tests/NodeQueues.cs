@@ -16,6 +16,9 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     /// <summary>Whether the requests of AMQP clients are refused for now.</summary>
     public bool IsRefusing { get; set; }
 
+    /// <summary>Whether new requests of AMQP clients are executed, but end as unknown.</summary>
+    public bool LosesResults { get; set; }
+
     /// <summary>How many were refused.</summary>
     public int Refused { get; private set; }
 
@@ -44,17 +47,18 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     public async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
-        Task pause = Pause;
+        (Task pause, bool losesResult) = (Pause, LosesResults);
         Senders.Enqueue(request.User);
         Submitted.Enqueue(request.Kind);
         await pause;
         if (!IsRefusing)
         {
-            return await node.SubmitAsync(request, consumer, cancellation);
+            OperationResult result = await node.SubmitAsync(request, consumer, cancellation);
+            return losesResult ? new OperationResult(RequestOutcome.OutcomeUnknown, null) : result;
         }
 
         Refused++;
-        return new OperationResult { Outcome = RequestOutcome.NotReady };
+        return new OperationResult(RequestOutcome.NotReady, null);
     }
 
     public string BeginReplies(Utf8Text name, Action<MessageContent> receive) => node.BeginReplies(name, receive);

@@ -22,6 +22,9 @@ internal sealed class LoopNetwork(ConcurrentDictionary<NodeId, LoopNetwork> all)
     /// </summary>
     public ClusterVersions? Believed { get; init; }
 
+    /// <summary>Which messages of this node are lost without any notice.</summary>
+    public Func<PeerMessage, bool>? Loses { get; set; }
+
     public void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events)
     {
         lock (Gate)
@@ -52,7 +55,11 @@ internal sealed class LoopNetwork(ConcurrentDictionary<NodeId, LoopNetwork> all)
             return false;
         }
 
-        receiver._events!.OnMessage(_self.Cluster, message);
+        if (Loses?.Invoke(message) != true)
+        {
+            receiver._events!.OnMessage(_self.Cluster, message);
+        }
+
         return true;
     }
 

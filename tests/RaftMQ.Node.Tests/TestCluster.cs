@@ -30,6 +30,8 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public RaftNode this[uint id] => _running[id].Node;
 
+    public LoopNetwork NetworkOf(uint id) => _running[id].Network;
+
     public IEnumerable<uint> Ids => _members.Select(member => member.Node.Value);
 
     public SimulatedDisk Disk(uint id)

@@ -26,6 +26,8 @@ public sealed class Addresses
         }
 
         cluster.Pass(900);
+        moved.Reports.Remove(new NodeCutOff()).ShouldBeTrue();
+        other.Reports.Remove(new NodeCutOff()).ShouldBeTrue();
         moved.Reports.ShouldBeEmpty("a leader may still connect and send a newer address");
         cluster.Until(() => moved.Reports.Count > 0);
         cluster.Pass(2_000);

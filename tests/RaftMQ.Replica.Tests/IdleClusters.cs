@@ -119,7 +119,7 @@ public sealed class IdleClusters
     }
 
     [Fact]
-    public void A_leader_that_needs_a_longer_election_timeout_stays_awake()
+    public void A_leader_that_needs_a_longer_election_timeout_stays_awake_until_responses_were_fast_for_four_seconds()
     {
         _leader.Submit(Ask.Publish("orders", Ask.Bytes("one")));
         TestNode[] followers = [.. _cluster.Nodes.Where(node => node != _leader)];
@@ -127,10 +127,11 @@ public sealed class IdleClusters
         _cluster.Pass(15);
         Array.ForEach(followers, node => node.DiskIsHeld = false);
 
-        _cluster.Pass(1_000);
+        _cluster.Pass(350);
 
         _leader.Replica.Core.ElectionTimeoutTicks.ShouldBeGreaterThan(20);
         NoneIsIdle.ShouldBeTrue();
+        _cluster.Until(() => _leader.Replica.Core.ElectionTimeoutTicks == 20, atMostTicks: 60);
     }
 
     [Fact]

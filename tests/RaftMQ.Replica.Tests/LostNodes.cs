@@ -9,6 +9,9 @@ public sealed class LostNodes
 {
     private const int LostMs = 10_000;
 
+    /// <summary>The 200 ms for a node that only looks dead, and a few ticks.</summary>
+    private const int AtOnceTicks = 23;
+
     private readonly TestCluster _cluster = new(seed: 95, nodes: 3);
 
     public LostNodes()
@@ -40,7 +43,7 @@ public sealed class LostNodes
 
         killed.Kill();
 
-        _cluster.Until(() => RunOf(killed).HasEnded, atMostTicks: 2);
+        _cluster.Until(() => RunOf(killed).HasEnded, atMostTicks: AtOnceTicks);
     }
 
     [Fact]
@@ -76,10 +79,12 @@ public sealed class LostNodes
         RunInfo run = RunOf(node);
         PendingOperation[] publishes = [.. Enumerable.Range(0, 5).Select(_ => node.Submit(Ask.Publish("orders", "m"u8)))];
 
-        _cluster.Leader!.LoseLink(node);
-        _cluster.Leader!.Handle(new ProcessEndedInput(node.Replica.Identity.Server));
-        _cluster.Cut(_cluster.Leader!.Id, node.Id);
-        _cluster.Until(() => RunOf(node).HasEnded, atMostTicks: 10);
+        foreach (TestNode other in _cluster.Nodes.Where(other => other != node))
+        {
+            _cluster.Reject(other, node);
+        }
+
+        _cluster.Until(() => RunOf(node).HasEnded, atMostTicks: AtOnceTicks);
         _cluster.Heal();
         _cluster.Until(() => RunOf(node).Number > run.Number && publishes.All(publish => publish.HasEnded));
 
@@ -100,13 +105,16 @@ public sealed class LostNodes
     }
 
     [Fact]
-    public void The_run_of_a_removed_node_ends()
+    public void The_run_of_a_removed_node_ends_when_the_node_was_not_heard_for_ten_seconds()
     {
         TestNode removed = _cluster.Follower;
 
         _cluster.Change(new MemberRemoval(new NodeId(removed.Id)));
+        long since = _cluster.NowMs;
 
-        _cluster.Until(() => RunOf(removed).HasEnded, atMostTicks: LostMs / 20);
+        _cluster.Until(() => removed.IsCutOff, atMostTicks: 10);
+        _cluster.Until(() => RunOf(removed).HasEnded);
+        (_cluster.NowMs - since).ShouldBeInRange(LostMs - 100, LostMs + 500);
     }
 
     private RunInfo RunOf(TestNode node) => _cluster.Leader!.Replica.Machine.LastRunOf(node.Id)!.Value;

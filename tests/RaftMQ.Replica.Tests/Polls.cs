@@ -246,6 +246,8 @@ public sealed class Polls
         var cluster = new TestCluster(seed: 92, nodes: 3, options => options with
         {
             SnapshotLogBytes = 500,
+            CutOffMilliseconds = 60_000,
+            LostNodeMilliseconds = 70_000,
             Raft = options.Raft with { TailBytes = 0 },
         });
         uint leader = cluster.StartAndElect().Id;

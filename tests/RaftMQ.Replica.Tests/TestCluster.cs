@@ -93,6 +93,17 @@ internal sealed class TestCluster
         }
     }
 
+    /// <summary>Cuts a link like a proxy that stops: to each side, the other one looks dead.</summary>
+    public void Reject(TestNode a, TestNode b)
+    {
+        Cut(a.Id, b.Id);
+        foreach ((TestNode one, TestNode other) in new[] { (a, b), (b, a) })
+        {
+            one.LoseLink(other);
+            one.Handle(new ProcessEndedInput(other.Replica.Identity.Server));
+        }
+    }
+
     public void Heal() => _cut.Clear();
 
     public void Send(PeerMessage message, ClusterId cluster)

@@ -20,6 +20,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 {
     private readonly HashSet<uint> _links = [];
     private readonly Queue<IReadOnlyList<TakenMessage>> _popped = new();
+    private readonly Queue<ReplicaInput> _waiting = new();
     private WriteAheadLog? _log;
     private DiskWorkers? _disk;
     private QueueReplica? _replica;
@@ -54,6 +55,23 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     public long WallAheadMs { get; set; }
 
     public TickInput Clocks => new(cluster.NowMs, 1_700_000_000_000 + cluster.NowMs + WallAheadMs);
+
+    /// <summary>Whether its owner would close its connections now.</summary>
+    public bool IsCutOff => cluster.NowMs >= Replica.ServesUntilMs;
+
+    /// <summary>While paused, it gets no ticks. Its inputs wait until the pause ends.</summary>
+    public bool IsPaused
+    {
+        get;
+        set
+        {
+            field = value;
+            while (!value && _waiting.TryDequeue(out ReplicaInput? input))
+            {
+                Handle(input);
+            }
+        }
+    }
 
     /// <summary>While held, the disk completes nothing.</summary>
     public bool DiskIsHeld { get; set; }
@@ -157,7 +175,11 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     public void Handle(ReplicaInput input)
     {
-        if (IsRunning && _replica!.End is null)
+        if (IsPaused)
+        {
+            _waiting.Enqueue(input);
+        }
+        else if (IsRunning && _replica!.End is null)
         {
             _replica.Handle(input);
             _dirty = true;
@@ -167,7 +189,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     /// <summary>Gives the replica a tick. An idle cluster gets fewer.</summary>
     public void Tick()
     {
-        if (!Replica.IsClusterIdle || cluster.NowMs - _lastTickMs >= Replica.TickMs)
+        if (!IsPaused && (!Replica.IsClusterIdle || cluster.NowMs - _lastTickMs >= Replica.TickMs))
         {
             _lastTickMs = cluster.NowMs;
             Handle(Clocks);

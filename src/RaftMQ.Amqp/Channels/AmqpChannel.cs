@@ -59,7 +59,7 @@ internal sealed class AmqpChannel
     public SharedPrefetch? Prefetch { get; set; }
 
     /// <summary>Whether the client gets no more messages.</summary>
-    public bool HasEnded => _hasEnded || _isClosing || Session.HasEnded || Session.Outbox.IsBroken;
+    public bool HasEnded => _hasEnded || _isClosing || Session.HasEnded || Session.Outbox.IsBroken || Session.IsCutOff;
 
     /// <summary>Whether we have told the client that the channel is closed.</summary>
     public bool IsClosing => _isClosing;

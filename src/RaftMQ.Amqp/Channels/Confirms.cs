@@ -23,6 +23,9 @@ internal sealed class Confirms(AmqpChannel channel)
     private int _underWay;
     private TaskCompletionSource? _idle;
 
+    /// <summary>Whether a message got neither an ack nor a nack. A later ack would include it.</summary>
+    private bool _hasGap;
+
     /// <summary>How many messages were added and reported. Only one thread writes each.</summary>
     private volatile int _added;
     private volatile int _reported;
@@ -162,9 +165,11 @@ internal sealed class Confirms(AmqpChannel channel)
             string what = $"exchange '{exchange}' in vhost '{Session.VirtualHost.Name}'";
             channel.Close(Refusals.Of(reply, what), AmqpMethod.BasicPublish);
         }
-        else if (reply.Refusal == Refusal.NoSuchVirtualHost)
+        else if (reply.Refusal == Refusal.NoSuchVirtualHost || outcome == RequestOutcome.OutcomeUnknown)
         {
-            Session.Close(Refusals.OfLostMessage(reply));
+            // A nack would say that the message is not stored.
+            _hasGap = true;
+            Session.Close(outcome == RequestOutcome.Replied ? Refusals.OfLostMessage(reply) : Refusals.Of(outcome));
         }
         else if (tag != 0 && !channel.IsClosing)
         {
@@ -173,6 +178,11 @@ internal sealed class Confirms(AmqpChannel channel)
                 writer.LongLong(tag);
                 writer.Octet(0);
             });
+            if (outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady)
+            {
+                // Another node may be able to store the message.
+                Session.Close(Refusals.Of(outcome));
+            }
         }
         else if (tag == 0 && reply.Refusal != Refusal.QueueFull)
         {
@@ -185,7 +195,7 @@ internal sealed class Confirms(AmqpChannel channel)
     /// answer.</summary>
     private void Confirm(ref ulong tag)
     {
-        if (tag != 0 && !channel.IsClosing)
+        if (tag != 0 && !channel.IsClosing && !_hasGap)
         {
             ulong last = tag;
             channel.Reply(AmqpMethod.BasicAck, writer =>

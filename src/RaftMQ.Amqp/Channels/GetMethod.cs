@@ -45,6 +45,11 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
 
     private void Send(TakenMessage message, long left, bool needsNoAck)
     {
+        if (channel.Session.IsCutOff)
+        {
+            throw Refusals.CutOff();
+        }
+
         Origin? origin = message.Delivery.Origin;
         var frames = new FrameWriter();
         frames.BeginMethod(channel.Number, AmqpMethod.BasicGetOk);

@@ -67,7 +67,7 @@ internal sealed class AmqpConnection : IDisposable
         using CancellationTokenRegistration stop = stopping.Register(() => Close(Refusals.Of(RequestOutcome.Stopping)));
         try
         {
-            if (await IsAmqpAsync())
+            if (await IsAmqpAsync() && await _session.ReachesLeaderAsync())
             {
                 await ServeAsync();
             }
@@ -114,6 +114,7 @@ internal sealed class AmqpConnection : IDisposable
     {
         var handshake = new Handshake(_session, _options, _shares.Access, _frames, _client);
         await handshake.RunAsync();
+        using CancellationTokenRegistration cutOff = _session.CloseWhenCutOff();
         _shares.Connections.Add(_session.Caller.Login);
         _login = new LoginWatch(_session, _shares.Access);
         _client.Features.Get<UnfinishedHandshakes.Entry>()?.Dispose();

@@ -26,6 +26,7 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     private static int _lastNumber;
 
     private SendPermissions? _sends;
+    private ServingPeriod? _period;
 
     /// <summary>The number of the session within the run of the node.</summary>
     public uint Number { get; } = NextNumber();
@@ -63,6 +64,12 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <summary>Whether the client has gone, or is about to.</summary>
     public bool HasEnded { get; set; }
 
+    /// <summary>
+    /// Whether the node has been cut off since the login. Other clients may have the messages of
+    /// this one by now. It is true before the connection is closed for this reason.
+    /// </summary>
+    public bool IsCutOff => _period is { HasEnded: true };
+
     /// <summary>Closes the connection, and tells the client why.</summary>
     public required Action<AmqpException> Close { get; init; }
 
@@ -77,6 +84,20 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     /// <summary>A number for a session or a consumer. No process uses one twice.</summary>
     public static uint NextNumber() => (uint)Interlocked.Increment(ref _lastNumber);
+
+    /// <summary>
+    /// Whether the login can be checked now. If not, close the socket before
+    /// <c>connection.start</c>. After that method, clients report any end as a wrong password.
+    /// </summary>
+    public async Task<bool> ReachesLeaderAsync() =>
+        (await queues.ReadAsync(_ => true, queues.Status.Serving?.Ended ?? default)).Outcome == RequestOutcome.Replied;
+
+    /// <summary>Ties the connection to the node's current <see cref="ServingPeriod"/>.</summary>
+    public CancellationTokenRegistration CloseWhenCutOff()
+    {
+        _period = queues.Status.Serving!;
+        return _period.Ended.Register(() => Close(Refusals.CutOff()));
+    }
 
     /// <summary>The client has published without a confirm. The first time, this warns.</summary>
     public void RecordUnconfirmedPublish()

@@ -84,7 +84,7 @@ internal sealed class ConnectionCloser : IDisposable
     {
         long began = Stopwatch.GetTimestamp();
         while (reason.Code == ReplyCode.ConnectionForced && _channels.All.Any(channel => channel.HasPendingConfirms)
-            && Stopwatch.GetElapsedTime(began).TotalMilliseconds < _options.LastConfirmsMs)
+            && !_session.IsCutOff && Stopwatch.GetElapsedTime(began).TotalMilliseconds < _options.LastConfirmsMs)
         {
             await Task.Delay(ConfirmsPollMs);
         }

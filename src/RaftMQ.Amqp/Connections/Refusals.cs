@@ -24,6 +24,10 @@ internal static class Refusals
             _ => "the node cannot do this now; try again",
         });
 
+    /// <summary>Why a node closes all its connections (docs/decisions/0031).</summary>
+    public static AmqpException CutOff() =>
+        new(ReplyCode.ConnectionForced, "this node is cut off from the cluster; connect to another one");
+
     /// <summary>Why a client may not do something, or why that cannot be checked now.</summary>
     public static AmqpException Of(Problem problem) =>
         new(AccessControl.IsRefusal(problem) ? ReplyCode.AccessRefused : ReplyCode.ConnectionForced, problem.Text);

@@ -50,6 +50,11 @@ internal static class Health
             return Outcomes.NoLeader(status);
         }
 
+        if (status is { Phase: NodePhase.Member, Serving.HasEnded: true })
+        {
+            return new Problem(Reason.NoLeader, "this node is cut off: no leader confirms that it hears this node");
+        }
+
         if (!forwards && status.Role != Role.Leader)
         {
             return new Problem(Reason.NotLeader);

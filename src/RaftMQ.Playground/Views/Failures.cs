@@ -42,6 +42,7 @@ internal static class Failures
         "I21" => "Memory use is limited",
         "I22" => "Every client gets an answer, and no unexpected exception occurs",
         "I24" => "The cluster version rises only when all members support the new version",
+        "I25" => "A node stops serving before others get the messages of its consumers",
         _ => null,
     };
 }

@@ -11,6 +11,9 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Nonce">What the process chose to recognise its run.</param>
 public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOperation
 {
+    /// <inheritdoc cref="RunInfo.LostAfterMs"/>
+    public uint LostAfterMs { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.OpenRun;
 
@@ -19,7 +22,9 @@ public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOp
         writer.Number(Node);
         writer.Number(Former);
         writer.UInt64(Nonce);
+        writer.Number(LostAfterMs);
     }
 
-    internal static OpenRun Read(ref PayloadReader reader) => new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64());
+    internal static OpenRun Read(ref PayloadReader reader) =>
+        new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64()) { LostAfterMs = reader.SmallNumber() };
 }

@@ -12,8 +12,12 @@ internal static class RunFormat
         writer.UInt64(run.Nonce);
         writer.UInt64(run.LastBatch);
         writer.Flag(run.HasEnded);
+        writer.Number(run.LostAfterMs);
     }
 
     public static RunInfo Read(ref PayloadReader reader) =>
-        new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64(), reader.UInt64(), reader.Flag());
+        new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64(), reader.UInt64(), reader.Flag())
+        {
+            LostAfterMs = reader.SmallNumber(),
+        };
 }

@@ -77,7 +77,7 @@ internal sealed class BatchClient
         if (_run.Number == 0 && (_sender.HasWaiting || HasFormerRun) && _context.NowMs >= _noProposalBeforeMs)
         {
             _noProposalBeforeMs = _context.NowMs + _context.ElectionTimeoutMs;
-            Send(BatchWriter.Alone(_run.Proposal(OwnRun)));
+            Send(BatchWriter.Alone(_run.Proposal(OwnRun) with { LostAfterMs = (uint)_context.Options.LostNodeMilliseconds }));
         }
 
         _sender.Send(_context.NowMs);

@@ -12,18 +12,19 @@ internal sealed class EntrySources
 {
     private readonly BatchIntake _intake;
     private readonly LogTimer _timer;
-    private readonly LostRuns _lostRuns;
 
     public EntrySources(ReplicaContext context, DiskCapacity capacity, PeerDirectory peers)
     {
         _intake = new BatchIntake(context, capacity);
         _timer = new LogTimer(context);
-        _lostRuns = new LostRuns(context, peers);
+        LostRuns = new LostRuns(context, peers);
         Own = new BatchClient(context, _intake);
     }
 
     /// <summary>The batches of this node's clients.</summary>
     public BatchClient Own { get; }
+
+    public LostRuns LostRuns { get; }
 
     /// <inheritdoc cref="BatchIntake.Receive"/>
     public string? Receive(BatchMessage batch) => _intake.Receive(batch.From, batch.Entry);
@@ -40,6 +41,6 @@ internal sealed class EntrySources
     {
         Own.OnTick();
         _timer.OnTick();
-        _lostRuns.OnTick();
+        LostRuns.OnTick();
     }
 }

@@ -13,6 +13,12 @@ public sealed record PeerUnreachable(NodeId Node, long SilentMs, bool HasOlderCo
 /// <param name="SilentMs">For how long it did not answer.</param>
 public sealed record PeerReachable(NodeId Node, long SilentMs) : ReplicaEvent;
 
+/// <summary>No leader confirms that it hears this node, so the node sends its clients away.</summary>
+public sealed record NodeCutOff : ReplicaEvent;
+
+/// <summary>A leader confirms again that it hears this node.</summary>
+public sealed record NodeHeardAgain : ReplicaEvent;
+
 /// <summary>This node dropped a message that breaks the protocol.</summary>
 /// <param name="From">The sender.</param>
 /// <param name="Reason">What is wrong with the message.</param>

@@ -7,34 +7,83 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// The leader ends the run of a node whose process has ended, that has been silent for long, or
-/// that is no longer a member. So others get the messages that its consumers held. If the process
-/// is alive after all, it opens a new run.
+/// The leader ends the run of a node that it has not heard for long, or whose process has ended. So
+/// others get the messages that its consumers held. A process that is still alive has closed its
+/// connections by then (docs/decisions/0031), and opens a new run later.
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
-/// <param name="peers">Which processes have ended.</param>
+/// <param name="peers">Which processes seem to have ended.</param>
 internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
 {
+    /// <summary>The time in which a node that only looks dead closes its connections.</summary>
+    private const int LooksDeadMs = 200;
+
+    /// <summary>For each node: its run, and when this leader first saw that run.</summary>
+    private readonly Dictionary<uint, (uint Run, long SinceMs)> _known = [];
+    private (uint Node, long SinceMs) _suspect;
     private LogPosition _proposed;
+    private Term _term;
+
+    /// <summary>When each node was heard, and what it says about the others.</summary>
+    public LeaderContacts Contacts { get; } = new(context);
+
+    /// <inheritdoc cref="StatusReport.EndedNode"/>
+    public uint EndedNode => _suspect.Node;
 
     public void OnTick()
     {
-        bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
-        RunInfo lost = context.LeadsWithFullState && !isUnderWay ? context.Machine.LiveRuns.FirstOrDefault(IsLost) : default;
-        if (lost.Number == 0)
+        Contacts.OnTick();
+        if (!context.LeadsWithFullState || context.Core.CurrentTerm != _term)
         {
+            (_term, _suspect) = (context.Core.CurrentTerm, default);
+            _known.Clear();
             return;
         }
 
-        ProposeResult result = context.Core.Propose(context.Clock.Now, BatchWriter.Alone(new EndRun(lost.Number)));
-        _proposed = result.Outcome == ProposeOutcome.Proposed ? result.Position : _proposed;
+        uint suspect = 0;
+        foreach (RunInfo run in context.Machine.LiveRuns)
+        {
+            var node = new NodeId(run.Node);
+            if (node != context.Identity.Server.Node)
+            {
+                suspect = suspect == 0 && peers.HasEnded(node) ? run.Node : suspect;
+                EndIf(run, IsSilent(run) || HasEnded(node));
+            }
+        }
+
+        _suspect = suspect == _suspect.Node ? _suspect : (suspect, context.NowMs);
     }
 
-    private bool IsLost(RunInfo run)
+    /// <summary>
+    /// A new leader waits the whole time, because the leader before it may just have confirmed the
+    /// node. A removed node is no longer heard.
+    /// </summary>
+    private bool IsSilent(RunInfo run)
     {
-        var node = new NodeId(run.Node);
-        return node != context.Identity.Server.Node && (peers.HasEnded(node)
-            || !context.Core.Peers.TryGetValue(node, out PeerProgress? peer)
-            || (long)peer.SilentTicks * context.Options.TickMilliseconds >= context.Options.LostNodeMilliseconds);
+        if (!_known.TryGetValue(run.Node, out (uint Run, long SinceMs) known) || known.Run != run.Number)
+        {
+            _known[run.Node] = known = (run.Number, context.NowMs);
+        }
+
+        long heardMs = Math.Max(known.SinceMs, Contacts.HeardMs(new NodeId(run.Node)) ?? long.MinValue);
+        return context.NowMs - heardMs >= run.LostAfterMs;
+    }
+
+    /// <summary>One link can look like a dead process, so a majority must have seen the end.</summary>
+    private bool HasEnded(NodeId node) =>
+        node.Value == _suspect.Node && peers.HasEnded(node) && context.NowMs - _suspect.SinceMs >= LooksDeadMs
+        && HasMajoritySeenEnd(node);
+
+    private bool HasMajoritySeenEnd(NodeId node) =>
+        Quorum.IsMajority(context.Core.Membership!, server => server == context.Identity.Server || Contacts.SawEnd(server, node));
+
+    private void EndIf(RunInfo run, bool isLost)
+    {
+        bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
+        if (isLost && !isUnderWay)
+        {
+            ProposeResult result = context.Core.Propose(context.Clock.Now, BatchWriter.Alone(new EndRun(run.Number)));
+            _proposed = result.Outcome == ProposeOutcome.Proposed ? result.Position : _proposed;
+        }
     }
 }

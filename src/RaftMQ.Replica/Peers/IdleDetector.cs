@@ -10,7 +10,8 @@ namespace RaftMQ.Replica.Peers;
 /// (docs/decisions/0029).
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
-internal sealed class IdleDetector(ReplicaContext context)
+/// <param name="cutOff">Whether this node waits for a confirmation of the leader.</param>
+internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff)
 {
     private const int Slowdown = 20;
 
@@ -66,7 +67,7 @@ internal sealed class IdleDetector(ReplicaContext context)
     {
         bool areOthersIdle = context.Core.Role == Role.Leader ? MayLeaderIdle() : IsIdle(context.Core.Leader);
         bool isDueSoon = context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds + TimerLeadMs;
-        if (!context.IsCaughtUp || isDueSoon || (IsClusterIdle && !areOthersIdle))
+        if (!context.IsCaughtUp || isDueSoon || cutOff.IsOverdue || (IsClusterIdle && !areOthersIdle))
         {
             _busyMs = context.NowMs;
         }

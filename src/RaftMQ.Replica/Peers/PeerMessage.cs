@@ -63,4 +63,17 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     /// is idle itself.
     /// </summary>
     public bool IsIdle { get; init; }
+
+    /// <summary>
+    /// Of another server: its monotonic clock in milliseconds, plus a random number of its process.
+    /// Of a leader: a time on that clock after which it has both heard the receiver and led the
+    /// cluster; 0 if it knows none (docs/decisions/0031).
+    /// </summary>
+    public ulong Stamp { get; init; }
+
+    /// <summary>
+    /// Of a leader: a node whose process seems to have ended. Of another server: the same node, if
+    /// it seems so there, too. Otherwise 0.
+    /// </summary>
+    public uint EndedNode { get; init; }
 }

@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Capacity;
+using RaftMQ.Replica.Members;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Peers;
@@ -13,9 +14,15 @@ namespace RaftMQ.Replica.Peers;
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="operations">Whether clients wait for messages.</param>
 /// <param name="idle">Whether this node and the others are idle.</param>
-internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacity, OperationTracker operations, IdleDetector idle)
+/// <param name="cutOff">Gets the confirmations of the leader.</param>
+/// <param name="lostRuns">What this node confirms and asks while it leads.</param>
+/// <param name="peers">Which processes seem to have ended.</param>
+internal sealed class StatusReports(
+    ReplicaContext context, DiskCapacity capacity, OperationTracker operations, IdleDetector idle, CutOffDetector cutOff,
+    LostRuns lostRuns, PeerDirectory peers)
 {
-    private const int IntervalMs = 1_000;
+    /// <summary>Workers wait again and again. A shorter pause between two waits does not count.</summary>
+    private const int WaitPauseMs = 1_000;
 
     /// <summary>Older reports say nothing about a clock.</summary>
     private const int FreshMs = 5_000;
@@ -30,8 +37,12 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
     /// <summary>When a client last waited for a message.</summary>
     private long? _awaitedMs;
 
+    /// <summary>The <see cref="StatusReport.EndedNode"/> of the leader.</summary>
+    private uint _suspect;
+
     private readonly record struct Status(
-        ServerId? Leader, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages, bool IsIdle);
+        ServerId? Leader, Term Term, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages, bool IsIdle,
+        uint EndedNode);
 
     /// <summary>
     /// The leader tells the nodes whose clients wait for messages at once what is committed. The
@@ -57,15 +68,15 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
 
     public void OnTick()
     {
-        // Workers wait again and again. A short pause between two waits does not count.
         _awaitedMs = operations.AwaitsMessages ? context.NowMs : _awaitedMs;
         bool leads = context.Core.Role == Role.Leader;
         var status = new Status(
-            context.Core.Leader, leads ? capacity.RefusalOfPublish(0) ?? default : default,
-            !leads && context.NowMs - _awaitedMs < IntervalMs, idle.ReportsIdle);
-        if (context.NowMs >= _nextMs || status != _sent)
+            context.Core.Leader, context.Core.CurrentTerm, leads ? capacity.RefusalOfPublish(0) ?? default : default,
+            !leads && context.NowMs - _awaitedMs < WaitPauseMs, idle.ReportsIdle,
+            leads ? lostRuns.EndedNode : _suspect != 0 && peers.HasEnded(new NodeId(_suspect)) ? _suspect : 0);
+        if (context.NowMs >= _nextMs || status != _sent || lostRuns.Contacts.HasUrgentConfirmation)
         {
-            (_nextMs, _sent) = (context.NowMs + IntervalMs, status);
+            (_nextMs, _sent) = (context.NowMs + context.Options.ReportMilliseconds, status);
             Send(status);
         }
 
@@ -81,10 +92,13 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
         if (context.Core.Role == Role.Leader)
         {
             _received[report.From.Node] = (report, context.NowMs);
+            lostRuns.Contacts.OnReport(report);
         }
         else if (report.From == context.Core.Leader)
         {
             capacity.OnLeaderReport(report);
+            cutOff.OnConfirmed(report.Stamp);
+            _suspect = report.EndedNode;
         }
     }
 
@@ -100,6 +114,8 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
                     Refusal = status.Refusal.Outcome,
                     Limit = status.Refusal.Limit,
                     IsIdle = status.IsIdle,
+                    Stamp = lostRuns.Contacts.Confirm(peer.Server.Node),
+                    EndedNode = status.EndedNode,
                 });
             }
         }
@@ -109,6 +125,8 @@ internal sealed class StatusReports(ReplicaContext context, DiskCapacity capacit
             {
                 AwaitsMessages = status.AwaitsMessages,
                 IsIdle = status.IsIdle,
+                Stamp = cutOff.Stamp,
+                EndedNode = status.EndedNode,
             });
         }
     }

@@ -24,6 +24,9 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     /// <summary>Whether any take waits.</summary>
     public bool Any => _byQueue.Count > 0;
 
+    /// <summary>Returns a copy of the list of waiting takes.</summary>
+    public PendingOperation[] All() => Any ? [.. _byQueue.OrderBy(queue => queue.Key).SelectMany(queue => queue.Value)] : [];
+
     /// <summary>Adds a take after those that wait for the same queue.</summary>
     /// <param name="take">A take whose reply says that its queue is empty.</param>
     /// <returns>False if it must not wait: its time is over, or the node stops.</returns>

@@ -61,6 +61,15 @@ internal sealed class OperationTracker(
         }
     }
 
+    /// <summary>This node is cut off, so no message will come. The clients try another node.</summary>
+    public void EndLongPolls()
+    {
+        foreach (PendingOperation take in _polls.All())
+        {
+            GiveUp(take, RequestOutcome.NoLeader);
+        }
+    }
+
     /// <summary>An entry was applied: the requests in it have their results.</summary>
     public void OnApplied(in LogEntry entry, EngineResults results)
     {

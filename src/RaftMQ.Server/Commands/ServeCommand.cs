@@ -170,6 +170,8 @@ internal static partial class ServeCommand
         HeartbeatMilliseconds = configuration.Timeouts.HeartbeatMs,
         LeaderWaitMilliseconds = configuration.Timeouts.LeaderWaitMs,
         RequestTimeoutMilliseconds = configuration.Timeouts.RequestMs,
+        CutOffMilliseconds = configuration.Timeouts.CutOffMs,
+        LostNodeMilliseconds = configuration.Timeouts.LostNodeMs,
     };
 
     private static NodeId Number(MemberAddresses member) => new((uint)member.Id);

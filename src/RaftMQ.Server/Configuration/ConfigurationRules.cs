@@ -83,6 +83,16 @@ internal static class ConfigurationRules
             timeouts.RequestMs >= timeouts.LeaderWaitMs,
             "timeouts.requestMs",
             $"{timeouts.RequestMs} is less than timeouts.leaderWaitMs, {timeouts.LeaderWaitMs}, which is a part of it");
+        Require(
+            timeouts.CutOffMs >= timeouts.ShortestCutOffMs,
+            "timeouts.cutOffMs",
+            $"{timeouts.CutOffMs} is less than {timeouts.ShortestCutOffMs}, four times timeouts.electionMs; "
+            + "an ordinary election must not close connections");
+        Require(
+            timeouts.LostNodeMs > timeouts.CutOffMs,
+            "timeouts.lostNodeMs",
+            $"{timeouts.LostNodeMs} is not more than timeouts.cutOffMs, {timeouts.CutOffMs}; "
+            + "a node must close its connections before others get its consumers' messages");
     }
 
     private static void CheckSizes(ServeConfiguration configuration)

@@ -179,4 +179,20 @@ internal sealed record Timeouts
     public int LeaderWaitMs { get; init; } = 5_000;
 
     public int RequestMs { get; init; } = 10_000;
+
+    /// <summary>Half of this time is for confirmations, and the other half for an election.</summary>
+    public int ShortestCutOffMs => 4 * ElectionMs;
+
+    public int CutOffMs
+    {
+        get => field > 0 ? field : Math.Max(7_000, ShortestCutOffMs);
+        init;
+    }
+
+    /// <summary>The default leaves a client three seconds to notice its closed connection.</summary>
+    public int LostNodeMs
+    {
+        get => field > 0 ? field : CutOffMs + 3_000;
+        init;
+    }
 }

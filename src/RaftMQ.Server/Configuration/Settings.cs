@@ -121,6 +121,8 @@ internal static class Settings
         Timeout("heartbeatMs", 1, 15_000, t => t.HeartbeatMs, (t, v) => t with { HeartbeatMs = v }),
         Timeout("leaderWaitMs", 1, 600_000, t => t.LeaderWaitMs, (t, v) => t with { LeaderWaitMs = v }),
         Timeout("requestMs", 1, 600_000, t => t.RequestMs, (t, v) => t with { RequestMs = v }),
+        Timeout("cutOffMs", 1_000, 600_000, t => t.CutOffMs, (t, v) => t with { CutOffMs = v }),
+        Timeout("lostNodeMs", 1_000, 3_600_000, t => t.LostNodeMs, (t, v) => t with { LostNodeMs = v }),
     ];
 
     private static IEnumerable<Setting> WalSettings() =>

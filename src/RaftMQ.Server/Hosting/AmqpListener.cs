@@ -38,7 +38,7 @@ internal sealed class AmqpListener : IAsyncDisposable
         // As in ClientListener.
         builder.Services.Configure<SocketTransportOptions>(transport => transport.UnsafePreferInlineScheduling = true);
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new BoundedTransport(
-            ActivatorUtilities.CreateInstance<SocketTransportFactory>(services),
+            handler.ListenWhileServing(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services)),
             plan.Http.MaxConnections + HttpLimits.MaxClosingConnections));
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => Array.ForEach(
             addresses, address => ListenAddress.Listen(kestrel, address, listen =>

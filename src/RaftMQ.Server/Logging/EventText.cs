@@ -106,6 +106,10 @@ internal static class EventText
 
         // Also a warning, for people who read only warnings.
         PeerReachable e => Warn($"node {e.Node} answers again, after {Seconds(e.SilentMs)} s"),
+        NodeHeardAgain => Warn("a leader hears this node again; it accepts AMQP connections"),
+        NodeCutOff => Warn(
+            "this node is cut off: no leader confirms that it hears this node; it closes its AMQP connections and "
+            + "refuses new ones; check the network and the other nodes"),
         InvalidMessageDropped e => Warn(
             $"dropped a message of node {e.From}: {e.Reason}; if this repeats, run the same version of raftmq "
             + $"on both nodes ({e.Dropped} dropped since the start)"),

@@ -22,6 +22,7 @@ namespace RaftMQ.Simulation.Cluster;
 internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster cluster) : IReplicaPorts
 {
     private readonly SimulatedNode _node = process.Node;
+    private readonly CutOffRules _cutOffs = new(cluster);
     private bool _savesWork;
 
     /// <summary>See <see cref="SimulatedProcess.ReceivesSnapshot"/>.</summary>
@@ -34,6 +35,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         {
             cluster.Situations.CountIf(process.Replica.IsClusterIdle, Situation.IdleCluster);
             cluster.Model.Leaders.OnClock(_node, now);
+            _cutOffs.Check(process.Replica.Core);
             return;
         }
 
@@ -233,11 +235,19 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             Batch.TryRead(entry.Payload, out Batch requests);
             foreach (Request request in requests)
             {
-                bool isSoon = request.Kind == OperationKind.EndRun
-                    && process.Replica.Machine.FindRun(((EndRun)request.ReadOperation()).Run) is { } run
-                    && process.Replica.Core.Peers.TryGetValue(new NodeId(run.Node), out PeerProgress? peer)
-                    && peer.SilentTicks * cluster.Plan.Replica.TickMilliseconds < cluster.Plan.Replica.LostNodeMilliseconds;
-                if (isSoon)
+                if (request.Kind != OperationKind.EndRun || process.Replica.Core.Role != Role.Leader
+                    || process.Replica.Machine.FindRun(((EndRun)request.ReadOperation()).Run) is not { } run)
+                {
+                    continue;
+                }
+
+                if (entry.Term == process.Replica.Core.CurrentTerm)
+                {
+                    _cutOffs.OnProposed(entry.Position, run);
+                }
+
+                if (process.Replica.Core.Peers.TryGetValue(new NodeId(run.Node), out PeerProgress? peer)
+                    && peer.SilentTicks * cluster.Plan.Replica.TickMilliseconds < cluster.Plan.Replica.LostNodeMilliseconds)
                 {
                     cluster.Situations.Count(Situation.DeadRunEnded);
                 }

@@ -25,7 +25,6 @@ internal sealed class SimulatedProcess : IDisposable
     private readonly SimulatedPorts _ports;
     private readonly ReplicaDriver _driver;
     private readonly Queue<ReplicaInput> _inbox = new();
-    private readonly ulong _nonce;
     private bool _turnIsDue;
     private int _requestsUnderWay;
 
@@ -46,7 +45,7 @@ internal sealed class SimulatedProcess : IDisposable
         Replica = new QueueReplica(options, folder.Identity, folder.Recovered, folder.Restored, node.Clocks(), _ports);
         long firstTickMs = node.Clock.MonotonicMs(cluster.Now) + random.Between(0, _plan.Replica.TickMilliseconds);
         _driver = new ReplicaDriver(Replica, firstTickMs) { OnInput = _ports.OnInput };
-        _nonce = options.Seed;
+        Nonce = options.Seed;
         if (folder.Restored is { } restored)
         {
             OnRestored(restored);
@@ -59,6 +58,9 @@ internal sealed class SimulatedProcess : IDisposable
     public ulong Number { get; }
 
     public QueueReplica Replica { get; }
+
+    /// <summary>The number by which the process recognises its runs.</summary>
+    public ulong Nonce { get; }
 
     public SimulatedDiskThreads DiskThreads { get; }
 
@@ -139,7 +141,7 @@ internal sealed class SimulatedProcess : IDisposable
     {
         RestoredUpTo = state.Metadata.Last.Index.Value;
         _cluster.Situations.CountIf(QueueSituations.HasWorkLeft(state.Machine), Situation.WorkLeftInSnapshot);
-        _cluster.Situations.CountIf(state.Machine.LiveRuns.Any(run => run.Nonce == _nonce), Situation.InstallInLiveRun);
+        _cluster.Situations.CountIf(state.Machine.LiveRuns.Any(run => run.Nonce == Nonce), Situation.InstallInLiveRun);
     }
 
     public void Tick()

@@ -66,6 +66,7 @@ internal sealed class RandomSettings
         (bool takesSnapshots, int snapshotLogBytes) = (_random.Percent(50), _random.OneOf<int>([1, 1_000, 10_000, 50_000]));
         Replica = Replica with
         {
+            CutOffMilliseconds = Replica.LostNodeMilliseconds * 6 / 10,
             BodyLoadBytes = Vary(Replica.BodyLoadBytes, 1, 300),
             SnapshotLogBytes = takesSnapshots ? snapshotLogBytes : Replica.SnapshotLogBytes,
         };

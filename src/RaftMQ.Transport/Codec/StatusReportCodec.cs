@@ -7,7 +7,7 @@ namespace RaftMQ.Transport.Codec;
 /// <summary>Encodes <see cref="StatusReport"/>.</summary>
 internal static class StatusReportCodec
 {
-    public const int Bytes = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1 + 1;
+    public const int Bytes = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1 + 1 + sizeof(ulong) + sizeof(uint);
 
     public static void Write(ref WireWriter writer, StatusReport message)
     {
@@ -17,6 +17,8 @@ internal static class StatusReportCodec
         writer.UInt64((ulong)message.Limit.Value);
         writer.Bool(message.AwaitsMessages);
         writer.Bool(message.IsIdle);
+        writer.UInt64(message.Stamp);
+        writer.UInt32(message.EndedNode);
     }
 
     public static StatusReport Read(ref WireReader reader, ServerId from, ServerId to)
@@ -34,6 +36,8 @@ internal static class StatusReportCodec
             Limit = new LimitReached((NodeLimit)reader.Byte(), (long)reader.UInt64()),
             AwaitsMessages = reader.Bool(),
             IsIdle = reader.Bool(),
+            Stamp = reader.UInt64(),
+            EndedNode = reader.UInt32(),
         };
     }
 }

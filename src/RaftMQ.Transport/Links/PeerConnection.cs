@@ -56,6 +56,12 @@ internal sealed class PeerConnection : IDisposable
     /// <summary>The reason for closing, or null while the connection is open.</summary>
     public string? ClosedBecause => Volatile.Read(ref _closedBecause);
 
+    /// <summary>
+    /// Whether the other side closed or reset the connection while this node still read from it. A
+    /// process that ends does that, and a network that loses packets does not.
+    /// </summary>
+    public bool WasClosedByPeer { get; private set; }
+
     public TimeSpan Age => Stopwatch.GetElapsedTime(_opened);
 
     /// <summary>Performs the handshake of TLS, if the connection has it.</summary>
@@ -80,10 +86,13 @@ internal sealed class PeerConnection : IDisposable
         {
             bool more = await Receiver.FillAsync(_closing.Token).ConfigureAwait(false);
             Volatile.Write(ref _partialFrameSince, 0);
+            WasClosedByPeer = !more && ClosedBecause is null;
             return more;
         }
-        catch (IOException failure)
+        catch (Exception failure) when (failure is IOException or SocketException)
         {
+            WasClosedByPeer = ClosedBecause is null
+                && failure.GetBaseException() is not SocketException { SocketErrorCode: not SocketError.ConnectionReset };
             Close((failure.InnerException ?? failure).Message);
             throw;
         }

@@ -24,6 +24,9 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
 
     /// <summary>The server that was reported as down, while its process may still run.</summary>
     private ServerId? _mayStillRun;
+
+    /// <summary>See <see cref="PeerConnection.WasClosedByPeer"/>, for the last incoming connection.</summary>
+    private bool _hasPeerClosed;
     private bool _isRetired;
     private readonly HashSet<(RefusalReason Reason, bool Dialled)> _refusalsLogged = [];
 
@@ -116,7 +119,10 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     {
         lock (_gate)
         {
-            _inbound = _inbound == connection ? null : _inbound;
+            if (_inbound == connection)
+            {
+                (_inbound, _hasPeerClosed) = (null, connection.Connection.WasClosedByPeer);
+            }
         }
     }
 
@@ -125,8 +131,9 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     /// had already sent are delivered first. Otherwise a late AppendEntries would look like a sign
     /// of life.
     /// </summary>
-    /// <param name="hasEnded">Whether the process of the peer has ended. While its sockets are
-    /// being closed, the first attempt may fail in another way.</param>
+    /// <param name="hasEnded">Whether nobody listens at the peer's address. While its sockets are
+    /// being closed, the first attempt may fail in another way. A firewall may refuse connections,
+    /// too, so the process counts as ended only if it has also closed its own connection.</param>
     public async ValueTask DialFailedAsync(bool hasEnded)
     {
         InboundConnection? inbound = _inbound;
@@ -152,7 +159,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
                 ReportDown(server, context.Logger.LinkDown);
             }
 
-            if (hasEnded && _mayStillRun is { } ended && !context.Stopping.IsCancellationRequested)
+            if (hasEnded && _hasPeerClosed && _mayStillRun is { } ended && !context.Stopping.IsCancellationRequested)
             {
                 _mayStillRun = null;
                 context.Events.OnProcessEnded(ended);

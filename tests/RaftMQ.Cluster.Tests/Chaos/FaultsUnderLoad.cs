@@ -5,6 +5,7 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 /// <summary>
 /// Applies faults of networks, disks, clocks, processes and operators to a cluster while 15 clients
 /// use it. The cluster must recover within bounds, and no message may be lost or delivered twice.
+/// Each node also has an AMQP consumer of one queue, and only one of them may be active.
 /// </summary>
 [Collection("cluster")]
 public sealed class FaultsUnderLoad : IDisposable
@@ -36,16 +37,7 @@ public sealed class FaultsUnderLoad : IDisposable
 
         await _testBed.StartAsync();
         _began = Stopwatch.GetTimestamp();
-        Recovery well = await Recovery.AwaitAsync(_testBed, _began);
-        foreach (Episode episode in _plan.Episodes)
-        {
-            well = await RunAsync(_testBed, episode, well);
-            if (_episodes[^1].Violations.Count > 0)
-            {
-                well = await RunAsync(_testBed, episode, well, again: true);
-            }
-        }
-
+        await RunEpisodesAsync(_testBed);
         TimeSpan took = Stopwatch.GetElapsedTime(_began);
         TimeSpan silent = _testBed.RequestRate.Silent;
         double rate = (_testBed.Accounting.Acknowledged + _testBed.Accounting.Popped) / (took - silent).TotalSeconds;
@@ -64,6 +56,26 @@ public sealed class FaultsUnderLoad : IDisposable
         }
 
         _testBed?.Dispose();
+    }
+
+    private async Task RunEpisodesAsync(TestBed testBed)
+    {
+        await using var consumers = new SingleActiveConsumers(testBed.Network, _plan.Nodes);
+        testBed.OnPause = consumers.OnPaused;
+        await consumers.ActivateAsync(1);
+        Recovery well = await Recovery.AwaitAsync(testBed, _began);
+        foreach (Episode episode in _plan.Episodes)
+        {
+            well = await RunAsync(testBed, episode, well);
+            if (_episodes[^1].Violations.Count > 0)
+            {
+                well = await RunAsync(testBed, episode, well, again: true);
+            }
+
+            consumers.Overlaps.ShouldBeEmpty($"{episode}");
+        }
+
+        TestLength.Print($"the single active consumer changed {consumers.HandOvers - 1} times, without an overlap");
     }
 
     private async Task<Recovery> RunAsync(TestBed testBed, Episode episode, Recovery before, bool again = false)

@@ -17,6 +17,7 @@ internal static class ProcessFaults
     public static async Task<string> PauseAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {
         Process process = testBed.Cluster.Process(target).Process;
+        testBed.OnPause?.Invoke(target);
         Signals.Pause(process);
         try
         {

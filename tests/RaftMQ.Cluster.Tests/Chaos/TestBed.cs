@@ -46,8 +46,7 @@ internal sealed class TestBed : IDisposable
     /// <summary>Creates the machines and the configuration.</summary>
     /// <param name="initialMembers">The number of nodes without the spare node.</param>
     /// <param name="seed">The seed for the conditions of the links.</param>
-    /// <param name="certificates">With certificates, all ports use TLS, and the nodes also listen
-    /// for AMQP clients.</param>
+    /// <param name="certificates">With certificates, all ports use TLS.</param>
     public TestBed(int initialMembers, int seed, Certificates? certificates = null)
     {
         InitialMembers = initialMembers;
@@ -71,7 +70,7 @@ internal sealed class TestBed : IDisposable
         {
             Disk = _disks[id - 1],
             Scheme = certificates is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps,
-            Environment = _clocks[id - 1].Environment.Concat(TlsSettings(certificates, id)).ToDictionary(),
+            Environment = _clocks[id - 1].Environment.Concat(PortSettings(certificates, id)).ToDictionary(),
         })];
         Cluster = new ServeCluster(Spare, LongKeyWindow, FrequentSnapshots, initialMembers: initialMembers, machines: machines);
         Accounting = new Accounting(Cluster, Topic, requestRate: RequestRate);
@@ -101,6 +100,9 @@ internal sealed class TestBed : IDisposable
 
     /// <summary>The id of a node that a rolling restart leaves out, or null.</summary>
     public int? SteadyNode { get; set; }
+
+    /// <summary>Is called with the id of a node before its process is paused.</summary>
+    public Action<int>? OnPause { get; set; }
 
     public Network Network { get; }
 
@@ -193,7 +195,10 @@ internal sealed class TestBed : IDisposable
         _stop.Dispose();
     }
 
-    private static Dictionary<string, string> TlsSettings(Certificates? certificates, int id) => certificates is null ? [] : new()
+    private static Dictionary<string, string> PortSettings(Certificates? certificates, int id) =>
+        certificates is null ? SingleActiveConsumers.Settings : TlsSettings(certificates, id);
+
+    private static Dictionary<string, string> TlsSettings(Certificates certificates, int id) => new()
     {
         ["RAFTMQ_TLS_FOLDER"] = certificates.TlsFolderOf(id),
         ["RAFTMQ_CERTIFICATE"] = certificates.TlsFolderOf(id),

@@ -13,10 +13,13 @@ internal sealed class AmqpForwarder : IDisposable
     private readonly Socket _listener = NewSocket();
     private readonly Link _link = new(0);
     private readonly Machine _machine;
+    private readonly IPEndPoint _target;
 
-    public AmqpForwarder(Machine machine)
+    /// <param name="machine">The machine of the node.</param>
+    /// <param name="target">The port as that machine sees it; null for the port with TLS.</param>
+    public AmqpForwarder(Machine machine, IPEndPoint? target = null)
     {
-        _machine = machine;
+        (_machine, _target) = (machine, target ?? new IPEndPoint(machine.Client.Address, Network.AmqpsPort));
         _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         _listener.Listen();
         Address = (IPEndPoint)_listener.LocalEndPoint!;
@@ -49,7 +52,7 @@ internal sealed class AmqpForwarder : IDisposable
         using Socket node = _machine.Network!.Run(NewSocket);
         try
         {
-            await node.ConnectAsync(_machine.Client.Address, Network.AmqpsPort);
+            await node.ConnectAsync(_target);
             await new ProxiedConnection(client, node, _link, _link).RunAsync(CancellationToken.None);
         }
         catch (SocketException)

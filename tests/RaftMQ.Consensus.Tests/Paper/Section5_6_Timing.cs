@@ -78,6 +78,21 @@ public sealed class Section5_6_Timing
         Announced(leader).ShouldBe(ElectionTimeoutTicks);
     }
 
+    [Theory]
+    [InlineData(1, ElectionTimeoutTicks)]
+    [InlineData(2, 2 * (9 + HeartbeatTicks))]
+    public void A_long_response_time_is_forgotten_early_only_if_all_later_ones_are_much_shorter(int answersAfter, int timeout)
+    {
+        Server leader = WithRecovery(ticks: 30).Elected();
+        RunFor(leader, 20, S2, answersAfter: 8);
+        RunFor(leader, 20, S2, answersAfter: 0);
+        leader.Core.ElectionTimeoutTicks.ShouldBe(2 * (9 + HeartbeatTicks), "the responses have not been fast for long");
+
+        RunFor(leader, 20, S2, answersAfter);
+
+        leader.Core.ElectionTimeoutTicks.ShouldBe(timeout);
+    }
+
     [Fact]
     public void An_absence_counts_at_most_as_one_timeout()
     {

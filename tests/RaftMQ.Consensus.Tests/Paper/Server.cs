@@ -27,7 +27,7 @@ internal sealed class Server
 
     private Server(
         int servers, ulong[] terms, HardState state, int compacted = 0, bool isInMemory = true,
-        int longestTimeout = ElectionTimeoutTicks, long lastTime = 0)
+        int longestTimeout = ElectionTimeoutTicks, long lastTime = 0, int recoveryTicks = int.MaxValue)
     {
         LogEntry[] log = [.. terms.Select((term, i) => i == 0 ? FirstEntryOf(servers) : Entry((ulong)i + 1, term))];
         Core = new RaftCore(
@@ -39,6 +39,7 @@ internal sealed class Server
                 MaxElectionTimeoutTicks = longestTimeout,
                 HeartbeatTicks = HeartbeatTicks,
                 WaitWindowTicks = WaitWindowTicks,
+                RecoveryTicks = recoveryTicks,
                 MaxSnapshotPieceBytes = PieceBytes,
             },
             new RecoveredLog
@@ -84,6 +85,10 @@ internal sealed class Server
     /// </summary>
     public static Server WithAdaptiveTimeout(int servers, params ulong[] terms) =>
         new(servers, terms, new HardState(new Term(terms[^1]), null), longestTimeout: 5 * ElectionTimeoutTicks);
+
+    /// <summary>Like <see cref="WithAdaptiveTimeout"/>, and it forgets long response times early.</summary>
+    public static Server WithRecovery(int ticks) =>
+        new(3, [1, 1], new HardState(new Term(1), null), longestTimeout: 5 * ElectionTimeoutTicks, recoveryTicks: ticks);
 
     public static Server WithVote(ulong term, ServerId? vote, params ulong[] terms) =>
         new(3, terms, new HardState(new Term(term), vote));

@@ -34,7 +34,7 @@ internal sealed class RandomHistory
         _requests.RememberReceipts();
         if (_model.Runs.Count < Nodes)
         {
-            return HistoryStep.Alone(new OpenRun((uint)_model.Runs.Count + 1, 0, 1));
+            return HistoryStep.Alone(new OpenRun((uint)_model.Runs.Count + 1, 0, 1) { LostAfterMs = 10_000 });
         }
 
         if (_planned.Count == 0)

@@ -68,6 +68,8 @@ public sealed class ConfigurationFiles
         using var file = new ConfigurationFile(Good[..^1] + ", \"timeouts\": {\"electionMs\": 7000}}");
 
         file.Load().Configuration.Timeouts.MaxElectionMs.ShouldBe(7_000);
+        file.Load().Configuration.Timeouts.CutOffMs.ShouldBe(28_000);
+        file.Load().Configuration.Timeouts.LostNodeMs.ShouldBe(31_000);
     }
 
     [Fact]
@@ -81,6 +83,7 @@ public sealed class ConfigurationFiles
             node.TickMilliseconds, node.ElectionTimeoutMilliseconds, node.MaxElectionTimeoutMilliseconds,
             node.HeartbeatMilliseconds, node.LeaderWaitMilliseconds,
             node.RequestTimeoutMilliseconds));
+        (timeouts.CutOffMs, timeouts.LostNodeMs).ShouldBe((node.CutOffMilliseconds, node.LostNodeMilliseconds));
         var budgets = new Budgets();
         (budgets.MaxRequests, budgets.MaxRequestBytes, budgets.MaxUncommittedEntries, budgets.MaxUncommittedBytes).ShouldBe((
             node.MaxRequests, node.MaxRequestBytes, node.MaxUncommittedEntries, node.MaxUncommittedBytes));
@@ -190,6 +193,12 @@ public sealed class ConfigurationFiles
     [InlineData(
         "\"nodeId\": 1, \"timeouts\": {\"maxElectionMs\": 199}",
         "timeouts.maxElectionMs: 199 is less than timeouts.electionMs, 200")]
+    [InlineData(
+        "\"nodeId\": 1, \"timeouts\": {\"lostNodeMs\": 7000}",
+        "timeouts.lostNodeMs: 7000 is not more than timeouts.cutOffMs, 7000")]
+    [InlineData(
+        "\"nodeId\": 1, \"timeouts\": {\"electionMs\": 500, \"cutOffMs\": 1999}",
+        "timeouts.cutOffMs: 1999 is less than 2000")]
     [InlineData("\"nodeId\": 1, \"timeouts\": {\"heartbeatMs\": 5}", "timeouts.heartbeatMs: 5 is shorter than a tick")]
     [InlineData(
         "\"nodeId\": 1, \"timeouts\": {\"requestMs\": 100}", "timeouts.requestMs: 100 is less than timeouts.leaderWaitMs")]

@@ -56,6 +56,17 @@ public sealed class HealthChecks
     }
 
     [Fact]
+    public void A_node_that_hears_its_leader_is_not_ready_if_no_leader_hears_it()
+    {
+        NodeStatus status = Serving with { Serving = new ServingPeriod() };
+        Health.ReasonNotReady(status, forwards: true, isStopping: false, nowMs: 0).ShouldBeNull();
+
+        status.Serving.End();
+
+        Health.ReasonNotReady(status, forwards: true, isStopping: false, nowMs: 0)!.Text.ShouldContain("cut off");
+    }
+
+    [Fact]
     public async Task A_node_that_is_about_to_stop_is_not_ready()
     {
         await using Service service = await Service.StartAsync();

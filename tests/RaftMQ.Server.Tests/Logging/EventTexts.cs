@@ -41,7 +41,8 @@ public sealed partial class EventTexts
             text.ShouldNotContain("RaftMQ.");
             text.ShouldNotMatch(@"[\r\n]|[.;:, ]$", "it is one line without punctuation at its end");
             char.IsUpper(text[0]).ShouldBeFalse();
-            if (level == LogLevel.Warning && sample is not (PeerReachable or ClusterAbandoned or OtherDataDiscarded))
+            if (level == LogLevel.Warning
+                && sample is not (PeerReachable or NodeHeardAgain or ClusterAbandoned or OtherDataDiscarded))
             {
                 Advice().IsMatch(text).ShouldBeTrue($"a warning says what to do: {text}");
             }

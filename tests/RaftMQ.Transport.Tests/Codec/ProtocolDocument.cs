@@ -88,6 +88,8 @@ public sealed partial class ProtocolDocument
         {
             Refusal = RequestOutcome.DiskFull,
             Limit = new LimitReached(NodeLimit.DiskBudget, 4_096),
+            Stamp = 0x3333,
+            EndedNode = 3,
         };
 
         Example("status-report").ShouldBe(Frames.Of(Cluster, report));

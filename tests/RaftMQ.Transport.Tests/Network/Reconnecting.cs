@@ -79,15 +79,37 @@ public sealed class Reconnecting
         RawPeer dialling = await RawPeer.HandshakeAsync(ports[1], Two, One.Server);
         await node.Events.UntilUp(Two.Server);
 
+        dialling.EndSending();
+        (await dialling.IsClosedAsync()).ShouldBeTrue();
         dialled.Dispose();
         (await RawPeer.AcceptAsync(listener)).Dispose();
 
         await node.Events.UntilDown(Two.Server);
-        (await dialling.IsClosedAsync()).ShouldBeTrue();
         node.Events.Of<RecordedEvents.Ended>().ShouldBeEmpty("it still listens");
 
         listener.Dispose();
         await node.Events.UntilEnded(Two.Server);
+    }
+
+    [Fact]
+    public async Task A_refused_connection_is_not_the_end_of_a_process_that_has_not_closed_its_own_connection()
+    {
+        IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
+        using Socket listener = Listen(ports[2]);
+        await using TestNode node = TestNode.Start(One, ports);
+        using RawPeer dialled = await WelcomeAsync(listener);
+        using RawPeer dialling = await RawPeer.HandshakeAsync(ports[1], Two, One.Server);
+        await node.Events.UntilUp(Two.Server);
+
+        // Like a firewall that rejects what this node sends.
+        listener.Dispose();
+        dialled.Dispose();
+        await node.Events.UntilDown(Two.Server);
+        (await dialling.IsClosedAsync()).ShouldBeTrue();
+        using Socket again = Listen(ports[2]);
+        using RawPeer next = await WelcomeAsync(again);
+
+        node.Events.Of<RecordedEvents.Ended>().ShouldBeEmpty();
     }
 
     [Fact]

@@ -70,6 +70,8 @@ internal static class Gens
                 Limit = new LimitReached((NodeLimit)limit, value),
                 AwaitsMessages = value % 2 == 0,
                 IsIdle = value % 3 == 0,
+                Stamp = ~(ulong)wallMs,
+                EndedNode = (uint)value,
             }));
 
     public static AppendEntries AppendOf(ServerId from, ServerId to, ulong term, LogPosition previous, params byte[][] payloads)

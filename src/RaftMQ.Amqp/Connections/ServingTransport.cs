@@ -1,0 +1,131 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+using RaftMQ.Broker;
+using RaftMQ.Node;
+
+namespace RaftMQ.Amqp.Connections;
+
+/// <summary>
+/// Closes the port while the node is cut off. No refusal within AMQP would do: RabbitMQ.Client
+/// tries the next address only if it gets no TCP connection, and so do most load balancers.
+/// </summary>
+/// <param name="transport">The transport that listens.</param>
+/// <param name="queues">The node.</param>
+/// <param name="logger">The log of the node.</param>
+internal sealed class ServingTransport(IConnectionListenerFactory transport, IQueueService queues, ILogger logger)
+    : IConnectionListenerFactory
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The connections of a closed port use its buffers. They end within seconds.</summary>
+    private static readonly TimeSpan BuffersInUse = TimeSpan.FromMinutes(1);
+
+    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+        new Listener(await transport.BindAsync(endpoint, cancellationToken), this);
+
+    private async Task<ServingPeriod> FirstPeriodAsync(CancellationToken unbound)
+    {
+        while (queues.Status.Serving is null)
+        {
+            await Task.Delay(RetryInterval, unbound);
+        }
+
+        return queues.Status.Serving;
+    }
+
+    /// <summary>Another process may have taken the port meanwhile.</summary>
+    private async Task<IConnectionListener> BindAgainAsync(EndPoint endPoint, CancellationToken unbound)
+    {
+        for (bool isLogged = false; ; isLogged = true)
+        {
+            try
+            {
+                return await transport.BindAsync(endPoint, unbound);
+            }
+            catch (Exception failure) when (failure is AddressInUseException or SocketException)
+            {
+                if (!isLogged)
+                {
+                    Log.CannotListenAgain(logger, endPoint, failure.Message);
+                }
+            }
+
+            await Task.Delay(RetryInterval, unbound);
+        }
+    }
+
+    private sealed class Listener : IConnectionListener
+    {
+        private readonly CancellationTokenSource _unbound = new();
+        private readonly Task _following;
+
+        /// <summary>The port that was opened last.</summary>
+        private volatile IConnectionListener _port;
+
+        /// <summary>Incomplete while the port is closed.</summary>
+        private volatile Task _open = Task.CompletedTask;
+
+        public Listener(IConnectionListener port, ServingTransport owner)
+        {
+            (_port, EndPoint) = (port, port.EndPoint);
+            _following = FollowNodeAsync(owner, _unbound.Token);
+        }
+
+        public EndPoint EndPoint { get; }
+
+        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+        {
+            while (!_unbound.IsCancellationRequested)
+            {
+                if (await _port.AcceptAsync(cancellationToken) is { } connection)
+                {
+                    return connection;
+                }
+
+                await _open.WaitAsync(_unbound.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            return null;
+        }
+
+        public async ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+        {
+            await _unbound.CancelAsync();
+            await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _port.UnbindAsync(cancellationToken);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await UnbindAsync();
+            await _port.DisposeAsync();
+        }
+
+        private async Task FollowNodeAsync(ServingTransport owner, CancellationToken unbound)
+        {
+            ServingPeriod period = await owner.FirstPeriodAsync(unbound);
+            while (true)
+            {
+                await Task.Delay(Timeout.Infinite, period.Ended).WaitAsync(unbound)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                unbound.ThrowIfCancellationRequested();
+                var open = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _open = open.Task;
+                IConnectionListener closed = _port;
+                await closed.UnbindAsync(unbound);
+                period = await period.Next.WaitAsync(unbound);
+                _port = await owner.BindAgainAsync(EndPoint, unbound);
+                open.SetResult();
+                _ = DisposeLaterAsync(closed);
+            }
+        }
+
+        private static async Task DisposeLaterAsync(IConnectionListener closed)
+        {
+            await Task.Delay(BuffersInUse);
+            await closed.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Simulation.Cluster;
+using RaftMQ.Simulation.Runs;
+
+namespace RaftMQ.Simulation.Invariants;
+
+/// <summary>
+/// No leader ends the run of a process that may still serve its connections (I25). A replaced
+/// leader may propose that, but never commits it. The rule needs clocks with the same rate.
+/// </summary>
+/// <param name="cluster">The simulated cluster.</param>
+internal sealed class CutOffRules(SimulatedCluster cluster)
+{
+    private (LogPosition Entry, uint Node)? _tooEarly;
+
+    /// <summary>The leader has appended an entry that ends a run.</summary>
+    public void OnProposed(LogPosition entry, RunInfo run)
+    {
+        cluster.Findings.Checks++;
+        SimulatedNode node = cluster.Nodes[(int)run.Node];
+        if (!cluster.Plan.IsOn(FaultKind.ClockRate) && node.Process is { } process && process.Nonce == run.Nonce
+            && node.Clock.MonotonicMs(cluster.Now) < process.Replica.ServesUntilMs)
+        {
+            _tooEarly = (entry, run.Node);
+        }
+    }
+
+    /// <param name="proposer">The server that has appended the entries.</param>
+    public void Check(RaftCore proposer)
+    {
+        if (_tooEarly is var (entry, node) && proposer.CommitIndex >= entry.Index && proposer.Log.Holds(entry))
+        {
+            cluster.Findings.Report("I25", $"entry {entry.Index} ends the run of node {node}, which still serves its clients");
+        }
+    }
+}
