@@ -20,8 +20,8 @@ internal static class TestLength
     /// <summary>How many times a disk is filled and emptied.</summary>
     public static int Fillings { get; } = Number("DISK_TESTS_FILLINGS", 1);
 
-    /// <summary>The seed of the random numbers.</summary>
-    public static int Seed { get; } = Number("DISK_TESTS_SEED", Random.Shared.Next());
+    /// <summary>The seed of the random numbers. Only <c>scripts/long-disk-tests</c> chooses a new one.</summary>
+    public static int Seed { get; } = Number("DISK_TESTS_SEED", 1);
 
     /// <summary>Prints a line to the output of the test.</summary>
     public static void Print(string text) => TestContext.Current.TestOutputHelper!.WriteLine(text);

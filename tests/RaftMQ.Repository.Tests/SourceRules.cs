@@ -45,6 +45,13 @@ public sealed partial class SourceRules
     [Fact]
     public void Tests_wait_for_conditions_and_are_never_skipped() => Offenders("tests", FixedWait()).ShouldBeEmpty();
 
+    /// <summary>A test that CI does not run may choose a new seed: it follows <c>[Fact(Explicit = true)]</c>.</summary>
+    [Fact]
+    public void Tests_of_CI_use_fixed_seeds() => Repository.Sources("tests")
+        .Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
+        .Where(path => NewSeed().IsMatch(ExplicitTest().Replace(Repository.Read(path), "")))
+        .ShouldBeEmpty();
+
     [Fact]
     public void Nothing_names_a_machine_or_a_registry() =>
         Repository.Files
@@ -79,6 +86,12 @@ public sealed partial class SourceRules
 
     [GeneratedRegex(@"^using ([\w.]+);$", RegexOptions.Multiline)]
     private static partial Regex UsedNamespace();
+
+    [GeneratedRegex(@"Random\.Shared|new Random\(\)|Random \w+ = new\(\)|\bGens?\..*\.Sample(Async)?\(")]
+    private static partial Regex NewSeed();
+
+    [GeneratedRegex(@"\[Fact\(Explicit = true\)\](\n.+)+")]
+    private static partial Regex ExplicitTest();
 
     [GeneratedRegex("Manager|Helper|Util|Common(?!s)")]
     private static partial Regex VagueName();

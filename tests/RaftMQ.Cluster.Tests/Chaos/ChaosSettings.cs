@@ -8,8 +8,7 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 /// </summary>
 internal static class ChaosSettings
 {
-    public static int Seed { get; } = int.Parse(
-        Variable("SEED") ?? Random.Shared.Next().ToString(CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+    public static int Seed { get; } = int.Parse(Variable("SEED") ?? "1", CultureInfo.InvariantCulture);
 
     /// <summary>The plan of the faults.</summary>
     public static Plan Plan { get; } = Variable("MINUTES") is { } minutes

@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests.Soaks;
 /// <summary>The variables that <c>scripts/soak</c> sets. Without them the test is short.</summary>
 internal static class SoakSettings
 {
-    public static int Seed { get; } = Number("SEED") ?? Random.Shared.Next(1_000_000_000);
+    public static int Seed { get; } = Number("SEED") ?? 1;
 
     public static TimeSpan Length { get; } = Number("MINUTES") is { } minutes ? TimeSpan.FromMinutes(minutes)
         : TimeSpan.FromSeconds(90);

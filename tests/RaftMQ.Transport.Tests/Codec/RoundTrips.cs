@@ -1,4 +1,3 @@
-using CsCheck;
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Replica.Peers;
@@ -12,29 +11,28 @@ namespace RaftMQ.Transport.Tests.Codec;
 public sealed class RoundTrips
 {
     [Fact]
-    public void Every_message_is_read_as_it_was_written() =>
-        Gens.Message.Sample(
-            message =>
-            {
-                byte[] frame = Frames.Of(new ClusterId(7), message);
-                FrameHeader header = FrameHeader.Read(frame, frame.Length);
-                FrameHeader.Verify(frame);
+    public void Every_message_is_read_as_it_was_written()
+    {
+        foreach (PeerMessage message in Gens.Message.Samples(5_000))
+        {
+            byte[] frame = Frames.Of(new ClusterId(7), message);
+            FrameHeader header = FrameHeader.Read(frame, frame.Length);
+            FrameHeader.Verify(frame);
 
-                PeerMessage read = PeerMessageCodec.Read(header.Type, frame.AsSpan(FrameHeader.Size));
+            PeerMessage read = PeerMessageCodec.Read(header.Type, frame.AsSpan(FrameHeader.Size));
 
-                Frames.AreEqual(read, message).ShouldBeTrue();
-                header.Cluster.ShouldBe(new ClusterId(7));
-                header.FrameBytes.ShouldBe(frame.Length);
-            },
-            iter: 5_000);
+            Frames.AreEqual(read, message).ShouldBeTrue();
+            header.Cluster.ShouldBe(new ClusterId(7));
+            header.FrameBytes.ShouldBe(frame.Length);
+        }
+    }
 
     [Fact]
     public void The_generator_creates_every_kind_of_message()
     {
         FrameType[] messages = [.. Enum.GetValues<FrameType>().Where(type => type >= FrameType.RequestVote)];
-        var made = new HashSet<FrameType>();
 
-        Gens.Message.Sample(message => { lock (made) { made.Add(PeerMessageCodec.TypeOf(message)); } }, iter: 2_000);
+        HashSet<FrameType> made = [.. Gens.Message.Samples(2_000).Select(PeerMessageCodec.TypeOf)];
 
         made.Order().ShouldBe(messages.Order());
     }

@@ -179,14 +179,13 @@ public sealed class InvalidInput
         Gen<byte[]> cut = Gen.Select(good, Gen.Double[0, 1], (bytes, share) => bytes[..(int)(bytes.Length * share)]);
         Gen<byte[]> random = Gen.Byte.Array[0, 2_000].Select(bytes => (byte[])[.. Frames.Hello(Two, One.Server), .. bytes]);
 
-        await Gen.Select(Gen.OneOf(good, spoiled, cut, random, Gen.Byte.Array[0, 500]), Gen.Int[1, 500]).SampleAsync(
-            async (bytes, pieceBytes) =>
-            {
-                var stream = new ScriptedStream(bytes, pieceBytes);
-                await node.Network.AcceptAsync(stream, null, CancellationToken.None);
-                stream.IsDisposed.ShouldBeTrue();
-            },
-            iter: 5_000);
+        Gen<byte[]> any = Gen.OneOf(good, spoiled, cut, random, Gen.Byte.Array[0, 500]);
+        foreach ((byte[] bytes, int pieceBytes) in Gen.Select(any, Gen.Int[1, 500]).Samples(5_000))
+        {
+            var stream = new ScriptedStream(bytes, pieceBytes);
+            await node.Network.AcceptAsync(stream, null, CancellationToken.None);
+            stream.IsDisposed.ShouldBeTrue();
+        }
 
         node.Log.Lines.ShouldNotContain(line => line.StartsWith("Critical"));
         using RawPeer peer = await RawPeer.HandshakeAsync(ports[1], Two, One.Server);

@@ -14,19 +14,19 @@ public sealed class Receiving
     private const int MaxFrameBytes = 64 * 1024;
 
     [Fact]
-    public void Frames_are_read_from_pieces_of_any_size() =>
-        Gen.Select(Gens.Message.Array[1, 20], Gen.Int[1, 200]).Sample(
-            async (messages, pieceBytes) =>
-            {
-                byte[] bytes = [.. messages.SelectMany(message => Frames.Of(ClusterId.None, message))];
-                using var receiver = new FrameReceiver(new ScriptedStream(bytes, pieceBytes), MaxFrameBytes);
+    public async Task Frames_are_read_from_pieces_of_any_size()
+    {
+        foreach ((PeerMessage[] messages, int pieceBytes) in Gen.Select(Gens.Message.Array[1, 20], Gen.Int[1, 200]).Samples(300))
+        {
+            byte[] bytes = [.. messages.SelectMany(message => Frames.Of(ClusterId.None, message))];
+            using var receiver = new FrameReceiver(new ScriptedStream(bytes, pieceBytes), MaxFrameBytes);
 
-                List<PeerMessage> read = await ReadAllAsync(receiver);
+            List<PeerMessage> read = await ReadAllAsync(receiver);
 
-                read.Count.ShouldBe(messages.Length);
-                read.Zip(messages).ShouldAllBe(pair => Frames.AreEqual(pair.First, pair.Second));
-            },
-            iter: 300);
+            read.Count.ShouldBe(messages.Length);
+            read.Zip(messages).ShouldAllBe(pair => Frames.AreEqual(pair.First, pair.Second));
+        }
+    }
 
     [Fact]
     public async Task The_largest_frame_is_accepted_and_a_larger_one_is_refused()
@@ -93,40 +93,40 @@ public sealed class Receiving
     }
 
     [Fact]
-    public void A_truncated_message_or_one_with_extra_bytes_is_refused_despite_a_valid_checksum() =>
-        Gens.Message.Sample(
-            message =>
+    public void A_truncated_message_or_one_with_extra_bytes_is_refused_despite_a_valid_checksum()
+    {
+        foreach (PeerMessage message in Gens.Message.Samples(100))
+        {
+            byte[] body = Frames.Of(ClusterId.None, message)[FrameHeader.Size..];
+            FrameType type = PeerMessageCodec.TypeOf(message);
+            bool endsAnywhere = type == FrameType.Batch;
+            for (int length = 0; length < body.Length && !endsAnywhere; length++)
             {
-                byte[] body = Frames.Of(ClusterId.None, message)[FrameHeader.Size..];
-                FrameType type = PeerMessageCodec.TypeOf(message);
-                bool endsAnywhere = type == FrameType.Batch;
-                for (int length = 0; length < body.Length && !endsAnywhere; length++)
-                {
-                    Should.Throw<PeerProtocolException>(() => PeerMessageCodec.Read(type, body.AsSpan(0, length)));
-                }
+                Should.Throw<PeerProtocolException>(() => PeerMessageCodec.Read(type, body.AsSpan(0, length)));
+            }
 
-                if (!endsAnywhere)
-                {
-                    Should.Throw<PeerProtocolException>(() => PeerMessageCodec.Read(type, [.. body, 0]));
-                }
-            },
-            iter: 100);
+            if (!endsAnywhere)
+            {
+                Should.Throw<PeerProtocolException>(() => PeerMessageCodec.Read(type, [.. body, 0]));
+            }
+        }
+    }
 
     [Fact]
-    public void Random_bodies_with_a_valid_checksum_are_read_or_refused() =>
-        Gen.Select(Gen.Int[0, 255], Gen.Byte.Array[0, 200]).Sample(
-            (type, body) =>
+    public void Random_bodies_with_a_valid_checksum_are_read_or_refused()
+    {
+        foreach ((int type, byte[] body) in Gen.Select(Gen.Int[0, 255], Gen.Byte.Array[0, 200]).Samples(50_000))
+        {
+            try
             {
-                try
-                {
-                    PeerMessageCodec.Read((FrameType)type, body);
-                }
-                catch (PeerProtocolException)
-                {
-                    // Refused.
-                }
-            },
-            iter: 50_000);
+                PeerMessageCodec.Read((FrameType)type, body);
+            }
+            catch (PeerProtocolException)
+            {
+                // Refused.
+            }
+        }
+    }
 
     [Fact]
     public void A_false_count_causes_no_allocation()
