@@ -58,7 +58,7 @@ internal sealed class SimulatedCluster
     /// </summary>
     public long Events { get; set; }
 
-    /// <summary>How often a node became the leader.</summary>
+    /// <summary>How often a node became the leader of a newer term than all leaders before it.</summary>
     public int LeaderChanges { get; set; }
 
     /// <summary>The node that leads the latest term, or null.</summary>

@@ -27,6 +27,9 @@ internal sealed class ClusterHistory
     /// </summary>
     public (long StampMs, long At)? TimeBase { get; set; }
 
+    /// <summary>The highest term that has had a leader.</summary>
+    public Term NewestLedTerm { get; set; }
+
     public Elections Elections { get; }
 
     public KnownEntries Entries { get; }

@@ -155,7 +155,13 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
 
     private void CountLeadership(SimulatedNode node, RaftCore core, ObservedServer observed, ClusterHistory history)
     {
-        cluster.LeaderChanges++;
+        // Late votes can elect a node in an old term. Such a node replaces nobody, because a majority has left its term.
+        if (core.CurrentTerm > history.NewestLedTerm)
+        {
+            history.NewestLedTerm = core.CurrentTerm;
+            cluster.LeaderChanges++;
+        }
+
         foreach (SimulatedNode other in cluster.Nodes)
         {
             bool leadsToo = other != node && other is { IsRunning: true, Replica.Core.Role: Role.Leader }
