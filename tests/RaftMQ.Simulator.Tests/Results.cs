@@ -18,7 +18,7 @@ public sealed class Results
         Row(output, "events").ShouldStartWith("10,000   trace hash of all ");
         Row(output, "client operations").ShouldBe("300   30.0 per 1,000 events, minimum 20");
         Row(output, "messages accounted for").ShouldBe("100");
-        Row(output, "topics checked for linearizability").ShouldBe("30   with a publish; 10 more were too large");
+        Row(output, "topics checked for linearizability").ShouldBe("30   with a publish; 10 more were skipped");
         Row(output, "checks of invariants").ShouldBe("100,000");
         Row(output, "KiB in use at the end").ShouldMatch("^[0-9,]+   [0-9,]+ after 1 runs$");
         Row(output, "torn write removed").ShouldBe("55        10  100.0 %    1.0 %");
@@ -112,7 +112,7 @@ public sealed class Results
             json["runs"]!.GetValue<int>().ShouldBe(4);
             json["events"]!.GetValue<long>().ShouldBe(2_000);
             json["operationsPerThousandEvents"]!.GetValue<double>().ShouldBe(30);
-            json["topicsTooLargeForWgl"]!.GetValue<int>().ShouldBe(4);
+            json["topicsSkippedByWgl"]!.GetValue<int>().ShouldBe(4);
             json["heap"]!.AsArray()[1]!["runs"]!.GetValue<int>().ShouldBe(4);
             json["repeatedInSecondProcess"]!.GetValue<int>().ShouldBe(2);
             json["situations"]!.AsArray().Count.ShouldBe(SituationMinimums.All.Count);

@@ -21,7 +21,7 @@ internal static class StubRuns
             Operations = (long)options.Events * OperationsPerThousandEvents / 1_000,
             Messages = options.Events / 100,
             CheckedByWgl = 3,
-            TooLargeForWgl = 1,
+            SkippedByWgl = 1,
             Checks = options.Events * 10L,
             Reached = [.. Enum.GetValues<Situation>().Select(_ => (long)options.Seed)],
             TraceHash = (options.Seed * 0x9E3779B97F4A7C15) + (ulong)options.Events,

@@ -24,7 +24,7 @@ public static class HistoryChecks
 
         if (replay.HasKeyCollision)
         {
-            return new HistoryResult([], 0, 0, 0);
+            return new HistoryResult([], 0, 0, SkippedByWgl: topics.Count);
         }
 
         var found = new List<(HistoryCheck Check, Finding Finding)>();
@@ -37,11 +37,7 @@ public static class HistoryChecks
         }
 
         Add(HistoryCheck.LogOrder, LogCheck.Check(history, replay));
-        TopicHistory[] plain =
-        [
-            .. topics.Where(topic => TopicHistoryBuilder.IsPlain(topic, replay))
-                .Select(topic => new TopicHistoryBuilder(topic, history, replay).Build()),
-        ];
+        TopicHistory[] plain = [.. topics.Select(topic => new TopicHistoryBuilder(topic, history, replay).Build())];
         WglVerdict[] verdicts = [.. plain.Select(topic => WglCheck.Check(topic, history, budget))];
         foreach (TopicHistory topic in plain)
         {
@@ -59,6 +55,6 @@ public static class HistoryChecks
             replay.Requests.Count(applied => applied is { Operation: Publish, Attempt: not null }),
             CheckedByWgl: verdicts.Count(
                 verdict => verdict is { Outcome: WglOutcome.Linearizable or WglOutcome.NotLinearizable, Publishes: > 0 }),
-            TooLarge: verdicts.Count(verdict => verdict.Outcome == WglOutcome.TooLarge));
+            SkippedByWgl: 0);
     }
 }

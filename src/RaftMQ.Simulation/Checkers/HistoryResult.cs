@@ -21,9 +21,9 @@ public enum HistoryCheck
 /// <param name="Messages">How many publishes were confirmed.</param>
 /// <param name="CheckedByWgl">Topics with at least one publish that the linearizability search
 /// checked, too.</param>
-/// <param name="TooLarge">Topics that were too large for this search.</param>
+/// <param name="SkippedByWgl">Topics that were not checked, because of <see cref="Replay.HasKeyCollision"/>.</param>
 public sealed record HistoryResult(
-    IReadOnlyList<(HistoryCheck Check, Finding Finding)> Findings, long Messages, int CheckedByWgl, int TooLarge)
+    IReadOnlyList<(HistoryCheck Check, Finding Finding)> Findings, long Messages, int CheckedByWgl, int SkippedByWgl)
 {
     /// <summary>
     /// The first problem, with the names of all checks that found one, or null. If only one check

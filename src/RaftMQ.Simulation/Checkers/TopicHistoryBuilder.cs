@@ -15,19 +15,10 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
     private readonly List<TopicOperation> _operations = [];
     private readonly Dictionary<string, long> _takenAt = [];
     private readonly List<(TopicOperation Publish, bool IsAcknowledged)> _publishes = [];
+    private readonly HashSet<string> _returned = ReturnedMessages(name, replay);
+    private readonly Dictionary<string, int> _placesInLog = PlacesInLog(name, replay);
     private long _unseenPopsBeginAt = long.MaxValue;
     private long _undecidedCreationBeginsAt = long.MaxValue;
-
-    /// <summary>
-    /// Whether it behaves like a topic. It does not if a node returned a message whose client had
-    /// gone: the message goes back to its place, and others may have passed it.
-    /// </summary>
-    public static bool IsPlain(string name, Replay replay)
-    {
-        uint? number = replay.Model.Queues.Find(queue => queue.Name.ToString() == name)?.Number;
-        return !replay.Requests.Any(applied => applied.Operation is Settle { Outcome: not SettleOutcome.Accept } settle
-            && settle.Queue == number && applied.Settled.Contains(SettleResult.Done));
-    }
 
     public TopicHistory Build()
     {
@@ -43,7 +34,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
         string[] remaining =
         [
             .. replay.Model.Queues.Where(queue => queue.Name.ToString() == name).SelectMany(queue => queue.HeldBy(0))
-                .Select(message => Text(replay.BodyOf(message))),
+                .Select(message => Text(replay.BodyOf(message))).Where(body => !_returned.Contains(body)),
         ];
         foreach (string body in remaining)
         {
@@ -62,10 +53,56 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
             ],
             UnseenPops = replay.Requests.Count(
                 applied => applied is { Operation: Take take, Attempt: null, Deliveries.Count: > 0 }
-                    && take.Queue.ToString() == name),
+                    && take.Queue.ToString() == name && !_returned.Contains(Text(replay.BodyOf(applied.Deliveries[0].Message)))),
             UnseenPopsBeginAt = _unseenPopsBeginAt,
             LastMoment = history.Operations.Select(LastMomentOf).DefaultIfEmpty(0).Max(),
         };
+    }
+
+    /// <summary>
+    /// A node returns a message whose client has gone, and other messages may have passed it meanwhile. So these messages are
+    /// left out. The other messages must still behave like a queue.
+    /// </summary>
+    private static HashSet<string> ReturnedMessages(string name, Replay replay)
+    {
+        uint? number = replay.Model.Queues.Find(queue => queue.Name.ToString() == name)?.Number;
+        var positions = new HashSet<ulong>();
+        foreach (AppliedRequest applied in replay.Requests)
+        {
+            if (applied.Operation is Settle { Outcome: not SettleOutcome.Accept } settle && settle.Queue == number)
+            {
+                int place = 0;
+                foreach (Receipt receipt in settle.Receipts)
+                {
+                    if (applied.Settled[place++] == SettleResult.Done)
+                    {
+                        positions.Add(receipt.Position);
+                    }
+                }
+            }
+        }
+
+        return
+        [
+            .. replay.Requests.SelectMany(applied => applied.Deliveries)
+                .Where(delivery => delivery.Queue == number && positions.Contains(delivery.Message.Position))
+                .Select(delivery => Text(replay.BodyOf(delivery.Message))),
+        ];
+    }
+
+    private static Dictionary<string, int> PlacesInLog(string name, Replay replay)
+    {
+        var places = new Dictionary<string, int>();
+        foreach (AppliedRequest applied in replay.Requests)
+        {
+            if (applied is { Operation: Publish publish, Reply.Refusal: Refusal.None }
+                && Text(publish.Content.RoutingKey) == name)
+            {
+                places.TryAdd(Text(publish.Content.Body), places.Count);
+            }
+        }
+
+        return places;
     }
 
     private void Add(Operation operation, IOperation asked)
@@ -99,12 +136,17 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
             };
             Add(operation, shown);
         }
+        else if (_returned.Contains(body))
+        {
+            Add(operation, operation.Ending == Ending.Replied ? TopicEffect.SawTopic : null);
+        }
         else if (operation.Ending != Ending.NotDone)
         {
             var publish = new TopicOperation
             {
                 Effect = TopicEffect.Published,
                 Value = body,
+                Hint = _placesInLog.GetValueOrDefault(body),
                 BeginsAt = operation.InvokedAt,
                 EndsAt = operation.Ending == Ending.Replied ? operation.EndedAt : long.MaxValue,
                 Source = operation,
@@ -131,7 +173,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
         {
             string body = Text(operation.Result.Messages[0].Content.Body);
             _takenAt[body] = operation.EndedAt;
-            Add(operation, TopicEffect.Popped, body);
+            Add(operation, _returned.Contains(body) ? TopicEffect.SawTopic : TopicEffect.Popped, body);
         }
     }
 

@@ -44,6 +44,12 @@ internal sealed class TopicOperation
     /// </summary>
     public required long EndsAt { get; init; }
 
+    /// <summary>
+    /// The search tries publishes with a lower hint first. With the order of the log as the hint, it need not go back in a
+    /// correct history. A wrong hint costs steps, and never changes the verdict.
+    /// </summary>
+    public int Hint { get; init; }
+
     /// <summary>Whether it may also have had no effect.</summary>
     public bool IsOptional { get; init; }
 

@@ -18,35 +18,38 @@ internal sealed class TopicState(int capacity)
 
     public ReadOnlySpan<int> Values => _values.AsSpan(_first, _end - _first);
 
-    /// <summary>Applies an effect if it is possible in this state.</summary>
+    /// <summary>Whether an effect is possible in this state.</summary>
     /// <param name="effect">The effect.</param>
     /// <param name="value">The number of the message.</param>
     /// <param name="remaining">The messages that must be there at the end.</param>
-    public bool TryApply(TopicEffect effect, int value, ReadOnlySpan<int> remaining)
+    public bool Allows(TopicEffect effect, int value, ReadOnlySpan<int> remaining) => effect switch
+    {
+        TopicEffect.Created or TopicEffect.SawNoTopic => !Exists,
+        TopicEffect.Published or TopicEffect.SawTopic => Exists,
+        TopicEffect.Popped => Values.Length > 0 && Values[0] == value,
+        TopicEffect.SawEmpty => Exists && Values.Length == 0,
+        TopicEffect.SawRemaining => Values.SequenceEqual(remaining),
+        _ => throw new ArgumentOutOfRangeException(nameof(effect)),
+    };
+
+    /// <summary>Applies an effect that is possible.</summary>
+    public void Apply(TopicEffect effect, int value)
     {
         switch (effect)
         {
-            case TopicEffect.Created when !Exists:
+            case TopicEffect.Created:
                 Exists = true;
-                return true;
-            case TopicEffect.Published when Exists:
+                break;
+            case TopicEffect.Published:
                 _values[_end++] = value;
                 Order += Values.Length > 1 ? Pair(Values[^2], value) : 0;
-                return true;
-            case TopicEffect.Popped when Values.Length > 0 && Values[0] == value:
+                break;
+            case TopicEffect.Popped:
                 Order -= Values.Length > 1 ? Pair(value, Values[1]) : 0;
                 _first++;
-                return true;
-            case TopicEffect.SawEmpty:
-                return Exists && Values.Length == 0;
-            case TopicEffect.SawTopic:
-                return Exists;
-            case TopicEffect.SawNoTopic:
-                return !Exists;
-            case TopicEffect.SawRemaining:
-                return Values.SequenceEqual(remaining);
+                break;
             default:
-                return false;
+                break;
         }
     }
 

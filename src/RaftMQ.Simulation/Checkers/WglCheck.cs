@@ -3,10 +3,11 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// An independent check without log indexes. For each topic it searches for an order of the
+/// An independent check whose verdict does not depend on log indexes.
+/// For each topic it searches for an order of the
 /// operations that explains what clients saw. Each topic can be checked alone, because
 /// linearizability is local (Herlihy, Wing 1990, theorem 1). The model has no limits: a full topic
-/// proves that the topic exists. The worst case is exponential, so the size is limited.
+/// proves that the topic exists. The worst case is exponential, so the steps are limited.
 /// </summary>
 /// <remarks>
 /// Wing, Gong, "Testing and verifying concurrent objects", 1993; Lowe, "Testing for
@@ -14,17 +15,8 @@ namespace RaftMQ.Simulation.Checkers;
 /// </remarks>
 internal static class WglCheck
 {
-    /// <summary>The maximum number of operations of one topic.</summary>
-    public const int MaxOperations = 2_000;
-
-    /// <summary>The maximum number of simultaneous operations of one topic.</summary>
-    public const int MaxConcurrent = 12;
-
-    /// <summary>
-    /// The default number of steps of a search; they take some seconds. Of the topics of 4,000
-    /// runs, one needed more than ten million.
-    /// </summary>
-    public const long DefaultBudget = 300_000_000;
+    /// <summary>The default number of steps of a search; they take some seconds. A step looks at one operation.</summary>
+    public const long DefaultBudget = 50_000_000;
 
     /// <summary>Checks a topic.</summary>
     /// <param name="topic">The topic.</param>
@@ -41,11 +33,6 @@ internal static class WglCheck
         int publishes = topic.Operations.Count(operation => operation.Effect == TopicEffect.Published);
         WglVerdict Say(WglOutcome outcome, string explanation, long steps = 0) =>
             new(topic.Name, outcome, explanation, count, publishes, steps);
-        if (count > MaxOperations)
-        {
-            return Say(WglOutcome.TooLarge, $"{count} operations, more than {MaxOperations}");
-        }
-
         if (topic.Loss is { } loss)
         {
             return Say(WglOutcome.NotLinearizable, loss);
@@ -54,12 +41,6 @@ internal static class WglCheck
         TopicOperation[] operations =
             [.. topic.Operations, .. reads.Select(read => Sight(topic.Name, read)),
             .. topic.Gone.Select(publish => UnseenPop(topic, publish))];
-        int concurrent = PeakConcurrency(operations);
-        if (concurrent > MaxConcurrent)
-        {
-            return Say(WglOutcome.TooLarge, $"{concurrent} operations at the same time, more than {MaxConcurrent}");
-        }
-
         var search = new WglSearch(operations, topic.Remaining, topic.LastMoment, budget);
         WglOutcome outcome = search.Run();
         string explanation = outcome switch
@@ -87,28 +68,4 @@ internal static class WglCheck
         EndsAt = long.MaxValue,
         IsUnseen = true,
     };
-
-    /// <summary>
-    /// Unseen pops do not count. Such a pop is possible only when its message is the oldest, and
-    /// then no other operation can take it.
-    /// </summary>
-    private static int PeakConcurrency(TopicOperation[] operations)
-    {
-        TopicOperation[] counted = [.. operations.Where(operation => !operation.IsUnseen && !operation.IsOptional)];
-        long[] begins = [.. counted.Select(operation => operation.BeginsAt).Order()];
-        long[] ends = [.. counted.Select(operation => operation.EndsAt).Order()];
-        int ended = 0;
-        int max = 0;
-        for (int begun = 0; begun < begins.Length; begun++)
-        {
-            while (ends[ended] < begins[begun])
-            {
-                ended++;
-            }
-
-            max = Math.Max(max, begun + 1 - ended);
-        }
-
-        return max;
-    }
 }

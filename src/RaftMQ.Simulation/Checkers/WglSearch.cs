@@ -6,9 +6,14 @@ namespace RaftMQ.Simulation.Checkers;
 /// "operations done" and "content of the topic" is tried only once (Lowe's memo). Each pair is
 /// stored as a 128-bit hash: among a million pairs, the probability of a collision is 2^-88.
 /// </summary>
+/// <remarks>
+/// Only publishes and creations are choices. Any other operation that has started and is possible is taken at once, because it
+/// can be moved to the front of every valid order: it changes nothing, or it pops the oldest message, which is unique.
+/// </remarks>
 internal sealed class WglSearch
 {
     private const int MaxNamed = 6;
+    private const int None = -1;
 
     private readonly TopicOperation[] _operations;
     private readonly int[] _values;
@@ -31,7 +36,7 @@ internal sealed class WglSearch
     /// <param name="budget">The maximum number of steps.</param>
     public WglSearch(IReadOnlyList<TopicOperation> operations, IReadOnlyList<string> remaining, long last, long budget)
     {
-        _operations = [.. operations, new TopicOperation
+        _operations = [.. operations.OrderBy(operation => operation.Hint), new TopicOperation
         {
             Effect = TopicEffect.SawRemaining,
             BeginsAt = last + 2,
@@ -59,7 +64,7 @@ internal sealed class WglSearch
 
     public WglOutcome Run()
     {
-        int at = _timeline.First;
+        int failed = None;
         while (_timeline.Required > 0)
         {
             if (++Steps > _budget)
@@ -67,13 +72,14 @@ internal sealed class WglSearch
                 return WglOutcome.Unknown;
             }
 
-            if (_timeline.IsBegin(at))
+            int next = failed == None || IsChoice(failed) ? NextAfter(failed) : None;
+            if (next != None)
             {
-                at = TryTake(_timeline.OperationAt(at)) ? _timeline.First : _timeline.Next(at);
+                failed = TryTake(next) ? None : next;
             }
-            else if (_taken.TryPop(out int back))
+            else if (_taken.Count > 0)
             {
-                at = GiveBack(back);
+                failed = GiveBackLast();
             }
             else
             {
@@ -85,14 +91,39 @@ internal sealed class WglSearch
         return WglOutcome.Linearizable;
     }
 
+    private bool IsChoice(int operation) => _operations[operation].Effect is TopicEffect.Published or TopicEffect.Created;
+
+    /// <summary>The next operation to try in this state. Choices are tried in the order of their hints.</summary>
+    private int NextAfter(int failed)
+    {
+        int next = None;
+        for (int at = _timeline.First; _timeline.IsBegin(at); at = _timeline.Next(at))
+        {
+            Steps++;
+            int operation = _timeline.OperationAt(at);
+            if (!_topic.Allows(_operations[operation].Effect, _values[operation], _remaining))
+            {
+                continue;
+            }
+
+            if (!IsChoice(operation))
+            {
+                return operation;
+            }
+
+            if (operation > failed && (next == None || operation < next) && _publishOrder.Allows(operation))
+            {
+                next = operation;
+            }
+        }
+
+        return next;
+    }
+
     private bool TryTake(int operation)
     {
         TopicEffect effect = _operations[operation].Effect;
-        if (!_publishOrder.Allows(operation) || !_topic.TryApply(effect, _values[operation], _remaining))
-        {
-            return false;
-        }
-
+        _topic.Apply(effect, _values[operation]);
         UInt128 mark = _takenMark ^ _marks[operation];
         if (!_tried.Add(mark + _topic.Order))
         {
@@ -104,22 +135,23 @@ internal sealed class WglSearch
         _taken.Push(operation);
         _timeline.Lift(operation);
         _publishOrder.Take(operation);
+        return true;
+    }
+
+    private int GiveBackLast()
+    {
         if (_taken.Count > _furthest.Length)
         {
             _furthest = [.. _taken.Reverse()];
             _furthestValues = _topic.Values.ToArray();
         }
 
-        return true;
-    }
-
-    private int GiveBack(int operation)
-    {
+        int operation = _taken.Pop();
         _takenMark ^= _marks[operation];
         _topic.Undo(_operations[operation].Effect);
         _timeline.Restore(operation);
         _publishOrder.GiveBack(operation);
-        return _timeline.NextOfBegin(operation);
+        return operation;
     }
 
     private string Explain()

@@ -56,8 +56,6 @@ internal sealed class WglTimeline
 
     public int Next(int node) => _next[node];
 
-    public int NextOfBegin(int operation) => _next[BeginOf(operation)];
-
     public void Lift(int operation)
     {
         Unlink(BeginOf(operation));

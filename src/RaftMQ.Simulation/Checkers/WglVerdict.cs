@@ -10,12 +10,6 @@ public enum WglOutcome
     NotLinearizable,
 
     /// <summary>
-    /// Not checked, because there are too many operations, or too many at the same time. The other
-    /// checks still apply.
-    /// </summary>
-    TooLarge,
-
-    /// <summary>
     /// Not decided, because the steps are used up or the history is invalid. This is not a success.
     /// </summary>
     Unknown,

@@ -33,7 +33,7 @@ public static class Run
             Operations = cluster.Clients.Operations.Count,
             Messages = result?.Messages ?? 0,
             CheckedByWgl = result?.CheckedByWgl ?? 0,
-            TooLargeForWgl = result?.TooLarge ?? 0,
+            SkippedByWgl = result?.SkippedByWgl ?? 0,
             Checks = cluster.Findings.Checks,
             Reached = cluster.Situations.Counts,
             TraceHash = cluster.Trace.Hash,

@@ -27,10 +27,8 @@ public sealed record RunResult
     /// </summary>
     public int CheckedByWgl { get; init; }
 
-    /// <summary>
-    /// How many topics were too large for this search. The other checks still apply.
-    /// </summary>
-    public int TooLargeForWgl { get; init; }
+    /// <summary>How many topics were not checked, because the engine took two requests with one key for the same.</summary>
+    public int SkippedByWgl { get; init; }
 
     /// <summary>How many checks of invariants there were.</summary>
     public required long Checks { get; init; }
@@ -54,7 +52,7 @@ public sealed record RunResult
         get
         {
             var digest = new Digest();
-            foreach (long number in (long[])[Events, Operations, Messages, CheckedByWgl, TooLargeForWgl, Checks, .. Reached])
+            foreach (long number in (long[])[Events, Operations, Messages, CheckedByWgl, SkippedByWgl, Checks, .. Reached])
             {
                 digest.Add((ulong)number);
             }

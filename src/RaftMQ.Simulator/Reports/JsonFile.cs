@@ -48,7 +48,7 @@ internal sealed class JsonFile
         ["operationsPerThousandEvents"] = summary.Figures.OperationsPerThousand,
         ["messages"] = summary.Figures.Messages,
         ["topicsCheckedByWgl"] = summary.Figures.CheckedByWgl,
-        ["topicsTooLargeForWgl"] = summary.Figures.TooLargeForWgl,
+        ["topicsSkippedByWgl"] = summary.Figures.SkippedByWgl,
         ["checks"] = summary.Figures.Checks,
         ["heap"] = new JsonArray([OfHeap(summary.FirstHeap), OfHeap(summary.LastHeap)]),
         ["repeatedInSecondProcess"] = summary.DoubleRuns,

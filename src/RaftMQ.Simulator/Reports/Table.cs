@@ -22,7 +22,7 @@ internal static class Table
             $"{figures.OperationsPerThousand:0.0} per 1,000 events, minimum {SituationMinimums.OperationsPerThousandEvents}");
         Row(output, "messages accounted for", $"{figures.Messages:N0}", $"");
         Row(output, "topics checked for linearizability", $"{figures.CheckedByWgl:N0}",
-            $"with a publish; {figures.TooLargeForWgl:N0} more were too large");
+            $"with a publish; {figures.SkippedByWgl:N0} more were skipped");
         Row(output, "checks of invariants", $"{figures.Checks:N0}", $"");
         if (summary.LastHeap is { } last)
         {

@@ -34,7 +34,7 @@ internal sealed class Totals
                 Operations = _sums.Operations + result.Operations,
                 Messages = _sums.Messages + result.Messages,
                 CheckedByWgl = _sums.CheckedByWgl + result.CheckedByWgl,
-                TooLargeForWgl = _sums.TooLargeForWgl + result.TooLargeForWgl,
+                SkippedByWgl = _sums.SkippedByWgl + result.SkippedByWgl,
                 Checks = _sums.Checks + result.Checks,
                 Failed = _sums.Failed + (result.Failure is null ? 0 : 1),
                 TraceHash = _sums.TraceHash + Mix(result.TraceHash + (ulong)place),
@@ -113,7 +113,7 @@ internal sealed record Figures(
     public long CheckedByWgl { get; init; }
 
     /// <summary>How many topics were too large for it.</summary>
-    public long TooLargeForWgl { get; init; }
+    public long SkippedByWgl { get; init; }
 
     public double OperationsPerThousand => Events == 0 ? 0 : 1_000.0 * Operations / Events;
 

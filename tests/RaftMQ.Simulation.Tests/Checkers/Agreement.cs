@@ -6,7 +6,8 @@ namespace RaftMQ.Simulation.Tests.Checkers;
 /// <summary>
 /// A history of publishes and pops is linearizable exactly if it has none of the four bad patterns
 /// (theorem of Henzinger, Sezgin and Vafeiadis). So the search for patterns and the search for a
-/// linearization must always agree. The two are independent of each other.
+/// linearization must always agree. The two are independent of each other. The hints of the
+/// search are random, because they must not change its verdict.
 /// </summary>
 public sealed class Agreement
 {
@@ -52,7 +53,7 @@ public sealed class Agreement
         void Add(TopicEffect effect, string value)
         {
             (long one, long other) = (Moment(), Moment());
-            operations.Add(TopicHistories.Do(effect, value, Math.Min(one, other), Math.Max(one, other)));
+            operations.Add(TopicHistories.Do(effect, value, Math.Min(one, other), Math.Max(one, other), hint: random.Below(4)));
         }
 
         int messages = 1 + random.Below(4);

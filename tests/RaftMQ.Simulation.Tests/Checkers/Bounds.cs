@@ -2,34 +2,34 @@ using RaftMQ.Simulation.Checkers;
 
 namespace RaftMQ.Simulation.Tests.Checkers;
 
-/// <summary>The linearizability search reports what it does not check.</summary>
+/// <summary>The linearizability search checks large histories, and reports what it cannot decide.</summary>
 public sealed class Bounds
 {
+    /// <summary>In each round 50 publishes overlap, and then 50 pops, while 50 reads are open.</summary>
     [Fact]
-    public void The_search_skips_a_topic_with_more_than_2000_operations()
+    public void A_long_history_with_many_simultaneous_operations_is_checked_without_going_back()
     {
-        TopicOperation[] publishes = [.. Enumerable.Range(1, WglCheck.MaxOperations)
-            .Select(i => TopicHistories.Do(TopicEffect.Published, "m" + i, 10 * i, (10 * i) + 1))];
-        string[] remaining = [.. publishes.Select(publish => publish.Value)];
+        const int Rounds = 100;
+        const int Clients = 50;
+        List<TopicOperation> operations = [TopicHistories.Create()];
+        for (int i = 0; i < Rounds * Clients; i++)
+        {
+            (long at, int place) = (1_000 * (1 + (i / Clients)), i % Clients);
+            operations.Add(TopicHistories.Do(TopicEffect.Published, "m" + i, at + 100 - place, at + 200, hint: i));
+            operations.Add(TopicHistories.Do(TopicEffect.Popped, "m" + i, at + 300, at + 400 + place));
+            operations.Add(TopicHistories.Do(TopicEffect.SawTopic, "", at, at + 500));
+        }
 
-        WglOutcome tooLarge = TopicHistories.Search(
-            TopicHistories.Of([TopicHistories.Create(), .. publishes], remaining)).Outcome;
-        WglOutcome fits = TopicHistories.Search(
-            TopicHistories.Of([TopicHistories.Create(), .. publishes[..^2]], remaining[..^2])).Outcome;
+        WglVerdict verdict = TopicHistories.Search(TopicHistories.Of(operations, []));
 
-        (tooLarge, fits).ShouldBe((WglOutcome.TooLarge, WglOutcome.Linearizable));
+        verdict.Outcome.ShouldBe(WglOutcome.Linearizable, verdict.Explanation);
+        verdict.Steps.ShouldBeLessThan(operations.Count * Clients);
     }
-
-    [Theory]
-    [InlineData(WglCheck.MaxConcurrent, WglOutcome.Linearizable)]
-    [InlineData(WglCheck.MaxConcurrent + 1, WglOutcome.TooLarge)]
-    public void The_search_handles_twelve_simultaneous_operations(int concurrent, WglOutcome outcome) =>
-        TopicHistories.Search(Together(concurrent)).Outcome.ShouldBe(outcome);
 
     [Fact]
     public void A_search_that_runs_out_of_steps_is_not_a_success()
     {
-        WglVerdict verdict = TopicHistories.Search(Together(WglCheck.MaxConcurrent), budget: 10);
+        WglVerdict verdict = TopicHistories.Search(Together(12), budget: 10);
 
         verdict.Outcome.ShouldBe(WglOutcome.Unknown);
         verdict.Explanation.ShouldBe("topic a: no verdict within 10 steps");

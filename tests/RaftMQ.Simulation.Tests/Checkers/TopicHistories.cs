@@ -8,8 +8,9 @@ internal static class TopicHistories
 {
     public static TopicOperation Create() => Do(TopicEffect.Created, string.Empty, 1, 2);
 
-    public static TopicOperation Do(TopicEffect effect, string value, long begin, long end) => new()
+    public static TopicOperation Do(TopicEffect effect, string value, long begin, long end, int hint = 0) => new()
     {
+        Hint = hint,
         Effect = effect,
         Value = value,
         BeginsAt = begin,

@@ -25,7 +25,7 @@ public sealed class Digests
         [
             result with { Checks = result.Checks + 1 },
             result with { Messages = result.Messages + 1 },
-            result with { TooLargeForWgl = result.TooLargeForWgl + 1 },
+            result with { SkippedByWgl = result.SkippedByWgl + 1 },
             result with { TraceHash = result.TraceHash + 1 },
             result with { Reached = [.. result.Reached.SkipLast(1), result.Reached[^1] + 1] },
             result with { Failure = failure },
