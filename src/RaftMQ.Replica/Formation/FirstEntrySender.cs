@@ -16,6 +16,11 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
 
     public void Send(in LogEntry entry, BootstrapEntry first)
     {
+        if (!peers.HasLinkWithoutCluster())
+        {
+            return;
+        }
+
         foreach (ServerId server in peers.Linked)
         {
             bool hasNoData = peers.TryGetIdentity(server.Node, out ServerIdentity peer)

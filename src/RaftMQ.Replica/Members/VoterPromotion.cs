@@ -23,7 +23,20 @@ internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers
             return;
         }
 
+        // This runs with each tick of a leader, so the usual case allocates nothing.
         Membership membership = context.Core.Membership!;
+        foreach (PeerProgress peer in context.Core.Peers)
+        {
+            if (MayVote(peer, membership))
+            {
+                Promote(membership);
+                return;
+            }
+        }
+    }
+
+    private void Promote(Membership membership)
+    {
         ServerId[] ready = [.. context.Core.Peers.Where(peer => MayVote(peer, membership)).Select(peer => peer.Server)];
         NodeId[] replaced =
             [.. ready.Select(server => membership.Find(server.Node)!.Replaces).Where(node => IsVoter(node, membership))];

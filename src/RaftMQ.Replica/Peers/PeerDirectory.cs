@@ -148,6 +148,20 @@ internal sealed class PeerDirectory(ReplicaContext context)
         }
     }
 
+    /// <summary>Whether a linked node belongs to no cluster yet. Each tick asks, so this allocates nothing.</summary>
+    public bool HasLinkWithoutCluster()
+    {
+        foreach (PeerRecord peer in _peers)
+        {
+            if (peer is { Link: not null, Identity.Cluster.IsSet: false })
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private void OnVisit(PeerRecord peer, string address)
     {
         bool isNew = peer.Visit?.Address != address;

@@ -32,7 +32,7 @@ internal sealed partial class Clients
     public bool MayAsk { get; set; } = true;
 
     /// <summary>Whether clients only empty the queues.</summary>
-    public bool Drain { get; private set; }
+    public bool Drain { get; set; }
 
     public bool MayBegin => MayAsk || Drain || Probes.Left > 0;
 

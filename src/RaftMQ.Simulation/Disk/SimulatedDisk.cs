@@ -21,6 +21,7 @@ public sealed partial class SimulatedDisk : IFileSystem
     private SortedDictionary<string, SimulatedFile> _durableNames = new(StringComparer.Ordinal);
     private bool _failNextSync;
     private bool _shortenNextWrite;
+    private SimulatedFile[]? _files;
     private SimulatedFile[]? _logFiles;
     private int _operationsLeft = -1;
     private int _locks;
@@ -72,7 +73,7 @@ public sealed partial class SimulatedDisk : IFileSystem
     public long FreeBytes => Math.Max(0, CapacityBytes - UsedBytes);
 
     /// <summary>The size of all files together, in bytes.</summary>
-    public long UsedBytes => _names.Values.Sum(file => (long)file.Length);
+    public long UsedBytes => (_files ??= [.. _names.Values]).Sum(file => (long)file.Length);
 
     /// <summary>How many syncs in a million fail and mark their pages as clean.</summary>
     public int FailedSyncsPerMillion { get; set; }
@@ -126,7 +127,7 @@ public sealed partial class SimulatedDisk : IFileSystem
         RestartProcess();
         _failNextSync = false;
         _shortenNextWrite = false;
-        _logFiles = null;
+        (_files, _logFiles) = (null, null);
 
         LoseNames();
         _names = new(_durableNames, StringComparer.Ordinal);
@@ -241,7 +242,7 @@ public sealed partial class SimulatedDisk : IFileSystem
     private void Change(string from, string to, Action<SortedDictionary<string, SimulatedFile>> change)
     {
         change(_names);
-        _logFiles = null;
+        (_files, _logFiles) = (null, null);
         _unsyncedNames.Add(new NameChange(from, to, change));
     }
 

@@ -25,12 +25,14 @@ internal sealed class SimulatedFile
     private ulong[] _isUnsynced = [];
     private byte[] _saved = [];
     private int _savedBytes;
-    private byte[] _now = [];
+
+    /// <summary>The start of the content. The rest, up to <see cref="Length"/>, is zeros.</summary>
+    private byte[] _stored = [];
     private int _durableLength;
 
-    public int Length => _now.Length;
+    public int Length { get; private set; }
 
-    public ReadOnlyMemory<byte> Contents => _now;
+    public ReadOnlyMemory<byte> Contents => Cached;
 
     public int UnsyncedPages => _unsynced.Count;
 
@@ -45,15 +47,25 @@ internal sealed class SimulatedFile
     /// <summary>Whether a clean page has another content on the disk than in the cache.</summary>
     public bool DiffersFromDisk => _onDisk is { Count: > 0 };
 
+    /// <summary>The whole content. Spare segments and the reserve hold only zeros, and most never need this memory.</summary>
+    private byte[] Cached
+    {
+        get
+        {
+            Array.Resize(ref _stored, Length);
+            return _stored;
+        }
+    }
+
     public int Read(int offset, Span<byte> buffer)
     {
-        int count = Math.Clamp(_now.Length - offset, 0, buffer.Length);
+        int count = Math.Clamp(Length - offset, 0, buffer.Length);
         if (_unreadable.Count > 0 && count > 0)
         {
             RequireReadable(offset, count);
         }
 
-        _now.AsSpan(Math.Min(offset, _now.Length), count).CopyTo(buffer);
+        Cached.AsSpan(Math.Min(offset, Length), count).CopyTo(buffer);
         return count;
     }
 
@@ -70,21 +82,24 @@ internal sealed class SimulatedFile
             Touch(page);
         }
 
-        bytes.CopyTo(_now.AsSpan(offset));
+        if (_stored.Length > 0 || bytes.ContainsAnyExcept((byte)0))
+        {
+            bytes.CopyTo(Cached.AsSpan(offset));
+        }
     }
 
     public void Allocate(int length)
     {
-        if (length > _now.Length)
+        if (length > Length)
         {
-            Array.Resize(ref _now, length);
+            Length = length;
             Array.Resize(ref _isUnsynced, (length / PageBytes / 64) + 1);
         }
     }
 
     public void Sync()
     {
-        _durableLength = _now.Length;
+        _durableLength = Length;
         LastSyncedFrom = _unsynced.Count > 0 ? int.MaxValue : LastSyncedFrom;
         foreach ((int page, _) in _unsynced)
         {
@@ -142,7 +157,7 @@ internal sealed class SimulatedFile
     public int LosePower(RandomSource random)
     {
         // The length is metadata. It may or may not have reached the disk.
-        int length = random.Below(2) == 0 ? _durableLength : _now.Length;
+        int length = random.Below(2) == 0 ? _durableLength : Length;
         int left = 0;
         Evict();
         foreach ((int page, int saved) in _unsynced)
@@ -197,20 +212,21 @@ internal sealed class SimulatedFile
     public Span<byte> PageOf(int page)
     {
         int start = page * PageBytes;
-        return start >= _now.Length ? default : _now.AsSpan(start, Math.Min(PageBytes, _now.Length - start));
+        return start >= Length ? default : Cached.AsSpan(start, Math.Min(PageBytes, Length - start));
     }
 
     public void SetLength(int length)
     {
-        Array.Resize(ref _now, length);
+        Length = length;
+        Array.Resize(ref _stored, Math.Min(_stored.Length, length));
         Array.Resize(ref _isUnsynced, (length / PageBytes / 64) + 1);
         _durableLength = length;
     }
 
     public SimulatedFile Copy()
     {
-        var copy = new SimulatedFile { _now = [.. _now] };
-        copy.SetLength(_now.Length);
+        var copy = new SimulatedFile { _stored = [.. _stored] };
+        copy.SetLength(Length);
         return copy;
     }
 
@@ -224,7 +240,7 @@ internal sealed class SimulatedFile
 
         _isUnsynced[page / 64] |= 1UL << (page % 64);
         int saved = -1;
-        if (page * PageBytes < _durableLength)
+        if (page * PageBytes < _durableLength && (_stored.Length > 0 || _onDisk is not null))
         {
             saved = _savedBytes;
             _savedBytes += PageBytes;

@@ -90,6 +90,8 @@ internal sealed class LivenessPhase
 
         if (_isAsExpected)
         {
+            // Nothing is left to receive. Clients that went on looking would be most of the events of a run.
+            _cluster.Clients.Drain = false;
             int changes = _cluster.LeaderChanges;
             NodeId? leader = Leader?.Replica?.Identity.Server.Node;
             yield return new Wait(_cluster, () => false, StableTimeouts * ElectionTimeoutUs);

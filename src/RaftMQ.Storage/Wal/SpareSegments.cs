@@ -105,7 +105,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     /// <summary>Returns the spare segments for the writer of the log, each once.</summary>
     public IReadOnlyList<SpareSegment> TakeNew()
     {
-        SpareSegment[] added = [.. _ready.Skip(_given)];
+        SpareSegment[] added = _given == _ready.Count ? [] : [.. _ready.Skip(_given)];
         _given = _ready.Count;
         return added;
     }
