@@ -14,6 +14,9 @@ public sealed class ClientDirectory
     /// <summary>All clients, in the order of their names.</summary>
     public IReadOnlyList<IListedClient> All => [.. _clients.Values.OrderBy(client => client.Name, StringComparer.Ordinal)];
 
+    /// <summary>What they use.</summary>
+    public ClientCounts Counts { get; } = new();
+
     /// <summary>The number of clients.</summary>
     public int Count => _clients.Count;
 

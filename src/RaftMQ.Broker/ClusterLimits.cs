@@ -13,6 +13,7 @@ public static class ClusterLimits
     [
         EngineLimit.MaxQueues, EngineLimit.MaxMessageBytes, EngineLimit.MaxMessages, EngineLimit.MaxBytes,
         EngineLimit.MaxKeys, EngineLimit.IdempotencyKeyWindowMs, EngineLimit.MaxExchanges, EngineLimit.MaxBindings,
+        EngineLimit.MaxConsumers,
     ];
 
     /// <summary>The name of a limit, for example <c>maxQueues</c>.</summary>

@@ -61,6 +61,12 @@ public static class Outcomes
     /// <summary>The problem of a queue that does not exist.</summary>
     public static Problem NoSuchQueue(string queue) => new(Reason.NoSuchQueue, $"\"{queue}\"") { Queue = queue };
 
+    /// <summary>RabbitMQ's words for the limit of queues of a virtual host; null for any other result.</summary>
+    public static string? QueueLimitText(in RequestResult reply, string queue, string virtualHost) =>
+        reply is { Refusal: Refusal.LimitReached, Resource: Resource.Queues, Scope: LimitScope.VirtualHost }
+            ? $"cannot declare queue '{queue}': queue limit in vhost '{virtualHost}' ({reply.Limit}) is reached"
+            : null;
+
     /// <summary>The problem of a user that does not exist.</summary>
     public static Problem NoSuchUser(string name) => new(Reason.NoSuchUser, $"\"{name}\"");
 
@@ -125,6 +131,7 @@ public static class Outcomes
         Refusal.Reserved => new Problem(Reason.ReservedExchange),
         Refusal.InternalExchange => new Problem(Reason.InternalExchange),
         Refusal.NoSuchVirtualHost => new Problem(Reason.NoSuchVirtualHost),
+        Refusal.VirtualHostBeingDeleted => new Problem(Reason.VirtualHostBeingDeleted),
         Refusal.TooManyVirtualHosts => new Problem(Reason.TooManyVirtualHosts, $"{reply.Limit}"),
         Refusal.NoSuchPolicy => new Problem(Reason.NoSuchPolicy, $"\"{queue}\""),
         Refusal.StaleReceipt => new Problem(Reason.StaleReceipt, $"one of \"{queue}\"; nothing was done")

@@ -6,7 +6,7 @@ namespace RaftMQ.Contracts;
 /// <param name="Text">What is wrong.</param>
 /// <param name="Advice">What to do.</param>
 /// <param name="Node">The node that it is about, if it is one.</param>
-/// <param name="Vhost">The virtual host of the queue.</param>
+/// <param name="Vhost">The virtual host of the queue, or the one that uses a limit.</param>
 /// <param name="Queue">The queue that it is about, if it is one.</param>
 public sealed record OverviewProblem(
     string Severity, string Code, string Text, string Advice, uint? Node = null, string? Vhost = null, string? Queue = null)

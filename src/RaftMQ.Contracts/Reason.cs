@@ -120,7 +120,12 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The virtual host still has queues.</summary>
     public static readonly Reason VirtualHostNotEmpty = new(
-        "vhost-not-empty", 409, "the virtual host has queues; nothing was deleted", "delete its queues first");
+        "vhost-not-empty", 409, "the virtual host has queues; nothing was deleted",
+        "delete it without ifEmpty, or delete its queues first");
+
+    /// <summary>The name is not free until the cluster has removed all contents of the former virtual host.</summary>
+    public static readonly Reason VirtualHostBeingDeleted = new(
+        "vhost-being-deleted", 409, "a virtual host of this name is being deleted", "try again", RetryAfterSeconds: 1);
 
     /// <summary>The cluster has the maximum number of virtual hosts.</summary>
     public static readonly Reason TooManyVirtualHosts = new(
@@ -395,6 +400,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         NoSuchPolicy,
         NoSuchVirtualHost,
         VirtualHostNotEmpty,
+        VirtualHostBeingDeleted,
         TooManyVirtualHosts,
         BadReceipt,
         StaleReceipt,

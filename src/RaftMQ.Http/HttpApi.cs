@@ -45,6 +45,7 @@ public static class HttpApi
         MapQueues(VirtualHost.Group(routes), service);
         new ClusterEndpoints(service).Map(routes);
         new UserEndpoints(service).Map(routes);
+        new LimitEndpoints(service).Map(routes);
         new TokenEndpoints(service).Map(routes);
         new LoginEndpoints(service).Map(routes);
         new NodeEndpoints(service).Map(routes);

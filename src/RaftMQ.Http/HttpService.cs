@@ -4,6 +4,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Metrics;
+using RaftMQ.Http.Overviews;
 using RaftMQ.Http.Peers;
 using RaftMQ.Http.Requests;
 using RaftMQ.Node;
@@ -19,6 +20,7 @@ namespace RaftMQ.Http;
 public sealed class HttpService(IQueueService queues, NodeOptions options, ClientConnections connections, string version)
 {
     private PeerQuestions? _peers;
+    private OverviewSampler? _overviews;
 
     /// <summary>The clients of other protocols on this node.</summary>
     public ClientDirectory Clients { get; init; } = new();
@@ -36,6 +38,8 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     public PeerQuestions Peers => LazyInitializer.EnsureInitialized(ref _peers, () => new PeerQuestions(this));
 
     /// <summary>The node. A <see cref="Caller"/> checks the requests of each client.</summary>
+    internal OverviewSampler Overviews => LazyInitializer.EnsureInitialized(ref _overviews, () => new OverviewSampler(this));
+
     internal IQueueService Queues => queues;
 
     internal NodeOptions Options => options;

@@ -27,7 +27,7 @@ internal sealed class AmqpChannel
     public AmqpChannel(ushort number, ClientSession session)
     {
         (Number, Session) = (number, session);
-        Unfinished = new UnfinishedBytes(session.Unfinished);
+        Unfinished = new UnfinishedBytes(session);
         _confirms = new Confirms(this);
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);

@@ -85,10 +85,10 @@ internal sealed class Confirms(AmqpChannel channel)
         ulong confirmed = 0;
         while (await _published.Reader.WaitToReadAsync())
         {
-            while (_published.Reader.TryRead(out PublishedList next))
+            while (_published.Reader.TryRead(out PublishedList? next))
             {
                 Report(next, await ResultOf(next), ref confirmed);
-                if (!_published.Reader.TryPeek(out PublishedList following) || !following.Result.IsCompleted)
+                if (!_published.Reader.TryPeek(out PublishedList? following) || !following.Result.IsCompleted)
                 {
                     Confirm(ref confirmed);
                 }
@@ -123,7 +123,7 @@ internal sealed class Confirms(AmqpChannel channel)
         }
     }
 
-    private void Report(in PublishedList list, in OperationResult result, ref ulong confirmed)
+    private void Report(PublishedList list, in OperationResult result, ref ulong confirmed)
     {
         if (result.Outcome == RequestOutcome.Replied && result.Reply.Refusal == Refusal.None && result.Published.Count == 0)
         {
@@ -209,10 +209,11 @@ internal sealed class Confirms(AmqpChannel channel)
     }
 
     /// <summary>Messages that were published together.</summary>
+    /// <remarks>A class: the queue of each channel has room for 32, and as values they took 9 KiB.</remarks>
     /// <param name="FirstTag">The tag of the first one; 0 if the client wants no confirms.</param>
     /// <param name="Request">The messages.</param>
     /// <param name="Result">What became of them.</param>
-    private readonly record struct PublishedList(ulong FirstTag, QueueRequest Request, ValueTask<OperationResult> Result)
+    private sealed record PublishedList(ulong FirstTag, QueueRequest Request, ValueTask<OperationResult> Result)
     {
         public ulong LastTag => FirstTag == 0 ? 0 : FirstTag + (ulong)Request.ListCount - 1;
     }

@@ -107,6 +107,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
         var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, CreditOfEach)
         {
+            User = channel.Session.UserTag,
             Priority = priority,
             Exclusive = (flags & Exclusive) != 0,
         };

@@ -23,7 +23,12 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
                     + "acknowledge earlier, or use basic.consume");
         }
 
-        var take = new Take(queue, 1, 0) { Consumer = ClientSession.NextNumber(), Session = channel.Session.Number };
+        var take = new Take(queue, 1, 0)
+        {
+            Consumer = ClientSession.NextNumber(),
+            Session = channel.Session.Number,
+            User = channel.Session.UserTag,
+        };
         SessionWatch? watch = needsNoAck ? null : new SessionWatch(channel.Session);
         OperationResult result = await channel.Session.DoAsync(take, $"queue '{queue}'", watch);
         if (result.Messages.Count == 0)

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.ObjectPool;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -16,7 +17,10 @@ internal sealed class Publisher(AmqpChannel channel, Confirms confirms)
     /// <summary>The most bytes of these messages. A larger message is published alone.</summary>
     private const int MaxBytes = 32 * 1024;
 
-    private readonly RequestList _collected = new();
+    /// <summary>A list keeps up to 128 KiB, and a node has many more channels than lists in use.</summary>
+    private static readonly ObjectPool<RequestList> _lists = ObjectPool.Create<RequestList>();
+
+    private RequestList? _collected;
 
     /// <summary>Adds a message to those that are published next. Nothing of it is kept.</summary>
     /// <returns>Ends when there is space for more.</returns>
@@ -29,15 +33,26 @@ internal sealed class Publisher(AmqpChannel channel, Confirms confirms)
         }
 
         confirms.OnAdded();
-        bool isFull = _collected.Count == MaxMessages
-            || (_collected.Count > 0 && _collected.Bytes + publish.Content.EncodedBytes > MaxBytes);
+        bool isFull = _collected is not null
+            && (_collected.Count == MaxMessages || _collected.Bytes + publish.Content.EncodedBytes > MaxBytes);
         ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
-        _collected.Add(publish);
+        (_collected ??= _lists.Get()).Add(publish);
         return sent;
     }
 
     /// <summary>Publishes what was collected, as soon as there is space for it.</summary>
-    public ValueTask SendAsync() => _collected.Count == 0 ? ValueTask.CompletedTask : SendAsync(QueueRequest.Of(_collected));
+    public ValueTask SendAsync()
+    {
+        if (_collected is not { Count: > 0 } collected)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        var list = QueueRequest.Of(collected);
+        _collected = null;
+        _lists.Return(collected);
+        return SendAsync(list);
+    }
 
     /// <summary>
     /// Publishes what was collected, and ends when the client has been told of all its messages. So

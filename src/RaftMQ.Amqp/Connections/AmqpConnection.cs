@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Node.Connections;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
@@ -40,23 +41,18 @@ internal sealed class AmqpConnection : IDisposable
             Close = Close,
             Fail = Fail,
             WarnOfNoConfirms = () => shares.Unconfirmed.Warn(_listed!, logger),
-            Unfinished = shares.Unfinished,
+            Limits = shares.Limits,
             MaxUnsettledGets = options.MaxUnsettledGets,
         };
         _frames = new FrameReader(client.Transport.Input, _session);
-        _channels = new ChannelTable(_session, options.MaxChannels, shares.Channels);
+        _channels = new ChannelTable(_session, options.MaxChannels);
         _closer = new ConnectionCloser(_session, _channels, client, options);
     }
 
     public void Dispose()
     {
         _closer.Dispose();
-        _channels.Dispose();
-        if (_login is not null)
-        {
-            _login.Dispose();
-            _shares.Connections.Remove(_session.Caller.Login);
-        }
+        _login?.Dispose();
     }
 
     /// <summary>Serves the client until it has gone.</summary>
@@ -115,7 +111,7 @@ internal sealed class AmqpConnection : IDisposable
         var handshake = new Handshake(_session, _options, _shares.Access, _frames, _client);
         await handshake.RunAsync();
         using CancellationTokenRegistration cutOff = _session.CloseWhenCutOff();
-        _shares.Connections.Add(_session.Caller.Login);
+        await _shares.Limits.AddAsync(_session, Resource.Connections);
         _login = new LoginWatch(_session, _shares.Access);
         _client.Features.Get<UnfinishedHandshakes.Entry>()?.Dispose();
         _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
@@ -223,6 +219,13 @@ internal sealed class AmqpConnection : IDisposable
 
     private async Task EndAsync(Task sending)
     {
+        if (_login is not null)
+        {
+            // Before connection.close-ok, so that a client at its limit can connect again at once.
+            _shares.Limits.Remove(_session, Resource.Connections);
+            _shares.Limits.Remove(_session, Resource.Channels, _channels.All.Count());
+        }
+
         await Task.WhenAll(_channels.All.Select(channel => channel.EndWithConnectionAsync()));
         ReplyCode? closedWith = await _closer.EndAsync();
         bool wasTold = closedWith is not null || _lastMethod == AmqpMethod.ConnectionClose;

@@ -25,6 +25,9 @@ public sealed record AmqpOptions
     /// </summary>
     public long MaxUnfinishedBytes { get; init; } = 512 * 1024 * 1024;
 
+    /// <summary>The most channels of all connections together.</summary>
+    public int MaxNodeChannels { get; init; } = 65_536;
+
     /// <summary>The most channels of a connection.</summary>
     public int MaxChannels { get; init; } = 2_047;
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
 
@@ -10,8 +11,7 @@ namespace RaftMQ.Amqp.Connections;
 /// </summary>
 /// <param name="session">The connection.</param>
 /// <param name="maxChannels">The most channels of this connection.</param>
-/// <param name="ofUsers">The channels of each user on this node.</param>
-internal sealed class ChannelTable(ClientSession session, int maxChannels, CountPerUser ofUsers) : IDisposable
+internal sealed class ChannelTable(ClientSession session, int maxChannels)
 {
     private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
 
@@ -20,22 +20,13 @@ internal sealed class ChannelTable(ClientSession session, int maxChannels, Count
 
     public IEnumerable<AmqpChannel> All => _channels.Select(open => open.Value);
 
-    /// <summary>The channels no longer count for their user.</summary>
-    public void Dispose()
-    {
-        if (!_channels.IsEmpty)
-        {
-            ofUsers.Remove(session.Caller.Login, _channels.Count);
-        }
-    }
-
     /// <summary>Handles a frame whose channel is not 0.</summary>
     /// <exception cref="AmqpException">The frame closes the connection.</exception>
     public async ValueTask HandleAsync(Frame frame)
     {
         if (!_channels.TryGetValue(frame.Channel, out AmqpChannel? channel))
         {
-            Open(frame);
+            await OpenAsync(frame);
             return;
         }
 
@@ -47,7 +38,7 @@ internal sealed class ChannelTable(ClientSession session, int maxChannels, Count
         if (!await channel.HandleAsync(frame))
         {
             _channels.TryRemove(frame.Channel, out _);
-            ofUsers.Remove(session.Caller.Login);
+            session.Limits.Remove(session, Resource.Channels);
         }
     }
 
@@ -77,7 +68,7 @@ internal sealed class ChannelTable(ClientSession session, int maxChannels, Count
         }
     }
 
-    private void Open(in Frame frame)
+    private async ValueTask OpenAsync(Frame frame)
     {
         AmqpMethod method = ArgumentReader.MethodOf(frame);
         if (method == AmqpMethod.ChannelCloseOk)
@@ -96,7 +87,7 @@ internal sealed class ChannelTable(ClientSession session, int maxChannels, Count
             throw new AmqpException(ReplyCode.NotAllowed, $"{maxChannels} channels are open, the limit of a connection");
         }
 
-        ofUsers.Add(session.Caller.Login);
+        await session.Limits.AddAsync(session, Resource.Channels);
         var channel = new AmqpChannel(frame.Channel, session);
         _channels[frame.Channel] = channel;
         channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));

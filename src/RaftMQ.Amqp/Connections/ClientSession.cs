@@ -5,6 +5,7 @@ using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;
 
@@ -37,8 +38,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     public PublishWindow Publishes => publishes;
 
-    /// <inheritdoc cref="AmqpOptions.MaxUnfinishedBytes"/>
-    public required BodyBudget Unfinished { get; init; }
+    /// <summary>The limits that it shares with other clients.</summary>
+    public required ClientLimits Limits { get; init; }
 
     /// <inheritdoc cref="AmqpOptions.MaxUnsettledGets"/>
     public required int MaxUnsettledGets { get; init; }
@@ -49,6 +50,9 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
         get;
         set => (field, _sends) = (value, new SendPermissions(value));
     } = null!;
+
+    /// <summary>Whose share its consumers count for.</summary>
+    public ulong UserTag => User.TagOf(Caller.Login.User);
 
     /// <summary>The virtual host that the client has opened.</summary>
     public VirtualHostInfo VirtualHost { get; set; }
@@ -140,6 +144,9 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
         }
 
         return result.Outcome != RequestOutcome.Replied ? throw Refusals.Of(result.Outcome)
+            : operation is DeclareQueue declare
+                && Outcomes.QueueLimitText(result.Reply, $"{declare.Queue}", $"{VirtualHost.Name}") is { } text
+                ? throw new AmqpException(ReplyCode.PreconditionFailed, text)
             : result.Reply.Refusal != Refusal.None ? throw Refusals.Of(result.Reply, $"{what} in vhost '{VirtualHost.Name}'")
             : result;
     }

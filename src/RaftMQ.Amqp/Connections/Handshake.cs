@@ -126,7 +126,8 @@ internal sealed class Handshake(
     private async Task OpenAsync(ReadOnlyMemory<byte> arguments)
     {
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
-        session.VirtualHost = await session.ReadAsync(state => state.FindVirtualHost(name))
+        session.VirtualHost = await session.ReadAsync(state => state.FindVirtualHost(name) is { IsDeleted: false } host
+                ? host : (VirtualHostInfo?)null)
             ?? throw new AmqpException(ReplyCode.NotAllowed, $"vhost {name} not found") { Method = AmqpMethod.ConnectionOpen };
         try
         {

@@ -1,26 +1,28 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
 /// Closes a connection when its login ends: the user is removed or loses the virtual host, the
-/// password changes, or the token or the certificate ends.
+/// password changes, or the token or the certificate ends. It also closes it when the virtual host is deleted.
 /// </summary>
 internal sealed class LoginWatch : IDisposable
 {
     private readonly ClientSession _session;
     private readonly AccessControl _access;
-    private readonly Timer? _timer;
+    private readonly Timer _timer;
 
     public LoginWatch(ClientSession session, AccessControl access)
     {
         (_session, _access) = (session, access);
-        _timer = RightsWatch.Start(session.Caller, Check);
+        _timer = new Timer(_ => Check(), null, RightsWatch.Interval, RightsWatch.Interval);
     }
 
-    public void Dispose() => _timer?.Dispose();
+    public void Dispose() => _timer.Dispose();
 
     /// <summary>connection.update-secret: the client has a new token or password.</summary>
     /// <exception cref="AmqpException">It is not one of the same user.</exception>
@@ -48,10 +50,27 @@ internal sealed class LoginWatch : IDisposable
 
     private void Check()
     {
-        if (!_session.Caller.MayUse(_session.VirtualHost.Number))
+        uint number = _session.VirtualHost.Number;
+        if (number != 0 && !_session.Queues.Status.VirtualHosts.Any(host => host.Number == number && !host.IsDeleted))
+        {
+            _ = CloseIfDeletedAsync();
+        }
+        else if (!_session.Caller.MayUse(_session.VirtualHost.Number))
         {
             _session.Close(new AmqpException(
                 ReplyCode.ConnectionForced, $"the login of user '{_session.Caller.Login.User}' has ended; log in again"));
+        }
+    }
+
+    /// <summary>The status may be older than a new virtual host, so the state decides.</summary>
+    private async Task CloseIfDeletedAsync()
+    {
+        VirtualHostInfo host = _session.VirtualHost;
+        ReadResult<bool> isDeleted = await _session.Queues.ReadLocalAsync(
+            state => state.FindVirtualHost(host.Name) is not { IsDeleted: false } found || found.Number != host.Number, default);
+        if (isDeleted.Value)
+        {
+            _session.Close(new AmqpException(ReplyCode.ConnectionForced, $"vhost '{host.Name}' is deleted"));
         }
     }
 }

@@ -1,26 +1,37 @@
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
-using RaftMQ.Node;
 using RaftMQ.Node.Connections;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>What all connections of a node share.</summary>
-/// <param name="options">The limits.</param>
-/// <param name="access">Logs in the clients.</param>
-internal sealed class NodeShares(AmqpOptions options, AccessControl access)
+internal sealed class NodeShares
 {
-    public AccessControl Access => access;
+    /// <param name="options">The limits.</param>
+    /// <param name="access">Logs in the clients.</param>
+    public NodeShares(AmqpOptions options, AccessControl access)
+    {
+        ClientCounts counts = options.Clients.Counts;
+        counts.Limits[Resource.Connections] = options.MaxConnections;
+        counts.Limits[Resource.Channels] = options.MaxNodeChannels;
+        counts.Limits[Resource.Bytes] = options.MaxUnfinishedBytes;
+        (Access, Limits) = (access, new ClientLimits(counts, access.Options));
+        Publishes = new PublishWindow(options.MaxPublishes, options.MaxPublishBytes);
 
-    public PublishWindow Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes);
+        // Clients that have not logged in must not fill the places that are kept for other virtual hosts. The oldest one
+        // needs a moment to leave, so they get only half of the free places.
+        Handshakes = new UnfinishedHandshakes(
+            () => Math.Min(options.MaxHandshakes, (options.MaxConnections - options.Clients.Count + 1) / 2));
+    }
+
+    public AccessControl Access { get; }
+
+    public PublishWindow Publishes { get; }
 
     public UnconfirmedPublishers Unconfirmed { get; } = new();
 
-    public BodyBudget Unfinished { get; } = new(options.MaxUnfinishedBytes);
+    public UnfinishedHandshakes Handshakes { get; }
 
-    public UnfinishedHandshakes Handshakes { get; } = new(() => options.MaxHandshakes);
-
-    public CountPerUser Connections { get; } =
-        new("connections", "security.maxConnectionsPerUser", access.Options.MaxConnectionsPerUser);
-
-    public CountPerUser Channels { get; } = new("channels", "security.maxChannelsPerUser", access.Options.MaxChannelsPerUser);
+    public ClientLimits Limits { get; }
 }

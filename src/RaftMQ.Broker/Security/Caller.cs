@@ -30,6 +30,10 @@ public sealed class Caller
     /// <summary>Its role; null if its login has ended.</summary>
     public UserRole? Role => Current?.Role;
 
+    /// <summary>The limits of its user. The guest has none.</summary>
+    public ResourceLimits Limits =>
+        Login.IsBuiltIn ? ResourceLimits.None : _access.Accounts.Latest.FindUser(Login.User)?.Limits ?? ResourceLimits.None;
+
     /// <summary>Changes whenever a user, a permission or a token does.</summary>
     public long RightsVersion => _access.Accounts.Latest.Version;
 

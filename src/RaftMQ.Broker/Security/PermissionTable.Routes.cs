@@ -33,7 +33,7 @@ public static partial class PermissionTable
             "GET /api/cluster-name", "GET /api/feature-flags", "GET /api/vhosts", "GET /api/queues", "GET /api/exchanges",
             "GET /api/bindings", "GET /api/policies", "GET /api/parameters", "GET /api/global-parameters",
             "GET /api/operator-policies", "GET /api/vhost-limits", "GET /api/topic-permissions", "GET /api/extensions",
-            "GET /api/federation-links", "GET /api/shovels"]),
+            "GET /api/federation-links", "GET /api/shovels", "GET /api/user-limits"]),
         (_user with { NeedsNoLeader = true }, [
             "GET /api/healthchecks/node", "GET /api/health/checks/alarms", "GET /api/health/checks/local-alarms",
             "GET /api/health/checks/virtual-hosts", "GET /api/health/checks/node-is-quorum-critical",
@@ -48,7 +48,7 @@ public static partial class PermissionTable
             "GET /api/exchanges/{vhost}/{exchange}/bindings/destination", "GET /api/bindings/{vhost}",
             "GET /api/bindings/{vhost}/e/{source}/{kind}/{target}", "GET /api/bindings/{vhost}/e/{source}/{kind}/{target}/{key}",
             "GET /api/policies/{vhost}", "GET /api/policies/{vhost}/{policy}", "GET /api/definitions/{vhost}",
-            "GET /v1/queues/{queue}/consumers"]),
+            "GET /v1/queues/{queue}/consumers", "GET /v1/vhosts/{vhost}/limits", "GET /api/vhost-limits/{vhost}"]),
 
         // The rows of their operations check the names.
         (_usesHost, [
@@ -66,7 +66,7 @@ public static partial class PermissionTable
         (_monitor with { NeedsNoLeader = true }, ["GET /v1/node", "GET /v1/cluster", "GET /api/nodes", "GET /api/nodes/{node}"]),
         (_monitor with { NeedsNoLeader = true }, ["GET /metrics"]),
         (_monitor, [
-            "GET /v1/connections",
+            "GET /v1/connections", "GET /v1/users/{user}/limits", "GET /api/user-limits/{user}",
             "GET /api/definitions", "GET /api/connections", "GET /api/connections/{connection}",
             "GET /api/connections/{connection}/channels", "GET /api/vhosts/{vhost}/connections", "GET /api/channels"]),
         (_operator, [
@@ -88,7 +88,9 @@ public static partial class PermissionTable
             "POST /api/definitions", "POST /api/definitions/{vhost}", "GET /api/users", "GET /api/users/{user}",
             "PUT /api/users/{user}", "DELETE /api/users/{user}", "GET /api/users/{user}/permissions", "GET /api/permissions",
             "GET /api/vhosts/{vhost}/permissions", "GET /api/permissions/{vhost}/{user}", "PUT /api/permissions/{vhost}/{user}",
-            "DELETE /api/permissions/{vhost}/{user}"]),
+            "DELETE /api/permissions/{vhost}/{user}", "PATCH /v1/vhosts/{vhost}/limits", "PATCH /v1/users/{user}/limits",
+            "PUT /api/vhost-limits/{vhost}/{limit}", "DELETE /api/vhost-limits/{vhost}/{limit}",
+            "PUT /api/user-limits/{user}/{limit}", "DELETE /api/user-limits/{user}/{limit}"]),
     ];
 
     /// <summary>

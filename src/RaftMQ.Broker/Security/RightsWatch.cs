@@ -3,12 +3,13 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Repeats a check of rights while a client stays connected or waits.</summary>
 public static class RightsWatch
 {
-    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+    /// <summary>The time between two checks.</summary>
+    public static TimeSpan Interval { get; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Calls a check each second, until the timer is disposed.</summary>
     /// <param name="caller">The client.</param>
     /// <param name="check">Ends what the client may no longer do.</param>
     /// <returns>Null for the guest, whose rights never end.</returns>
     public static Timer? Start(Caller caller, Action check) =>
-        caller.Login.Method == LoginMethod.Guest ? null : new Timer(_ => check(), null, _interval, _interval);
+        caller.Login.Method == LoginMethod.Guest ? null : new Timer(_ => check(), null, Interval, Interval);
 }

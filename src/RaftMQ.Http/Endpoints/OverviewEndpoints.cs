@@ -23,7 +23,7 @@ internal sealed class OverviewEndpoints(HttpService service)
     /// <summary>Users without a role cannot take the last streams from the operators.</summary>
     private const int ReservedStreams = 16;
 
-    private readonly OverviewSampler _sampler = new(service);
+    private readonly OverviewSampler _sampler = service.Overviews;
     private readonly Lock _gate = new();
 
     /// <summary>The user of each open stream.</summary>

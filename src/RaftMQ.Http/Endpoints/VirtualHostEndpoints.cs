@@ -29,11 +29,7 @@ internal sealed class VirtualHostEndpoints(HttpService service)
     {
         QueryFields.Read(context.Request);
         ReadResult<(VirtualHostInfo Host, int Queues)[]> result = await service.Queues.ReadAsync(
-            queues =>
-            {
-                ILookup<uint, QueueName> names = queues.QueueNames().ToLookup(name => name.VirtualHost);
-                return queues.VirtualHosts().Select(host => (host, names[host.Number].Count())).ToArray();
-            },
+            queues => queues.VirtualHosts().Select(host => (host, (int)queues.Used(host.Number, Resource.Queues))).ToArray(),
             context.RequestAborted);
         if (!_results.TryAccept(context, result))
         {
@@ -59,8 +55,9 @@ internal sealed class VirtualHostEndpoints(HttpService service)
     private async Task PutAsync(HttpContext context)
     {
         string name = NameOf(context);
-        OperationResult result = await SubmitAsync(context, QueueRequest.Of(
-            new CreateVirtualHost(Utf8Text.Of(name)), RequestKey.Read(context.Request)));
+        QueryFields.Read(context.Request);
+        OperationResult result = await context.SubmitAsync(
+            QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of(name)), RequestKey.Read(context.Request)));
         if (TryAccept(context, result, name))
         {
             JsonAnswer.WriteDeclared(context.Response, result, writer => writer.WriteString("vhost", name));
@@ -70,18 +67,15 @@ internal sealed class VirtualHostEndpoints(HttpService service)
     private async Task DeleteAsync(HttpContext context)
     {
         string name = NameOf(context);
-        OperationResult result = await SubmitAsync(context, QueueRequest.Of(
-            new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = true }, RequestKey.Read(context.Request)));
+        bool ifEmpty = QueryFields.Read(context.Request, "ifEmpty").Flag("ifEmpty");
+        OperationResult result = await context.SubmitAsync(
+            QueueRequest.Of(new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = ifEmpty }, RequestKey.Read(context.Request)));
         if (TryAccept(context, result, name))
         {
-            JsonAnswer.Write(context.Response, StatusCodes.Status200OK, result.Index, _ => { });
+            await new ClusterState(service).WhenRemovedAsync(context, result.Reply.Number);
+            JsonAnswer.Write(
+                context.Response, StatusCodes.Status200OK, result.Index, json => json.WriteNumber("queues", result.Reply.Count));
         }
-    }
-
-    private static ValueTask<OperationResult> SubmitAsync(HttpContext context, QueueRequest request)
-    {
-        QueryFields.Read(context.Request);
-        return context.SubmitAsync(request);
     }
 
     private bool TryAccept(HttpContext context, in OperationResult result, string name)

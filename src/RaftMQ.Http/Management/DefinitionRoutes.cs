@@ -29,7 +29,8 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
 
     private async Task ExportAsync(HttpContext context)
     {
-        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
+        VirtualHostInfo[] visible = [.. (await cluster.HostsAsync(context)).Where(host => !host.IsDeleted)];
+        var hosts = visible.ToDictionary(host => host.Number, host => host.Name.ToString());
         (Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) = await cluster.ReadAsync(
             context, state => (
                 state.Policies().ToArray(), state.Queues().ToArray(), state.Exchanges().ToArray(), state.Bindings().ToArray()));
@@ -47,6 +48,8 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
             await WriteAsync("vhosts", hosts.Values.Select(name => new JsonObject { ["name"] = name }));
         }
 
+        await WriteAsync("parameters", Describe(
+            visible.Where(host => host.Limits.Resources.Any()), host => host.Number, LimitRoutes.ParameterOf));
         await WriteAsync("policies", Describe(policies.Where(IsKnownToRabbitMq), policy => policy.VirtualHost, QueueJson.Of));
         await WriteAsync(
             "queues", Describe(all.Where(queue => queue.Owner == 0), queue => queue.Name.VirtualHost, DescribeQueue));
@@ -115,6 +118,8 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         var hosts = (await cluster.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))
             .ToDictionary(host => host.Name.ToString(), host => host.Number);
 
+        await ForEachAsync(all.List("parameters").Where(LimitRoutes.IsParameter), parameter =>
+            cluster.DoAsync(context, new ChangeVirtualHostLimits(HostOf(parameter), LimitRoutes.ReadParameter(parameter)), ""));
         await ForEachAsync(all.List("policies"), policy =>
             PolicyRoutes.SetAsync(cluster, context, HostOf(policy), policy.Required("name"), policy));
         await ForEachAsync(all.List("queues"), queue => QueueRoutes.DeclareAsync(

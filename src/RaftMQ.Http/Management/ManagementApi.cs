@@ -22,6 +22,7 @@ internal static class ManagementApi
         new NodeRoutes(cluster).Map(api);
         new VirtualHostRoutes(cluster).Map(api);
         new UserRoutes(cluster).Map(api);
+        new LimitRoutes(cluster).Map(api);
         new PermissionRoutes(cluster).Map(api);
         new QueueRoutes(cluster).Map(api);
         new MessageRoutes(cluster).Map(api);

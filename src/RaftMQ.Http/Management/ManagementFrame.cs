@@ -35,6 +35,7 @@ internal static class ManagementFrame
         {
             StatusCodes.Status404NotFound => (status, "not_found"),
             StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden => (status, "not_authorised"),
+            _ when problem.Reason == Reason.LimitReached => (StatusCodes.Status400BadRequest, "bad_request"),
             < StatusCodes.Status413PayloadTooLarge => (StatusCodes.Status400BadRequest, "bad_request"),
             _ => (status, problem.Reason.Token.Replace('-', '_')),
         };

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Consensus;
+using RaftMQ.Http.Overviews;
 using RaftMQ.Http.Reports;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
@@ -28,14 +29,13 @@ internal sealed class NodeRoutes(ClusterState cluster)
     /// </summary>
     private static readonly string[] _checks =
     [
-        "alarms", "local-alarms", "virtual-hosts", "node-is-quorum-critical", "node-is-mirror-sync-critical",
+        "local-alarms", "virtual-hosts", "node-is-quorum-critical", "node-is-mirror-sync-critical",
     ];
 
     /// <summary>Features that RaftMQ lacks. Clients get an empty list.</summary>
     private static readonly string[] _empty =
     [
-        "parameters", "global-parameters", "operator-policies", "vhost-limits", "topic-permissions", "extensions",
-        "federation-links", "shovels",
+        "global-parameters", "operator-policies", "topic-permissions", "extensions", "federation-links", "shovels",
     ];
 
     private HttpService Service => cluster.Service;
@@ -58,6 +58,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
             await CheckHealth(context);
         });
         routes.MapRead("/healthchecks/node", CheckHealth);
+        routes.MapRead("/health/checks/alarms", CheckAlarmsAsync);
         routes.MapRead("/health/checks/certificate-expiration/{count}/{unit}", CheckCertificates);
         foreach (string check in _checks)
         {
@@ -85,6 +86,30 @@ internal sealed class NodeRoutes(ClusterState cluster)
                 context,
                 new JsonObject { ["status"] = "failed", ["reason"] = problem.Text },
                 StatusCodes.Status503ServiceUnavailable);
+    }
+
+    /// <summary>Fails also while a virtual host gets no more of a shared limit. So it is no probe for readiness.</summary>
+    private async Task CheckAlarmsAsync(HttpContext context)
+    {
+        (LimitUse Use, Contracts.OverviewProblem Problem)[] alarms =
+            [.. (await Service.Overviews.GetAsync()).LimitsFor(context.Caller()).Where(each => each.Use.IsAlarm)];
+        await (alarms.Length == 0 ? CheckHealth(context) : Answer(
+            context,
+            new JsonObject
+            {
+                ["status"] = "failed",
+                ["reason"] = "There are alarms in effect in the cluster: "
+                    + string.Join(". ", alarms.Select(alarm => alarm.Problem.Text)),
+                ["alarms"] = new JsonArray([.. alarms.Select(alarm => new JsonObject
+                {
+                    ["node"] = NameOf(alarm.Use.Node is { } node ? new NodeId(node) : Service.Options.Node),
+                    ["resource"] = ResourceRow.Of(alarm.Use.Resource).Name,
+                    ["vhost"] = alarm.Problem.Vhost,
+                    ["used"] = alarm.Use.Used,
+                    ["limit"] = alarm.Use.Limit,
+                })]),
+            },
+            StatusCodes.Status503ServiceUnavailable));
     }
 
     private Task CheckCertificates(HttpContext context)

@@ -38,7 +38,15 @@ internal sealed class QueueRoutes(ClusterState cluster)
             AutoDelete = fields.Flag("auto_delete"),
             Durable = fields.OptionalFlag("durable"),
         };
-        return (await cluster.DoAsync(context, new DeclareQueue(name, settings), name.ToString())).Reply.Count > 0;
+        return (await cluster.DoAsync(context, new DeclareQueue(name, settings), name.ToString(), InWordsOfRabbitMq))
+            .Reply.Count > 0;
+
+        Problem? InWordsOfRabbitMq(RequestResult reply) => Outcomes.QueueLimitText(reply, $"{name}", NameOfHost()) is { } text
+            ? Problem.Of(Contracts.Reason.LimitReached, text)
+            : null;
+
+        string NameOfHost() =>
+            cluster.Service.Queues.Status.VirtualHosts.FirstOrDefault(host => host.Number == name.VirtualHost).Name.ToString();
     }
 
     /// <summary>Deletes the messages of a queue that nobody holds.</summary>

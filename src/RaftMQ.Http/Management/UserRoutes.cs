@@ -74,6 +74,7 @@ internal sealed class UserRoutes(ClusterState cluster)
     {
         JsonObject described = Describe(user.Name, user.Role);
         described["password_hash"] = "";
+        described["limits"] = LimitRoutes.Describe(user.Limits);
         return described;
     }
 

@@ -4,6 +4,7 @@ using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Management;
 
@@ -50,14 +51,8 @@ internal sealed class VirtualHostRoutes(ClusterState cluster)
                 Contracts.Reason.BadValue, "the vhost / cannot be deleted", "delete its queues and exchanges one by one"));
         }
 
-        QueueName[] names = await cluster.ReadAsync<QueueName[]>(
-            context, state => [.. state.QueueNames().Where(name => name.VirtualHost == host.Number)]);
-        foreach (QueueName name in names)
-        {
-            await cluster.DoAsync(context, new DeleteQueue(name), name.ToString());
-        }
-
-        await cluster.DoAsync(context, new DeleteVirtualHost(host.Name), host.Name.ToString());
+        OperationResult result = await cluster.DoAsync(context, new DeleteVirtualHost(host.Name), host.Name.ToString());
+        await cluster.WhenRemovedAsync(context, result.Reply.Number);
         ManagementAnswer.Done(context);
     }
 }

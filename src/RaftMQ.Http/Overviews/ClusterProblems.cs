@@ -2,7 +2,6 @@ using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Peers;
 using RaftMQ.Node;
-using RaftMQ.Queues;
 using RaftMQ.Replica.Events;
 using static RaftMQ.Contracts.OverviewProblem;
 
@@ -11,7 +10,7 @@ namespace RaftMQ.Http.Overviews;
 /// <summary>What is wrong with the cluster and its nodes, and what to do.</summary>
 internal static class ClusterProblems
 {
-    /// <summary>From this share on, a limit or a budget is nearly reached.</summary>
+    /// <summary>From this share on, a disk or a budget is nearly reached.</summary>
     private const double NearlyFull = 0.9;
 
     /// <summary>The log of a node warns from the same day on.</summary>
@@ -51,13 +50,13 @@ internal static class ClusterProblems
         }
     }
 
-    /// <summary>The problems of the members, and of the limits of the cluster.</summary>
-    public static IEnumerable<OverviewProblem> OfMembers(ClusterSurvey survey, NodeStatus status)
+    /// <summary>The problems of the members.</summary>
+    public static IEnumerable<OverviewProblem> OfMembers(ClusterSurvey survey)
     {
         IEnumerable<OverviewProblem> members = survey.Members.SelectMany(member =>
             OfMember(member, survey).Select(problem => problem with { Node = member.Node }));
         string delay = StatusText.VersionDelay(survey.Report);
-        return delay.Length == 0 ? members.Concat(OfLimits(status)) : members.Concat(OfLimits(status))
+        return delay.Length == 0 ? members : members
             .Append(new(Warning, "upgrade", delay, "run the same program on all nodes (docs/guides/upgrade.md)"));
     }
 
@@ -115,17 +114,5 @@ internal static class ClusterProblems
             : facts is { IsCurrent: false } && all.Report.Leader is not null
                 ? ("member-behind", "is not caught up", "wait, and stop no other node meanwhile; if it lasts, check its disk")
             : null;
-    }
-
-    private static IEnumerable<OverviewProblem> OfLimits(NodeStatus status)
-    {
-        (string Name, long Used, long Limit)[] uses = status.Limits is not EngineLimits limits ? [] :
-        [
-            ("maxQueues", status.Gauges.Queues, limits.MaxQueues), ("maxMessages", status.MessageCount, limits.MaxMessages),
-            ("maxBytes", status.Gauges.Bytes, limits.MaxBytes), ("maxKeys", status.Gauges.RequestKeys, limits.MaxKeys),
-        ];
-        return uses.Where(use => use.Used > 0 && use.Used >= use.Limit * NearlyFull).Select(use => new OverviewProblem(
-            Warning, "limit", $"the cluster uses {use.Used:N0} of its limit of {use.Limit:N0} ({use.Name})",
-            $"use less, or raise the limit: raftmq cluster limits --set {use.Name}=NUMBER"));
     }
 }

@@ -15,7 +15,7 @@ internal sealed class OverviewSample(
     ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? earlier, bool isHanging)
 {
     private readonly OverviewProblem[] _ofService = [.. ClusterProblems.OfService(cluster.Own.Cluster, status, isHanging)];
-    private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.OfMembers(cluster, status)];
+    private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.OfMembers(cluster)];
     private readonly OverviewNode[] _nodes = [.. cluster.Members.Select(cluster.Describe)];
 
     /// <summary>When it began, in milliseconds since 1970.</summary>
@@ -23,14 +23,20 @@ internal sealed class OverviewSample(
 
     public bool IsStale => isHanging || !cluster.Own.IsCurrent;
 
+    /// <summary>The limits that virtual hosts have nearly reached, as far as a client may see these virtual hosts.</summary>
+    public IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(Caller caller) => queues is null ? [] :
+        LimitUse.Largest(queues.Limits.Concat(cluster.Answers.Values.SelectMany(facts => facts.Limits ?? []))
+                .Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && caller.MaySee(use.VirtualHost)))
+            .Select(use => (use, use.ToProblem(queues.Hosts[use.VirtualHost].Host.Name.ToString())));
+
     /// <summary>The part that a client may see.</summary>
     public Overview For(Caller caller)
     {
         Func<uint, bool>? maySee = caller.Role >= UserRole.Monitor ? null : caller.MaySee;
         Reading? now = queues?.Sum(maySee);
         HostSurvey[] hosts = queues?.Visible(maySee).ToArray() ?? [];
-        IEnumerable<OverviewProblem> problems =
-            _ofService.Concat(maySee is null ? _ofMembers : []).Concat(QueueProblems.Of(hosts));
+        IEnumerable<OverviewProblem> problems = _ofService.Concat(maySee is null ? _ofMembers : [])
+            .Concat(LimitsFor(caller).Select(each => each.Problem)).Concat(QueueProblems.Of(hosts));
         ClusterReport own = cluster.Own.Cluster;
         ClusterReport newest = own.Leader is null ? own : cluster.Report;
         return new Overview

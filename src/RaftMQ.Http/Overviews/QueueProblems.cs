@@ -62,7 +62,7 @@ internal static class QueueProblems
     }
 
     /// <summary>Clients choose the names, and an operator pastes the advice into a shell.</summary>
-    private static string Quoted(string name) =>
+    public static string Quoted(string name) =>
         name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '/')
             ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 

@@ -10,6 +10,9 @@ namespace RaftMQ.Http.Overviews;
 /// <param name="Timestamp">When it was read, on the clock of <see cref="Stopwatch"/>.</param>
 internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, long Timestamp)
 {
+    /// <summary>The limits that a virtual host has nearly reached.</summary>
+    public LimitUse[] Limits { get; private init; } = [];
+
     /// <summary>Reads each queue and consumer once, and allocates only for problems.</summary>
     /// <param name="queues">The queues.</param>
     /// <param name="logTimeMs">The log time now, if it is known. The time of the queues stands
@@ -28,7 +31,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCo
             hosts[name.VirtualHost].Stalled.Add(name, held);
         }
 
-        return new QueueSurvey(hosts, queues.CountsOfDeleted, Stopwatch.GetTimestamp());
+        return new QueueSurvey(hosts, queues.CountsOfDeleted, Stopwatch.GetTimestamp()) { Limits = LimitUse.OfCluster(queues) };
     }
 
     /// <summary>The virtual hosts that somebody may see.</summary>

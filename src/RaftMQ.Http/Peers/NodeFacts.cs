@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Http.Overviews;
 using RaftMQ.Http.Reports;
 using RaftMQ.Node;
 
@@ -15,9 +16,10 @@ namespace RaftMQ.Http.Peers;
 /// <param name="Connections">Its AMQP connections.</param>
 /// <param name="Version">The version of its program.</param>
 /// <param name="CertificateDaysLeft">Whole days until a certificate expires.</param>
+/// <param name="Limits">The limits of this node of which a virtual host has nearly all that it can get.</param>
 internal sealed record NodeFacts(
     ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
-    long ProcessBytes, int Connections, string Version, int? CertificateDaysLeft)
+    long ProcessBytes, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null)
 {
     public static NodeFacts Of(HttpService service)
     {
@@ -37,6 +39,7 @@ internal sealed record NodeFacts(
             Environment.WorkingSet,
             service.Clients.Count,
             service.Version,
-            service.CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null);
+            service.CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null,
+            LimitUse.OfNode(service.Clients.Counts, service.Options.Node.Value));
     }
 }

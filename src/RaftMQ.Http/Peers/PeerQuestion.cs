@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using RaftMQ.Broker;
 
 namespace RaftMQ.Http.Peers;
 
@@ -9,6 +10,9 @@ internal sealed record PeerQuestion
     public bool? Facts { get; init; }
 
     public ConnectionSearch? Connections { get; init; }
+
+    /// <summary>Asks how many connections or channels a user and a virtual host have.</summary>
+    public ClientKey? Count { get; init; }
 
     public ConnectionClose? Close { get; init; }
 
@@ -26,6 +30,8 @@ internal sealed record PeerAnswer
     public NodeFacts? Facts { get; init; }
 
     public ConnectionPage? Connections { get; init; }
+
+    public ClientUse? Count { get; init; }
 
     /// <summary>Whether the connection or the channel existed.</summary>
     public bool? Closed { get; init; }

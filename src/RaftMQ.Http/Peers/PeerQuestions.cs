@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 
 namespace RaftMQ.Http.Peers;
@@ -11,6 +12,9 @@ namespace RaftMQ.Http.Peers;
 /// <param name="service">This node.</param>
 public sealed class PeerQuestions(HttpService service)
 {
+    /// <summary>A client that opens a connection or a channel waits this long for a node that hangs.</summary>
+    private static readonly TimeSpan _countTimeout = TimeSpan.FromMilliseconds(500);
+
     private readonly NodeConnections _connections = new(service);
     private Ask _ask = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null);
 
@@ -18,7 +22,7 @@ public sealed class PeerQuestions(HttpService service)
     public delegate Task<ReadOnlyMemory<byte>?> Ask(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout);
 
     /// <summary>The node has started, and can ask others.</summary>
-    public void Connect(Ask ask) => _ask = ask;
+    public void Connect(Ask ask) => (_ask, service.Clients.Counts.AskOtherNodes) = (ask, CountOnOthersAsync);
 
     /// <summary>Answers another node.</summary>
     public async Task<byte[]> AnswerAsync(ReadOnlyMemory<byte> question)
@@ -47,10 +51,16 @@ public sealed class PeerQuestions(HttpService service)
             .Append(service.Options.Node.Value).Distinct().Order()
             .Select(async node => (node, await AskAsync(new NodeId(node), question, timeout))));
 
+    private async Task<ClientUse> CountOnOthersAsync(ClientKey key) =>
+        (await AskAllAsync(new PeerQuestion { Count = key }, _countTimeout))
+            .Where(each => each.Node != service.Options.Node.Value)
+            .Aggregate(default(ClientUse), (sum, each) => sum.Plus(each.Answer.Count ?? default));
+
     private async Task<PeerAnswer> AnswerAsync(PeerQuestion question) => question switch
     {
         { Facts: true } => new PeerAnswer { Facts = NodeFacts.Of(service) },
         { Connections: { } search } => new PeerAnswer { Connections = await _connections.FindAsync(search) },
+        { Count: { User: not null } key } => new PeerAnswer { Count = service.Clients.Counts.OnThisNode(key) },
         { Close: { } close } => new PeerAnswer { Closed = _connections.Close(close) },
         { Change: { } forwarded } when forwarded.ToChange() is { } change =>
             new PeerAnswer { Change = ChangeVerdict.Of(await service.Queues.ChangeAsync(change, CancellationToken.None)) },

@@ -17,6 +17,8 @@ namespace RaftMQ.Http.Requests;
 /// <param name="service">The node.</param>
 internal sealed class ClusterState(HttpService service)
 {
+    private const int RemovalPollMs = 20;
+
     public HttpService Service => service;
 
     /// <summary>Whether the guest may log in on this node, from wherever.</summary>
@@ -38,11 +40,18 @@ internal sealed class ClusterState(HttpService service)
     /// <param name="context">The request.</param>
     /// <param name="operation">The operation.</param>
     /// <param name="queue">The queue that it names.</param>
-    public async Task<OperationResult> DoAsync<T>(HttpContext context, T operation, string queue)
+    /// <param name="explain">Has other words than the usual ones for some refusals.</param>
+    public async Task<OperationResult> DoAsync<T>(
+        HttpContext context, T operation, string queue, Func<RequestResult, Problem?>? explain = null)
         where T : IOperation
     {
         OperationResult result = await context.SubmitAsync(RequestOf(operation));
         context.RequestAborted.ThrowIfCancellationRequested();
+        if (result.Reply.Refusal != Refusal.None && explain?.Invoke(result.Reply) is { } problem)
+        {
+            throw new ProblemException(problem);
+        }
+
         Require(result, queue);
         return result;
     }
@@ -90,6 +99,15 @@ internal sealed class ClusterState(HttpService service)
         VirtualHostInfo[] hosts = context.Request.RouteValues.ContainsKey("vhost") ? [await HostAsync(context)]
             : await ReadAsync<VirtualHostInfo[]>(context, queues => [.. queues.VirtualHosts()]);
         return [.. hosts.Where(host => context.Caller().MaySee(host.Number))];
+    }
+
+    /// <summary>Waits until a deleted virtual host is gone with all its contents. The deletion does not need this.</summary>
+    public async Task WhenRemovedAsync(HttpContext context, uint virtualHost)
+    {
+        while (await ReadAsync(context, state => state.VirtualHosts().Any(host => host.Number == virtualHost)))
+        {
+            await Task.Delay(RemovalPollMs, context.RequestAborted);
+        }
     }
 
     /// <summary>The encoding checks the limits of all fields.</summary>

@@ -1,6 +1,5 @@
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
-using RaftMQ.Http.Management;
 using RaftMQ.Http.Requests;
 using RaftMQ.Queues.Users;
 
@@ -27,7 +26,7 @@ internal sealed class PermissionCheck(HttpService service, RouteRequirements req
         Caller caller = context.Caller();
         if (requirement.OrVirtualHost && !(caller.Role >= role))
         {
-            uint host = ManagementApi.Handles(context)
+            uint host = context.Request.RouteValues.ContainsKey(VirtualHost.Parameter)
                 ? (await _cluster.HostAsync(context)).Number
                 : VirtualHost.NumberOf(context);
             await caller.RequireVirtualHostAsync(host, context.RequestAborted);

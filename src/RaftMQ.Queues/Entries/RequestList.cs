@@ -10,7 +10,7 @@ public sealed class RequestList
 {
     private const int InitialBytes = 4 * 1024;
 
-    /// <summary>Each AMQP channel has a list, and no limit counts its memory.</summary>
+    /// <summary>No limit counts the memory of an empty list.</summary>
     private const int LargestKeptBytes = 64 * 1024;
 
     private readonly PayloadWriter _requests = new(InitialBytes, LargestKeptBytes);

@@ -68,6 +68,12 @@ public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit Clu
     /// <summary>The rows of the resources that the engine counts.</summary>
     public static IReadOnlyList<ResourceRow> OfEngine { get; } = [.. All.Where(row => row.ClusterLimit != EngineLimit.None)];
 
+    /// <summary>The rows of the limits that a virtual host may have.</summary>
+    public static IReadOnlyList<ResourceRow> OfVirtualHost { get; } = [.. OfEngine, Of(Resource.Connections)];
+
+    /// <summary>The rows of the limits that a user may have.</summary>
+    public static IReadOnlyList<ResourceRow> OfUser { get; } = [Of(Resource.Connections), Of(Resource.Channels)];
+
     /// <summary>Its name in JSON, for example <c>queues</c>.</summary>
     public string Name { get; } = JsonNamingPolicy.CamelCase.ConvertName(Resource.ToString());
 

@@ -53,9 +53,7 @@ public enum Refusal : byte
     /// </summary>
     SingleActiveConsumer,
 
-    /// <summary>
-    /// The queue has consumers, and the request wanted it unused. Or the name is that of a virtual host that is being deleted.
-    /// </summary>
+    /// <summary>The queue has consumers, and the request wanted it unused.</summary>
     InUse,
 
     /// <summary>The queue has messages, and the request wanted it empty.</summary>
@@ -129,4 +127,7 @@ public enum Refusal : byte
     /// limit.
     /// </summary>
     TooManyAccounts,
+
+    /// <summary>The name is that of a virtual host that is being deleted.</summary>
+    VirtualHostBeingDeleted,
 }

@@ -16,7 +16,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
 
         if (state.VirtualHosts.Find(create.Name) is { } existing)
         {
-            return existing.Info.IsDeleted ? new RequestResult { Refusal = Refusal.InUse }
+            return existing.Info.IsDeleted ? new RequestResult { Refusal = Refusal.VirtualHostBeingDeleted }
                 : new RequestResult { Number = existing.Number };
         }
 

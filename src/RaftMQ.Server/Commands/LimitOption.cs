@@ -6,7 +6,7 @@ using RaftMQ.Server.Configuration;
 namespace RaftMQ.Server.Commands;
 
 /// <summary>
-/// <c>--set NAME=VALUE</c> of <c>raftmq cluster limits</c>. The cluster checks names and values.
+/// <c>--set NAME=VALUE</c> of the commands that change limits. The cluster checks names and values.
 /// </summary>
 internal static class LimitOption
 {
@@ -17,20 +17,32 @@ internal static class LimitOption
         Description = "Set a limit. Can be given several times. Without it, the limits are only shown.",
         HelpName = "NAME=VALUE",
         Arity = ArgumentArity.OneOrMore,
-        CustomParser = Parse,
+        CustomParser = result => Parse(result, "maxMessageBytes=2097152", allowsNone: false)
+            ?.ToDictionary(each => each.Key, each => each.Value!.Value),
     };
 
-    private static Dictionary<string, long>? Parse(ArgumentResult result)
+    /// <summary>The option for a virtual host or a user. There the value <c>none</c> removes a limit.</summary>
+    public static Option<Dictionary<string, long?>> BuildWithNone() => new(Name)
     {
-        var changes = new Dictionary<string, long>();
+        Description = "Set a limit, or remove it with NAME=none. Can be given several times. Without it, limits are only shown.",
+        HelpName = "NAME=VALUE",
+        Arity = ArgumentArity.OneOrMore,
+        CustomParser = result => Parse(result, "maxConnections=100 or maxConnections=none", allowsNone: true),
+    };
+
+    private static Dictionary<string, long?>? Parse(ArgumentResult result, string example, bool allowsNone)
+    {
+        var changes = new Dictionary<string, long?>();
         foreach (Token token in result.Tokens)
         {
             string text = token.Value;
             int equals = text.IndexOf('=');
-            if (equals <= 0
-                || !long.TryParse(text[(equals + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out long value))
+            string written = text[(equals + 1)..];
+            long? value =
+                long.TryParse(written, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
+            if (equals <= 0 || (value is null && !(allowsNone && written == "none")))
             {
-                result.AddError($"{Name}: \"{text}\" is not a limit and its new value; write it as maxMessageBytes=2097152");
+                result.AddError($"{Name}: \"{text}\" is not a limit and its new value; write it as {example}");
                 return null;
             }
 

@@ -59,6 +59,9 @@ internal static class MemoryShares
     /// <summary>Incomplete messages and open transactions of AMQP clients.</summary>
     public static long UnfinishedBytes { get; } = UnfinishedBytesOf(AvailableBytes);
 
+    /// <summary>As many AMQP channels as fill a sixteenth of the memory with 4 KiB each, from 4,096 to 65,536.</summary>
+    public static int Channels { get; } = (int)Math.Clamp(AvailableBytes / 16 / (4 * 1024), 4_096, 65_536);
+
     /// <summary>Messages that wait to be sent to other nodes.</summary>
     public static long QueuedBytes { get; } = RequestBytesOf(AvailableBytes);
 

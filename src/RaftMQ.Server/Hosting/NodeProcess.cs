@@ -83,6 +83,7 @@ internal static partial class NodeProcess
                 Access = service.Access,
                 Clients = service.Clients,
                 MaxConnections = connections.Options.MaxConnections,
+                MaxNodeChannels = MemoryShares.Channels,
                 MaxPublishBytes = plan.Node.MaxRequestBytes / 2,
                 MaxUnfinishedBytes = MemoryShares.UnfinishedBytes,
             },

@@ -96,7 +96,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
 
         if (existing.IsDeleted)
         {
-            return new RequestResult { Refusal = Refusal.InUse };
+            return new RequestResult { Refusal = Refusal.VirtualHostBeingDeleted };
         }
 
         if (isNew && VirtualHosts.Count > MaxVirtualHosts)

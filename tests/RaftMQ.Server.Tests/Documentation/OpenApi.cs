@@ -75,11 +75,22 @@ public sealed class OpenApi : IAsyncLifetime
         compared.ShouldBe(10);
     }
 
+    [Fact]
+    public void It_has_every_limit_of_a_virtual_host_and_of_a_user()
+    {
+        IEnumerable<string> FieldsOf(string schema) =>
+            Resolve($"#/components/schemas/{schema}").GetProperty("properties").EnumerateObject().Select(field => field.Name);
+
+        FieldsOf("VirtualHostLimitChanges").ShouldBe(ResourceRow.OfVirtualHost.Select(row => row.LimitName), ignoreOrder: true);
+        FieldsOf("UserLimitChanges").ShouldBe(ResourceRow.OfUser.Select(row => row.LimitName), ignoreOrder: true);
+    }
+
     [Theory]
     [InlineData("/v1/queues/{queue}")]
     [InlineData("/v1/queues")]
     [InlineData("/v1/queues/{queue}/messages")]
     [InlineData("/v1/vhosts")]
+    [InlineData("/v1/vhosts/{vhost}/limits")]
     [InlineData("/v1/node")]
     [InlineData("/v1/overview")]
     [InlineData("/v1/connections")]
@@ -93,7 +104,8 @@ public sealed class OpenApi : IAsyncLifetime
         JsonElement schema = Resolve(_document.GetProperty("paths").GetProperty(path).GetProperty("get").GetProperty("responses")
             .GetProperty("200").GetProperty("content").GetProperty("application/json").GetProperty("schema"));
 
-        Reply answer = await _service.Get(path.Replace("{queue}", "jobs", StringComparison.Ordinal));
+        Reply answer = await _service.Get(
+            path.Replace("{queue}", "jobs", StringComparison.Ordinal).Replace("{vhost}", "%2F", StringComparison.Ordinal));
 
         answer.Status.ShouldBe(200);
         ShouldFit(answer.Json, schema, path);

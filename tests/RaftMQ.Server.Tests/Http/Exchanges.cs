@@ -202,7 +202,7 @@ public sealed class Exchanges
         await TwiceAsync(HttpMethod.Post, News + "/bindings", """{"queue":"a"}""", """{"id":1,"created":true}""");
         await TwiceAsync(HttpMethod.Put, "/v1/policies/p", """{"pattern":"*","settings":{}}""", """{"policy":"p"}""");
         await TwiceAsync(HttpMethod.Put, "/v1/vhosts/test", null, """{"vhost":"test","created":true}""");
-        await TwiceAsync(HttpMethod.Delete, "/v1/vhosts/test", null, "{}");
+        await TwiceAsync(HttpMethod.Delete, "/v1/vhosts/test", null, """{"queues":0}""");
         await TwiceAsync(HttpMethod.Delete, "/v1/policies/p", null, "{}");
         await TwiceAsync(HttpMethod.Delete, News, null, """{"bindings":1}""");
 

@@ -24,6 +24,7 @@ public sealed class Looking
             path.Replace("{queue}", "jobs", StringComparison.Ordinal)
                 .Replace("{exchange}", "news", StringComparison.Ordinal)
                 .Replace("{user}", "shop", StringComparison.Ordinal)
+                .Replace("{vhost}", "%2F", StringComparison.Ordinal)
                 .Replace("{policy}", "limits", StringComparison.Ordinal));
 
         reply.Status.ShouldBe(200);

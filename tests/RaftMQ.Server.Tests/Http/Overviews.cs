@@ -66,7 +66,7 @@ public sealed class Overviews
     }
 
     [Fact]
-    public async Task Disks_memory_and_limits_are_reported_before_they_are_full()
+    public async Task Disks_and_memory_are_reported_before_they_are_full()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         nodes.Follower.Node.Status = nodes.Follower.Node.Status with
@@ -78,8 +78,6 @@ public sealed class Overviews
         {
             AcceptsPublishes = false,
             IsClusterFull = true,
-            Limits = new EngineLimits { MaxMessages = 100 },
-            MessageCount = 90,
         };
 
         (await GetAsync(nodes.Leader)).Problems.Select(problem => problem.Text).ShouldBe(
@@ -87,7 +85,6 @@ public sealed class Overviews
             "publishes are refused, because disks or memory are full",
             "node 1: its disk or its memory budget is full: it accepts no publishes",
             "node 2: is not caught up", "node 2 uses 92 % of its memory budget", "node 2 has 5 MiB left on its disk",
-            "the cluster uses 90 of its limit of 100 (maxMessages)",
         ]);
     }
 

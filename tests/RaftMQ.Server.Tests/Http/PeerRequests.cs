@@ -81,7 +81,8 @@ public sealed class PeerRequests
 
         byte[] answer = await service.Api.Peers.AnswerAsync(Encoding.UTF8.GetBytes(question));
 
-        Encoding.UTF8.GetString(answer).ShouldBe("""{"facts":null,"connections":null,"closed":null,"change":null}""");
+        Encoding.UTF8.GetString(answer)
+            .ShouldBe("""{"facts":null,"connections":null,"count":null,"closed":null,"change":null}""");
         service.Node.Changes.ShouldBeEmpty();
     }
 }

@@ -16,9 +16,8 @@ public sealed class VirtualHosts
         (await service.Get("/v1/vhosts"))
             .ShouldAnswer(200, """{"vhosts":[{"vhost":"/","queues":0},{"vhost":"a/b","queues":1}]}""");
 
-        (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).Reason.ShouldBe("vhost-not-empty");
-        (await DeleteAsync(service, "/v1/queues/jobs" + Host)).Status.ShouldBe(200);
-        (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).ShouldAnswer(200, "{}");
+        (await DeleteAsync(service, "/v1/vhosts/a%2Fb?ifEmpty=true")).Reason.ShouldBe("vhost-not-empty");
+        (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).ShouldAnswer(200, """{"queues":1}""");
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).Reason.ShouldBe("no-such-vhost");
         (await DeleteAsync(service, "/v1/vhosts/%2F")).Reason.ShouldBe("bad-value");
         (await service.Put("/v1/vhosts/%01")).Reason.ShouldBe("bad-value");

@@ -45,6 +45,7 @@ internal static class ExpectedAccess
             GET /api/global-parameters
             GET /api/operator-policies
             GET /api/vhost-limits
+            GET /api/user-limits
             GET /api/topic-permissions
             GET /api/extensions
             GET /api/federation-links
@@ -71,6 +72,8 @@ internal static class ExpectedAccess
             GET /v1/policies/{policy}
             GET /api/aliveness-test/{vhost}
             GET /api/vhosts/{vhost}
+            GET /api/vhost-limits/{vhost}
+            GET /v1/vhosts/{vhost}/limits
             GET /api/queues/{vhost}
             GET /api/queues/{vhost}/{queue}
             GET /api/queues/{vhost}/{queue}/bindings
@@ -132,6 +135,8 @@ internal static class ExpectedAccess
             GET /api/connections/{connection}
             GET /api/connections/{connection}/channels
             GET /api/vhosts/{vhost}/connections
+            GET /api/user-limits/{user}
+            GET /v1/users/{user}/limits
             GET /api/channels
             """),
         ($"operator {Admins}", """
@@ -162,6 +167,12 @@ internal static class ExpectedAccess
             GET /v1/tokens
             POST /v1/tokens | {"user": "admin"}
             DELETE /v1/tokens/{id}
+            PATCH /v1/vhosts/{vhost}/limits | {"maxQueues": 5}
+            PATCH /v1/users/{user}/limits | {"maxChannels": 5}
+            PUT /api/vhost-limits/{vhost}/{limit} | {"value": 5}
+            DELETE /api/vhost-limits/{vhost}/{limit}
+            PUT /api/user-limits/{user}/{limit} | {"value": 5}
+            DELETE /api/user-limits/{user}/{limit}
             PUT /api/vhosts/{vhost}
             DELETE /api/vhosts/{vhost}
             POST /api/definitions | {}

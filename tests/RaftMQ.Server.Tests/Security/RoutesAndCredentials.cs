@@ -43,6 +43,7 @@ public sealed partial class RoutesAndCredentials
         ["channel"] = "1",
         ["count"] = "1",
         ["unit"] = "days",
+        ["limit"] = "max-connections",
     };
 
     /// <summary>Requests that only read share a node.</summary>

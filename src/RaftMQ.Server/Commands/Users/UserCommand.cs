@@ -19,6 +19,9 @@ internal static class UserCommand
         "raftmq user add shop --all\nraftmq user set shop --write '^orders$'")
     {
         Add(), List(), Set(), Remove(),
+        VirtualHostCommand.Limits(
+            "user", "raftmq user limits shop\nraftmq user limits shop --set maxConnections=20",
+            new Argument<string>("NAME") { Description = "Name of the user." }, AccountClient.PathOf),
     };
 
     private static Command Add()

@@ -16,6 +16,7 @@ const MEANINGS = {
     idempotencyKeyWindowMs: 'How long a key is remembered',
     maxExchanges: 'Exchanges',
     maxBindings: 'Bindings',
+    maxConsumers: 'AMQP consumers',
     'budgets.memoryBytes': 'Memory for queues',
     'budgets.diskBytes': 'Data folder',
     'budgets.maxRequests': 'Requests in progress',

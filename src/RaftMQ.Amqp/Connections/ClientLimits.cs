@@ -1,0 +1,71 @@
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Amqp.Connections;
+
+/// <summary>
+/// Admits connections and channels. It checks the limits of the user and of the virtual host in the whole cluster, the limit of a
+/// user on this node, and the virtual host's share of this node.
+/// </summary>
+/// <param name="counts">What the clients of this node use.</param>
+/// <param name="access">Has the limits of each user on this node.</param>
+internal sealed class ClientLimits(ClientCounts counts, AccessOptions access)
+{
+    public ClientCounts Counts => counts;
+
+    public static ClientKey KeyOf(ClientSession session, Resource resource) =>
+        new(resource, session.VirtualHost.Number, session.Caller.Login.User);
+
+    /// <summary>
+    /// Counts a connection or a channel. It counts before the other nodes are asked, so two nodes never both give away the last
+    /// place. Without a limit of the user or the virtual host, no node is asked.
+    /// </summary>
+    /// <exception cref="AmqpException">A limit is reached. Then nothing is counted.</exception>
+    public async ValueTask AddAsync(ClientSession session, Resource resource)
+    {
+        ClientKey key = KeyOf(session, resource);
+        (long? ofUser, long? ofHost) = (session.Caller.Limits[resource], session.VirtualHost.Limits[resource]);
+        ClientUse here = counts.Add(key, 1);
+        string? refusal = RefusalInCluster(here) ?? RefusalOnNode(session, resource, here);
+        if (refusal is null && (ofUser ?? ofHost) is not null)
+        {
+            refusal = RefusalInCluster(here.Plus(await counts.AskOtherNodes(key)));
+        }
+
+        if (refusal is not null)
+        {
+            counts.Add(key, -1);
+            throw new AmqpException(ReplyCode.NotAllowed, refusal)
+            {
+                Method = resource == Resource.Channels ? AmqpMethod.ChannelOpen : AmqpMethod.ConnectionOpen,
+            };
+        }
+
+        // These are the words of RabbitMQ.
+        string? RefusalInCluster(ClientUse use) =>
+            use.OfVirtualHost > ofHost ? $"access to vhost '{session.VirtualHost.Name}' refused for user '{key.User}': "
+                + $"connection limit ({ofHost}) is reached"
+            : !(use.OfUser > ofUser) ? null
+            : resource == Resource.Channels
+                ? $"number of channels opened for user '{key.User}' has reached the maximum allowed user limit of ({ofUser})"
+            : $"connection refused for user '{key.User}': user connection limit ({ofUser}) is reached";
+    }
+
+    public void Remove(ClientSession session, Resource resource, int count = 1) => counts.Add(KeyOf(session, resource), -count);
+
+    private string? RefusalOnNode(ClientSession session, Resource resource, ClientUse here)
+    {
+        Login login = session.Caller.Login;
+        string unit = ResourceRow.Of(resource).Unit;
+        int ofUser = resource == Resource.Channels ? access.MaxChannelsPerUser : access.MaxConnectionsPerUser;
+
+        // The guest stands for everybody.
+        return here.OfUser > ofUser && login.Method != LoginMethod.Guest
+                ? $"user '{login.User}' has {ofUser} {unit} on this node, the limit (security.max{resource}PerUser)"
+            : here.IsWithinShareOf(counts.Limits[resource]) ? null
+            : $"vhost '{session.VirtualHost.Name}' has its share of the {counts.Limits[resource]} {unit} of this node; "
+                + "the last tenth is kept for other virtual hosts";
+    }
+}

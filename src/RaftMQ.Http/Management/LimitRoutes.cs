@@ -1,0 +1,148 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Requests;
+using RaftMQ.Http.Routing;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary><c>/api/vhost-limits</c> and <c>/api/user-limits</c>, and the same limits as parameters of definitions.</summary>
+/// <param name="cluster">The replicated state.</param>
+internal sealed class LimitRoutes(ClusterState cluster)
+{
+    private const string Component = "vhost-limits";
+
+    /// <summary>RabbitMQ refuses a parameter whose value has a limit that it does not know. It ignores this field.</summary>
+    private const string OwnValue = "raftmq_value";
+
+    private static readonly Resource[] _ofRabbitMq = [Resource.Queues, Resource.Connections];
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapRead("/vhost-limits", context => ListHostsAsync(context, Describe));
+        routes.MapRead("/vhost-limits/{vhost}", context => ListHostsAsync(context, Describe));
+        routes.MapPut("/vhost-limits/{vhost}/{limit}", context => ChangeHostAsync(context, removes: false));
+        routes.MapDelete("/vhost-limits/{vhost}/{limit}", context => ChangeHostAsync(context, removes: true));
+        routes.MapRead("/user-limits", ListUsersAsync);
+        routes.MapRead("/user-limits/{user}", ListUsersAsync);
+        routes.MapPut("/user-limits/{user}/{limit}", context => ChangeUserAsync(context, removes: false));
+        routes.MapDelete("/user-limits/{user}/{limit}", context => ChangeUserAsync(context, removes: true));
+        routes.MapRead("/parameters", context => ListHostsAsync(context, ParameterOf));
+    }
+
+    /// <summary>For example <c>{"max-queues": 10}</c>.</summary>
+    public static JsonObject Describe(ResourceLimits limits, IEnumerable<Resource>? only = null) => new(
+        limits.Resources.Intersect(only ?? limits.Resources)
+            .Select(resource => KeyValuePair.Create(NameOf(ResourceRow.Of(resource)), (JsonNode?)limits[resource])));
+
+    /// <summary>The limits of a virtual host as a parameter.</summary>
+    public static JsonObject ParameterOf(VirtualHostInfo host, string hostName)
+    {
+        var parameter = new JsonObject
+        {
+            ["value"] = Describe(host.Limits, _ofRabbitMq),
+            ["vhost"] = hostName,
+            ["component"] = Component,
+            ["name"] = "limits",
+        };
+        if (Describe(host.Limits, host.Limits.Resources.Except(_ofRabbitMq)) is { Count: > 0 } own)
+        {
+            parameter[OwnValue] = own;
+        }
+
+        return parameter;
+    }
+
+    /// <summary>Whether a parameter of a definition file has the limits of a virtual host.</summary>
+    public static bool IsParameter(ManagementFields parameter) => parameter.Text("component") == Component;
+
+    /// <summary>The change that such a parameter makes. As in RabbitMQ, it removes the limits that its value lacks.</summary>
+    public static ResourceLimits ReadParameter(ManagementFields parameter)
+    {
+        ResourceLimits changes = _ofRabbitMq.Aggregate(ResourceLimits.None, (all, resource) => all.With(resource, null));
+        foreach (ManagementFields values in (ManagementFields[])[parameter.Object("value"), parameter.Object(OwnValue)])
+        {
+            foreach (string name in values.Names())
+            {
+                changes = changes.With(RowOf(ResourceRow.OfVirtualHost, name).Resource, ValueOf(values, name));
+            }
+        }
+
+        return changes;
+    }
+
+    private static string NameOf(ResourceRow row) => JsonNamingPolicy.KebabCaseLower.ConvertName(row.LimitName);
+
+    private static ResourceRow RowOf(IReadOnlyList<ResourceRow> rows, string name) =>
+        rows.FirstOrDefault(row => NameOf(row) == name) ?? throw new ProblemException(Problem.Of(
+            Reason.BadValue, $"there is no limit \"{name}\"", $"the limits are {string.Join(", ", rows.Select(NameOf))}"));
+
+    /// <summary>A negative value means no limit.</summary>
+    private static long? ValueOf(ManagementFields fields, string name) => fields.Number(name) switch
+    {
+        < 0 => null,
+        <= EngineLimits.Highest and var value => value,
+        _ => throw new ProblemException(Problem.Of(
+            Reason.BadValue, $"the field \"{name}\" is missing or too large",
+            $"send a whole number up to {EngineLimits.Highest}, or -1 for no limit")),
+    };
+
+    private static JsonObject Describe(VirtualHostInfo host, string hostName) =>
+        new() { ["value"] = Describe(host.Limits), ["vhost"] = hostName };
+
+    private async Task ListHostsAsync(HttpContext context, Func<VirtualHostInfo, string, JsonObject> describe)
+    {
+        IEnumerable<VirtualHostInfo> limited = (await cluster.HostsAsync(context)).Where(host => host.Limits.Resources.Any());
+        ManagementAnswer.Write(context, new JsonArray([.. limited.Select(host => describe(host, host.Name.ToString()))]));
+    }
+
+    /// <summary>A user without a role sees only its own limits.</summary>
+    private async Task ListUsersAsync(HttpContext context)
+    {
+        Accounts accounts = await cluster.Service.Access.ReadAccountsAsync(context.RequestAborted);
+        Caller caller = context.Caller();
+        string? only = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user")
+            : caller.Role >= UserRole.Monitor ? null
+            : caller.Login.User;
+        if (only is not null && only != Login.Guest.User && accounts.FindUser(only) is null)
+        {
+            throw new ProblemException(Outcomes.NoSuchUser(only));
+        }
+
+        ManagementAnswer.Write(context, new JsonArray(
+        [
+            .. accounts.Users.Where(user => user.Name == (only ?? user.Name) && user.Limits.Resources.Any())
+                .Select(user => new JsonObject { ["user"] = user.Name, ["value"] = Describe(user.Limits) }),
+        ]));
+    }
+
+    private async Task ChangeHostAsync(HttpContext context, bool removes)
+    {
+        VirtualHostInfo host = await cluster.HostAsync(context);
+        ResourceLimits changes = await ReadAsync(context, ResourceRow.OfVirtualHost, removes);
+        await cluster.DoAsync(context, new ChangeVirtualHostLimits(host.Number, changes), "");
+        ManagementAnswer.Done(context);
+    }
+
+    private async Task ChangeUserAsync(HttpContext context, bool removes)
+    {
+        string name = ExactPaths.UserOf(context);
+        ResourceLimits changes = await ReadAsync(context, ResourceRow.OfUser, removes);
+        await cluster.ChangeUserAsync(context, new SetUser(name, UserCondition.IfExists) { Limits = changes }, name);
+        ManagementAnswer.Done(context);
+    }
+
+    /// <summary>As in RabbitMQ, removing a limit that does not exist succeeds.</summary>
+    private async Task<ResourceLimits> ReadAsync(HttpContext context, IReadOnlyList<ResourceRow> rows, bool removes)
+    {
+        string name = ExactPaths.TextOf(context, "limit");
+        return removes && rows.All(row => NameOf(row) != name) ? ResourceLimits.None : ResourceLimits.None.With(
+            RowOf(rows, name).Resource,
+            removes ? null : ValueOf(await ManagementFields.ReadAsync(cluster.Service, context), "value"));
+    }
+}

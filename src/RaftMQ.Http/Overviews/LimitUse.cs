@@ -1,0 +1,105 @@
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Overviews;
+
+/// <summary>A virtual host that uses nine tenths or more of what it can get of a limit.</summary>
+/// <param name="Resource">What is limited.</param>
+/// <param name="VirtualHost">The number of the virtual host.</param>
+/// <param name="Used">How much it uses.</param>
+/// <param name="Limit">Its own limit, or that of all virtual hosts.</param>
+/// <param name="IsOwn">Whether the limit is its own.</param>
+/// <param name="IsReached">Whether it gets no more, or one of its users gets no more.</param>
+/// <param name="Node">The node whose limit it is; null for the cluster.</param>
+/// <param name="Remark">More about who uses it.</param>
+internal sealed record LimitUse(
+    Resource Resource, uint VirtualHost, long Used, long Limit, bool IsOwn, bool IsReached, uint? Node = null, string Remark = "")
+{
+    private const double Nearly = 0.9;
+
+    /// <summary>A publish may need much space at once. So the last hundredth of the space counts as used.</summary>
+    private const int SmallestFreePart = 100;
+
+    /// <summary>The most virtual hosts that a problem list names for one limit.</summary>
+    private const int MaxNamed = 5;
+
+    /// <summary>Whether it is an alarm. A limit that an operator has chosen for one virtual host is none.</summary>
+    public bool IsAlarm => IsReached && !IsOwn;
+
+    /// <summary>The limits that the engine counts. It takes time in proportion to the virtual hosts.</summary>
+    public static LimitUse[] OfCluster(QueueEngine queues) =>
+    [
+        .. queues.VirtualHosts().SelectMany(_ => ResourceRow.OfEngine, (host, row) => Of(queues, host, row)).OfType<LimitUse>(),
+    ];
+
+    /// <summary>The connections and channels of a node.</summary>
+    public static LimitUse[] OfNode(ClientCounts counts, uint node) =>
+    [
+        .. from resource in (Resource[])[Resource.Connections, Resource.Channels]
+           let hosts = counts.OfVirtualHosts(resource)
+           let all = hosts.Sum(each => each.Used)
+           from host in hosts.OrderByDescending(each => each.Used).Take(MaxNamed)
+           let limit = counts.Limits.GetValueOrDefault(resource, long.MaxValue)
+           let share = SharedLimit.ShareOf(limit, all - host.Used)
+           where host.Used >= share * Nearly
+           select new LimitUse(resource, host.VirtualHost, host.Used, limit, IsOwn: false, host.Used >= share, node),
+    ];
+
+    /// <summary>The largest users of each limit.</summary>
+    public static IEnumerable<LimitUse> Largest(IEnumerable<LimitUse> uses) => uses
+        .GroupBy(use => (use.Resource, use.IsOwn, use.Node))
+        .SelectMany(same => same.OrderByDescending(use => use.Used).Take(MaxNamed));
+
+    /// <summary>What is wrong and what to do, for the overview.</summary>
+    public OverviewProblem ToProblem(string hostName)
+    {
+        var row = ResourceRow.Of(Resource);
+        string? setting = IsOwn ? row.LimitName
+            : Node is null ? ClusterLimits.SettingOf(row)
+            : Resource == Resource.Connections ? "http.maxConnections"
+            : null;
+        string whose = IsOwn ? "its" : Node is { } node ? $"node {node}'s" : "the cluster's";
+        string end = !IsReached ? "" : IsOwn ? ", and gets no more" : ", and gets no more; what is left is kept for others";
+        string remedy = IsOwn
+                ? $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {setting}=NUMBER"
+            : Node is not null ? ", or connect to other nodes"
+            : setting is null ? ""
+            : $", or raise the limit: raftmq cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER";
+        return new OverviewProblem(
+            IsAlarm ? OverviewProblem.Critical : OverviewProblem.Warning, "limit",
+            $"the virtual host {hostName} uses {Used:N0} of {whose} {Limit:N0} {row.Unit}"
+                + (setting is null ? "" : $" ({setting})") + Remark + end,
+            $"use less{remedy}", Node, hostName);
+    }
+
+    private static LimitUse? Of(QueueEngine queues, VirtualHostInfo host, ResourceRow row)
+    {
+        long used = queues.Used(host.Number, row.Resource);
+        long limit = queues.Limits[row.ClusterLimit];
+        long share = SharedLimit.ShareOf(limit, queues.Used(row.Resource) - used);
+        long most = Math.Min(share, host.Limits[row.Resource] ?? long.MaxValue);
+        bool isOwn = host.Limits[row.Resource] <= share;
+        if (used == 0 || used < most * Nearly || host.IsDeleted)
+        {
+            return null;
+        }
+
+        long ofMeanMessage = used / Math.Max(1, queues.Used(host.Number, Resource.Messages));
+        long needed = row.IsSpace ? Math.Max(ofMeanMessage, most / SmallestFreePart) : 1;
+        var use = new LimitUse(row.Resource, host.Number, used, isOwn ? most : limit, isOwn, used + needed > most);
+        return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share) : use;
+    }
+
+    private LimitUse WithLargestUser(QueueEngine queues, long shareOfHost)
+    {
+        (string user, int consumers) = queues.Accounts.Users.Select(each => each.Name).Append(Login.Guest.User)
+            .Select(name => (name, Consumers: queues.ConsumersOfUser(VirtualHost, name))).MaxBy(each => each.Consumers);
+        return consumers == 0 ? this : this with
+        {
+            Remark = $", {consumers:N0} of them for the user {user}",
+            IsReached = IsReached || consumers >= SharedLimit.ShareOf(shareOfHost, Used - consumers),
+        };
+    }
+}
