@@ -3,6 +3,11 @@ using System.Net.Sockets;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Tests;
 
@@ -29,6 +34,28 @@ public sealed class CutOffNodeTests
         await TestCluster.EventuallyAsync(() => seen.Count == 2);
         seen.ShouldBe(["first", "second, True, 320"]);
         first.CloseReason!.ReplyText.ShouldContain("cut off");
+    }
+
+    [Fact]
+    public async Task No_message_is_delivered_between_the_end_of_a_period_and_the_closing_of_its_connections()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using IConnection connection = await cluster.ConnectAsync();
+        int received = 0;
+        await ConsumeAsync(connection, _ => received++);
+
+        // Callbacks run in reverse order. So this one delays the closing, as a pause can.
+        ServingPeriod period = cluster.Queues.Status.Serving!;
+        var mayClose = new TaskCompletionSource();
+        await using CancellationTokenRegistration delay = period.Ended.Register(() => mayClose.Task.Wait(TestCluster.Patience));
+        period.End();
+        var publish = new Publish(MessageContent.For(QueueName.Of("a"), "one"u8.ToArray()));
+        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(publish), default);
+        await TestCluster.EventuallyAsync(() => received > 0 || cluster.Queues.Settles > 0);
+        mayClose.SetResult();
+
+        await TestCluster.EventuallyAsync(() => !connection.IsOpen);
+        received.ShouldBe(0);
     }
 
     [Fact]

@@ -57,8 +57,9 @@ internal sealed class PeerConnection : IDisposable
     public string? ClosedBecause => Volatile.Read(ref _closedBecause);
 
     /// <summary>
-    /// Whether the other side closed or reset the connection while this node still read from it. A
-    /// process that ends does that, and a network that loses packets does not.
+    /// Whether the other side closed the connection in order (FIN) while this node still read from
+    /// it. The system does that for a process that ends, if the process has read everything. A
+    /// firewall resets the connection or lets it time out. Windows resets it in both cases.
     /// </summary>
     public bool WasClosedByPeer { get; private set; }
 
@@ -91,8 +92,9 @@ internal sealed class PeerConnection : IDisposable
         }
         catch (Exception failure) when (failure is IOException or SocketException)
         {
-            WasClosedByPeer = ClosedBecause is null
-                && failure.GetBaseException() is not SocketException { SocketErrorCode: not SocketError.ConnectionReset };
+            // TLS throws if the stream ends within a record.
+            WasClosedByPeer = ClosedBecause is null && (failure.GetBaseException() is not SocketException broken
+                || (broken.SocketErrorCode == SocketError.ConnectionReset && OperatingSystem.IsWindows()));
             Close((failure.InnerException ?? failure).Message);
             throw;
         }

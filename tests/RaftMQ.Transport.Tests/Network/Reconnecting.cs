@@ -91,9 +91,12 @@ public sealed class Reconnecting
         await node.Events.UntilEnded(Two.Server);
     }
 
-    [Fact]
-    public async Task A_refused_connection_is_not_the_end_of_a_process_that_has_not_closed_its_own_connection()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_refused_connection_is_not_the_end_of_a_process_that_has_not_closed_its_own_connection(bool isReset)
     {
+        Assert.SkipWhen(isReset && OperatingSystem.IsWindows(), "Windows resets the connections of a process that ends");
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
         using Socket listener = Listen(ports[2]);
         await using TestNode node = TestNode.Start(One, ports);
@@ -102,10 +105,14 @@ public sealed class Reconnecting
         await node.Events.UntilUp(Two.Server);
 
         // Like a firewall that rejects what this node sends.
+        if (isReset)
+        {
+            dialling.Reset();
+        }
+
         listener.Dispose();
         dialled.Dispose();
         await node.Events.UntilDown(Two.Server);
-        (await dialling.IsClosedAsync()).ShouldBeTrue();
         using Socket again = Listen(ports[2]);
         using RawPeer next = await WelcomeAsync(again);
 

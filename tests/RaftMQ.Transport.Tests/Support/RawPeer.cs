@@ -83,5 +83,8 @@ internal sealed class RawPeer : IDisposable
     /// </summary>
     public void EndSending() => _socket.Shutdown(SocketShutdown.Send);
 
+    /// <summary>Ends the connection with a reset.</summary>
+    public void Reset() => _socket.Close(0);
+
     public void Dispose() => Stream.Dispose();
 }
