@@ -5,7 +5,10 @@ namespace RaftMQ.Simulation.Tests.Checkers;
 /// <summary>The linearizability search checks large histories, and reports what it cannot decide.</summary>
 public sealed class Bounds
 {
-    /// <summary>In each round 50 publishes overlap, and then 50 pops, while 50 reads are open.</summary>
+    /// <summary>
+    /// In each round 50 publishes overlap, and then 50 pops, while 50 reads are open. One more message must come first, because
+    /// the topic is seen empty after its publish. Without the hints, the search tries the orders of the other 50 before that.
+    /// </summary>
     [Fact]
     public void A_long_history_with_many_simultaneous_operations_is_checked_without_going_back()
     {
@@ -18,12 +21,17 @@ public sealed class Bounds
             operations.Add(TopicHistories.Do(TopicEffect.Published, "m" + i, at + 100 - place, at + 200, hint: i));
             operations.Add(TopicHistories.Do(TopicEffect.Popped, "m" + i, at + 300, at + 400 + place));
             operations.Add(TopicHistories.Do(TopicEffect.SawTopic, "", at, at + 500));
+            if (place == 0)
+            {
+                operations.Add(TopicHistories.Do(TopicEffect.Published, "first" + i, at + 110, at + 120, hint: i - 1));
+                operations.Add(TopicHistories.Do(TopicEffect.Popped, "first" + i, at + 130, at + 500));
+                operations.Add(TopicHistories.Do(TopicEffect.SawEmpty, "", at + 140, at + 150));
+            }
         }
 
-        WglVerdict verdict = TopicHistories.Search(TopicHistories.Of(operations, []));
+        WglVerdict verdict = TopicHistories.Search(TopicHistories.Of(operations, []), budget: operations.Count * Clients);
 
         verdict.Outcome.ShouldBe(WglOutcome.Linearizable, verdict.Explanation);
-        verdict.Steps.ShouldBeLessThan(operations.Count * Clients);
     }
 
     [Fact]

@@ -34,7 +34,7 @@ internal sealed partial class WrittenHistory
     public History History => new([.. _operations.OrderBy(operation => operation.InvokedAt)], _entries);
 
     /// <summary>
-    /// Runs all checks. A queue behaves like a topic if it only gets plain publishes and pops.
+    /// Runs all checks. A queue behaves like a topic if it only gets plain publishes, pops and releases.
     /// </summary>
     public HistoryResult Check() => HistoryChecks.Check(History, [.. _queues.Except(_otherQueues)]);
 
@@ -187,7 +187,7 @@ internal sealed partial class WrittenHistory
 
         string[] words = what.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         bool hasKey = words.Length > 2 && words[^2] == "key";
-        bool isPlain = !hasKey && words[0] is ("create" or "publish" or "pop");
+        bool isPlain = !hasKey && words[0] is ("create" or "publish" or "pop" or "release");
         (isPlain ? _queues : _otherQueues).Add(words[1]);
         byte[] key = hasKey ? Encoding.UTF8.GetBytes(words[^1]) : [];
         var queue = QueueName.Of(words[1]);
