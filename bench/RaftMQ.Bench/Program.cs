@@ -10,6 +10,7 @@ var root = new RootCommand(
     AmqpCommand.Build(),
     CompareCommand.Build(),
     StreamsCommand.Build(),
+    NeighboursCommand.Build(),
     CoreCommand.Build(),
     LinksCommand.Build(),
     FailoverCommand.Build(),

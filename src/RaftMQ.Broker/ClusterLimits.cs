@@ -13,7 +13,7 @@ public static class ClusterLimits
     [
         EngineLimit.MaxQueues, EngineLimit.MaxMessageBytes, EngineLimit.MaxMessages, EngineLimit.MaxBytes,
         EngineLimit.MaxKeys, EngineLimit.IdempotencyKeyWindowMs, EngineLimit.MaxExchanges, EngineLimit.MaxBindings,
-        EngineLimit.MaxConsumers,
+        EngineLimit.MaxConsumers, EngineLimit.MaxWorkPerRequest,
     ];
 
     /// <summary>The name of a limit, for example <c>maxQueues</c>.</summary>
@@ -21,7 +21,8 @@ public static class ClusterLimits
 
     /// <summary>The setting that limits a resource in the cluster, for example <c>limits.maxQueues</c>; null for none.</summary>
     public static string? SettingOf(ResourceRow row) =>
-        All.Contains(row.ClusterLimit) ? $"limits.{NameOf(row.ClusterLimit)}" : null;
+        row.Resource == Resource.MemoryBytes ? "budgets.memoryBytes"
+            : All.Contains(row.ClusterLimit) ? $"limits.{NameOf(row.ClusterLimit)}" : null;
 
     /// <summary>The values that a limit may have.</summary>
     public static ValueRange RangeOf(EngineLimit limit) => new(1, EngineLimits.RangeOf(limit).Max);

@@ -17,7 +17,6 @@ public static class NodeLimitText
         NodeLimit.Disk => "the disk of this node, or of the leader, has only its reserve left",
         NodeLimit.DiskBudget =>
             $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
-        NodeLimit.MemoryBudget => $"{limit.Value} bytes (budgets.memoryBytes)",
         NodeLimit.NodesWithSpace =>
             $"fewer than {limit.Value} nodes have space for it on disk and in memory (budgets.diskBytes, budgets.memoryBytes)",
         NodeLimit.PoppedBytes =>
@@ -31,7 +30,6 @@ public static class NodeLimitText
         NodeLimit.Requests => "budgets.maxRequests",
         NodeLimit.RequestBytes => "budgets.maxRequestBytes",
         NodeLimit.DiskBudget => "budgets.diskBytes",
-        NodeLimit.MemoryBudget => "budgets.memoryBytes",
         _ => null,
     };
 }

@@ -31,7 +31,6 @@ public static class Outcomes
             RequestOutcome.Overloaded => OfTheNode(Reason.Overloaded, limit),
             RequestOutcome.DiskFull when limit.Limit == NodeLimit.NodesWithSpace => OfTheNode(Reason.NodesFull, limit),
             RequestOutcome.DiskFull => OfTheNode(Reason.DiskFull, limit),
-            RequestOutcome.MemoryFull => OfTheNode(Reason.MemoryFull, limit),
             RequestOutcome.Stopping => new Problem(Reason.Stopping),
             RequestOutcome.OutcomeUnknown => new Problem(Reason.OutcomeUnknown),
             _ => new Problem(Reason.Internal),
@@ -148,6 +147,8 @@ public static class Outcomes
         {
             Limit = reply.Limit,
         },
+        Refusal.TooMuchWork => OfTheCluster(
+            Reason.TooMuchWork, EngineLimit.MaxWorkPerRequest, reply.Limit, $"{reply.Limit} steps (limits.maxWorkPerRequest)"),
         Refusal.NoSuchUser => NoSuchUser(queue),
         Refusal.UserExists => new Problem(Reason.UserExists, $"\"{queue}\""),
         Refusal.NoSuchToken => new Problem(Reason.NoSuchToken),
@@ -162,7 +163,9 @@ public static class Outcomes
         bool isOwn = reply.Scope == LimitScope.VirtualHost;
         string? setting = isOwn ? row.LimitName : ClusterLimits.SettingOf(row);
         string limit = $"{reply.Limit} {row.Unit}{(setting is null ? "" : $" ({setting})")}";
-        (Reason reason, string remedy) = row.IsSpace ? (Reason.ClusterFull, "consume messages")
+        bool isBudget = !isOwn && row.Resource == Resource.MemoryBytes;
+        (Reason reason, string remedy) = isBudget ? (Reason.MemoryFull, "consume messages, or delete queues")
+            : row.IsSpace ? (Reason.ClusterFull, "consume messages")
             : row.ClusterLimit == EngineLimit.MaxKeys ? (Reason.IdempotencyKeysFull, "try again later")
             : (Reason.LimitReached, "delete some");
         string what = reply.Scope switch
@@ -177,6 +180,7 @@ public static class Outcomes
             Limit = reply.Limit,
             Setting = setting,
             Advice = setting is null ? remedy
+                : isBudget ? $"{remedy}; or give the smallest node more memory"
                 : $"{remedy}, or raise the limit with raftmq {(isOwn ? "vhost" : "cluster")} limits",
             RetryAfterSeconds = reason == Reason.IdempotencyKeysFull ? (int)Math.Max(1, (reply.RetryAfterMs + 999) / 1_000)
                 : reason.RetryAfterSeconds,

@@ -95,10 +95,10 @@ public static class StatusText
 
     /// <summary>
     /// A member with a full disk cannot store a snapshot either. The report does not say whether
-    /// its disk or its memory is full.
+    /// its disk is full.
     /// </summary>
     public static string Fullness(ClusterMember member, string before) =>
-        member.AcceptsPublishes == false ? $"{before}its disk or its memory budget is full: it accepts no publishes" : "";
+        member.AcceptsPublishes == false ? $"{before}its disk is full: it accepts no publishes" : "";
 
     /// <summary>Whether a member has ever answered, as far as the report shows.</summary>
     public static bool HasAnswered(ClusterMember member) =>

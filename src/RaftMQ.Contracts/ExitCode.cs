@@ -31,7 +31,7 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
     public static readonly ExitCode DataRefused = new(
         3,
         "data-refused",
-        "the data folder is in use or damaged, belongs to another node or user, or needs a newer program",
+        "the data folder is in use or damaged, belongs to another node or user, or needs a newer program or more memory",
         NeedsPerson: true);
 
     /// <summary>A listen address is not available. This may be temporary.</summary>

@@ -149,6 +149,13 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason TransactionTooLarge = new(
         "transaction-too-large", 413, "the transaction is too large; nothing was done", "split it into smaller transactions");
 
+    /// <summary>Routing the messages of a request, or applying a policy, would keep all nodes busy for too long.</summary>
+    public static readonly Reason TooMuchWork = new(
+        "too-much-work",
+        413,
+        "the request takes too much work; nothing was done",
+        "route to fewer queues, use fewer bindings, arguments or policies, or raise the limit with raftmq cluster limits");
+
     /// <summary>The idempotency key was used for another request.</summary>
     public static readonly Reason IdempotencyKeyReused = new(
         "idempotency-key-reused",
@@ -203,21 +210,20 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "the disk of this node or of the leader is full; nothing was done",
         "consume messages, or free space on the disk; no restart is needed");
 
-    /// <summary>Not done: the memory budget of the leader is used up.</summary>
+    /// <summary>Not done: the memory for queues is used up.</summary>
     public static readonly Reason MemoryFull = new(
         "memory-full",
         507,
-        "the memory budget of the leader is used up; nothing was done",
-        "consume messages, or raise the budget");
+        "the memory for queues is used up; nothing was done",
+        "consume messages, delete queues, or give the smallest node more memory");
 
     /// <summary>
-    /// Not done: fewer than a majority of the nodes have space. They do not report whether disk or
-    /// memory is full.
+    /// Not done: fewer than a majority of the nodes have space on their disks.
     /// </summary>
     public static readonly Reason NodesFull = new(
         "nodes-full",
         507,
-        "too few nodes have free disk space and memory; nothing was done",
+        "too few nodes have free disk space; nothing was done",
         "consume messages, free space on the nodes' disks, or raise their budgets");
 
     /// <summary>Not done: the node is stopping.</summary>
@@ -406,6 +412,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         StaleReceipt,
         PartlyDone,
         TransactionTooLarge,
+        TooMuchWork,
         IdempotencyKeyReused,
         IdempotencyKeysFull,
         BadIdempotencyKey,

@@ -1,4 +1,6 @@
+using System.Runtime.InteropServices;
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;
 
@@ -13,6 +15,10 @@ namespace RaftMQ.Node;
 /// <param name="leader">Returns the leader that this node knows, if any.</param>
 internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> inbox, Func<NodeId?> leader)
 {
+    /// <summary>Reads name no virtual host, so they count as a further one.</summary>
+    private const long Reads = -1;
+
+    private readonly Dictionary<long, (int Count, long Bytes)> _ofHosts = [];
     private readonly TaskCompletionSource _recovery = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
     private bool _hasEnded;
@@ -28,33 +34,30 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
     /// <summary>The log is read, so the replica takes requests.</summary>
     public void OnRecovered() => _recovery.TrySetResult();
 
-    /// <summary>Passes on a request if that exceeds no limit.</summary>
+    /// <summary>Passes on a request if that exceeds neither a limit nor the share of its virtual host.</summary>
     /// <param name="request">The request.</param>
     /// <param name="bytes">The size of its command.</param>
     /// <param name="cancellation">The client has gone.</param>
     public async ValueTask<TResult> RunLimitedAsync<TResult>(
         PendingRequest<TResult> request, int bytes, CancellationToken cancellation)
     {
-        bool tooMany = Interlocked.Increment(ref _count) > options.MaxRequests;
-        long bytesOfAll = Interlocked.Add(ref _bytes, bytes);
-        bool tooLarge = bytesOfAll > options.MaxRequestBytes && bytesOfAll > bytes;
+        long host = request is PendingOperation operation ? operation.Request.Client.VirtualHost : Reads;
+        NodeLimit exceeded = Enter(host, bytes);
         try
         {
-            if (!tooMany && !tooLarge)
+            if (exceeded == NodeLimit.None)
             {
                 return await RunAsync(request, cancellation).ConfigureAwait(false);
             }
 
-            LimitReached limit = tooMany
-                ? new LimitReached(NodeLimit.Requests, options.MaxRequests)
-                : new LimitReached(NodeLimit.RequestBytes, options.MaxRequestBytes);
+            var limit =
+                new LimitReached(exceeded, exceeded == NodeLimit.Requests ? options.MaxRequests : options.MaxRequestBytes);
             request.Refuse(RequestOutcome.Overloaded, leader(), limit);
             return request.Result;
         }
         finally
         {
-            Interlocked.Decrement(ref _count);
-            Interlocked.Add(ref _bytes, -bytes);
+            Leave(host, bytes);
         }
     }
 
@@ -94,6 +97,34 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
             {
                 request.Refuse(RequestOutcome.Stopping, leader());
                 ((RequestSource)request.Owner!).Complete();
+            }
+        }
+    }
+
+    /// <summary>Counts a request, also if it must be refused.</summary>
+    /// <returns>The limit that it exceeds, if any.</returns>
+    private NodeLimit Enter(long host, int bytes)
+    {
+        lock (_ofHosts)
+        {
+            ref (int Count, long Bytes) own = ref CollectionsMarshal.GetValueRefOrAddDefault(_ofHosts, host, out _);
+            (own, _count, _bytes) = ((own.Count + 1, own.Bytes + bytes), _count + 1, _bytes + bytes);
+            return own.Count > SharedLimit.ShareOf(options.MaxRequests, _count - own.Count) ? NodeLimit.Requests
+                : own.Bytes > SharedLimit.ShareOf(options.MaxRequestBytes, _bytes - own.Bytes) && _bytes > bytes && bytes > 0
+                    ? NodeLimit.RequestBytes
+                    : NodeLimit.None;
+        }
+    }
+
+    private void Leave(long host, int bytes)
+    {
+        lock (_ofHosts)
+        {
+            (_count, _bytes) = (_count - 1, _bytes - bytes);
+            _ofHosts.Remove(host, out (int Count, long Bytes) own);
+            if (own.Count > 1)
+            {
+                _ofHosts.Add(host, (own.Count - 1, own.Bytes - bytes));
             }
         }
     }

@@ -9,7 +9,7 @@ namespace RaftMQ.Node;
 /// <param name="RequestKeys">The number of remembered request keys.</param>
 /// <param name="UncommittedEntries">On a leader: the number of uncommitted entries.</param>
 /// <param name="UncommittedBytes">Their bytes.</param>
-/// <param name="MemoryBytes">The memory in use (<see cref="QueueReplica.MemoryBytes"/>).</param>
+/// <param name="MemoryBytes">The size of the state (<see cref="RaftMQ.Queues.QueueEngine.MemoryBytes"/>).</param>
 /// <param name="FolderBytes">The size of the data folder.</param>
 /// <param name="FreeBytes">The remaining space for log entries.</param>
 public readonly record struct NodeGauges(
@@ -21,7 +21,7 @@ public readonly record struct NodeGauges(
         (int entries, long bytes) = replica.Core.Role == Role.Leader ? replica.Core.Uncommitted : default;
         return new NodeGauges(
             replica.Machine.QueueCount, replica.Machine.MessageBytes, replica.Machine.RequestKeyCount, entries, bytes,
-            replica.MemoryBytes, folderBytes, replica.Space.FreeBytes);
+            replica.Machine.MemoryBytes, folderBytes, replica.Space.FreeBytes);
     }
 }
 

@@ -2,6 +2,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Replica;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Node;
@@ -117,10 +118,12 @@ public sealed record NodeOptions
     public long MaxUncommittedBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The memory (<see cref="QueueReplica.MemoryBytes"/>) from which on publishes are refused, in
-    /// bytes; null for no limit.
+    /// How large the state may grow (<see cref="ReplicaOptions.MemoryBudgetBytes"/>), in bytes; null for no limit.
     /// </summary>
     public long? MemoryBudgetBytes { get; init; }
+
+    /// <inheritdoc cref="ReplicaOptions.Heap"/>
+    public Heap Heap { get; init; } = Heap.Unlimited;
 
     /// <summary>The largest size of the data folder in bytes; null for the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }
@@ -142,6 +145,7 @@ public sealed record NodeOptions
         IdleAfterMilliseconds = IdleAfterMilliseconds,
         MaxBatchBytes = Math.Min(BatchWriter.DefaultMaxBytes, Wal.MaxPayloadBytes),
         SnapshotLogBytes = SnapshotAfterBytes,
+        Heap = Heap,
         MemoryBudgetBytes = MemoryBudgetBytes ?? long.MaxValue,
         Raft = new RaftOptions
         {

@@ -27,7 +27,6 @@ internal sealed class NodeRun : IReplicaPorts
     private readonly ILogger _logger;
     private readonly Action<ReplicaEvent> _report;
     private readonly Inbox<ReplicaInput> _inbox;
-    private readonly Func<long> _requestBytes;
     private readonly Action<QueueReplica, bool, DiskGauges> _onTurn;
     private readonly IReadOnlyDictionary<Utf8Text, Action<MessageContent>> _replies;
     private readonly ReplicaFolder _folder;
@@ -49,13 +48,12 @@ internal sealed class NodeRun : IReplicaPorts
     /// <param name="logger">The log of the node.</param>
     /// <param name="report">Gets the events of the replica.</param>
     /// <param name="inbox">The inputs of the replica.</param>
-    /// <param name="requestBytes">Returns how many bytes the requests under way take.</param>
     /// <param name="onTurn">Is called after each turn, with whether the replica is
     /// stopping.</param>
     /// <param name="replies">The clients that wait for replies, by name.</param>
     public NodeRun(
         NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report,
-        Inbox<ReplicaInput> inbox, Func<long> requestBytes, Action<QueueReplica, bool, DiskGauges> onTurn,
+        Inbox<ReplicaInput> inbox, Action<QueueReplica, bool, DiskGauges> onTurn,
         IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
     {
         _replies = replies;
@@ -64,13 +62,12 @@ internal sealed class NodeRun : IReplicaPorts
         _logger = logger;
         _report = report;
         _inbox = inbox;
-        _requestBytes = requestBytes;
         _onTurn = onTurn;
         _progress = new StartProgress(TimeProvider.System, text => Log.Starting(logger, text));
         long started = Stopwatch.GetTimestamp();
         var shared = new SharedFileSystem(files);
         _folder = ReplicaFolder.Open(
-            shared, options.Node, options.Wal, RandomId.Draw, _progress.OnRead, options.Joins, options.Understands);
+            shared, options.Node, options.Wal, RandomId.Draw, _progress.OnRead, options.Joins, options.Understands, options.Heap);
         ReportOpened(Stopwatch.GetElapsedTime(started));
 
         var log = new LogWorker(shared, _folder);
@@ -137,7 +134,6 @@ internal sealed class NodeRun : IReplicaPorts
                     _inbox.Take(ref inputs, waitMs);
                 }
 
-                _replica.BufferBytes = _requestBytes();
                 _stages.BeginTurn();
                 _driver.Step(inputs, MonotonicMs(), WallMs());
                 _stages.UpdateIndexes();

@@ -49,7 +49,7 @@ public sealed partial class RaftNode
         try
         {
             run = new NodeRun(
-                _options, _files, _network, _logger, _report, _inbox, () => _requests.Bytes, OnTurn, _replies);
+                _options, _files, _network, _logger, _report, _inbox, OnTurn, _replies);
             Introduce(run);
             end = run.Run();
             if (end is null)

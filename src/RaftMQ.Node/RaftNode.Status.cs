@@ -29,7 +29,7 @@ public sealed partial class RaftNode
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
             || before.AppliedIndex != replica.AppliedIndex || before.LastLog != core.Log.Last
-            || before.Gauges.MemoryBytes / GaugeStepBytes != replica.MemoryBytes / GaugeStepBytes
+            || before.Gauges.MemoryBytes / GaugeStepBytes != replica.Machine.MemoryBytes / GaugeStepBytes
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
             || before.Gauges.FreeBytes != replica.Space.FreeBytes
             || before.Gauges.FolderBytes != disk.FolderBytes

@@ -52,4 +52,13 @@ public enum EngineLimit : byte
 
     /// <summary><see cref="EngineLimits.MaxPolicies"/>.</summary>
     MaxPolicies = 15,
+
+    /// <summary><see cref="EngineLimits.MaxMemoryBytes"/>.</summary>
+    MaxMemoryBytes = 16,
+
+    /// <summary><see cref="EngineLimits.MaxWorkPerRequest"/>.</summary>
+    MaxWorkPerRequest = 17,
+
+    /// <summary><see cref="EngineLimits.MaxWorkPerEntry"/>.</summary>
+    MaxWorkPerEntry = 18,
 }

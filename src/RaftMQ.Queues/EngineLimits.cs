@@ -26,11 +26,12 @@ public sealed record EngineLimits
     public const long Highest = 1L << 53;
 
     /// <summary>The limit with the highest number.</summary>
-    internal const EngineLimit Last = EngineLimit.MaxPolicies;
+    internal const EngineLimit Last = EngineLimit.MaxWorkPerEntry;
 
     private const int HighestMaxQueues = 1_000_000;
     private const int HighestMaxKeys = 64_000_000;
     private const int MaxWork = 1_000_000;
+    private const int MaxSteps = 100_000_000;
 
     /// <summary>Each declaration of a queue compares its name with all policies.</summary>
     private const int HighestMaxPolicies = 1_000;
@@ -38,8 +39,8 @@ public sealed record EngineLimits
     /// <summary>All limits with their default values.</summary>
     public static EngineLimits Default { get; } = new();
 
-    /// <summary>The most queues. Default 10,000.</summary>
-    public int MaxQueues { get; init; } = 10_000;
+    /// <summary>The most queues. Default 30,000. With little memory, <see cref="MaxMemoryBytes"/> comes first.</summary>
+    public int MaxQueues { get; init; } = 30_000;
 
     /// <summary>The most consumers of all queues together. Default 50,000.</summary>
     public int MaxConsumers { get; init; } = 50_000;
@@ -94,6 +95,27 @@ public sealed record EngineLimits
     /// <summary>The most policies. Default and highest value 1,000.</summary>
     public int MaxPolicies { get; init; } = HighestMaxPolicies;
 
+    /// <summary>
+    /// The largest size of the state, as <see cref="Footprint"/> counts it. The leader sets this limit to the memory budget of
+    /// the smallest voter. By default there is none.
+    /// </summary>
+    public long MaxMemoryBytes { get; init; } = Highest;
+
+    /// <summary>
+    /// The most steps of <see cref="Work"/> for routing and storing the messages of one request, or for changing a policy.
+    /// Default 2,000,000, about 100 ms.
+    /// </summary>
+    public int MaxWorkPerRequest { get; init; } = 2_000_000;
+
+    /// <summary>
+    /// The steps of <see cref="Work"/> after which an entry is cut: its further requests are not executed. A request may spend a
+    /// third of this on dead letters. Default 600,000, about 30 ms.
+    /// </summary>
+    public int MaxWorkPerEntry { get; init; } = 600_000;
+
+    /// <summary>The steps that one request may spend on dead letters.</summary>
+    internal int DeadLetterWork => MaxWorkPerEntry / 3;
+
     /// <summary>The value of one limit.</summary>
     /// <param name="limit">Which.</param>
     public long this[EngineLimit limit] => limit switch
@@ -113,6 +135,9 @@ public sealed record EngineLimits
         EngineLimit.MaxExchanges => MaxExchanges,
         EngineLimit.MaxBindings => MaxBindings,
         EngineLimit.MaxPolicies => MaxPolicies,
+        EngineLimit.MaxMemoryBytes => MaxMemoryBytes,
+        EngineLimit.MaxWorkPerRequest => MaxWorkPerRequest,
+        EngineLimit.MaxWorkPerEntry => MaxWorkPerEntry,
         _ => throw new ArgumentOutOfRangeException(nameof(limit), limit, "there is no such limit"),
     };
 
@@ -130,7 +155,8 @@ public sealed record EngineLimits
         // Without work in each half and in each turn, AdvanceTime would never end what is due.
         EngineLimit.WorkPerAdvance => new ValueRange(2, MaxWork),
         EngineLimit.WorkPerTurn or EngineLimit.MaxMessagesPerPurge => new ValueRange(1, MaxWork),
-        EngineLimit.MaxMessages or EngineLimit.MaxBytes => new ValueRange(0, Highest),
+        EngineLimit.MaxMessages or EngineLimit.MaxBytes or EngineLimit.MaxMemoryBytes => new ValueRange(0, Highest),
+        EngineLimit.MaxWorkPerRequest or EngineLimit.MaxWorkPerEntry => new ValueRange(1, MaxSteps),
         _ => ValueRange.Empty,
     };
 
@@ -153,6 +179,9 @@ public sealed record EngineLimits
         EngineLimit.MaxExchanges => this with { MaxExchanges = (int)value },
         EngineLimit.MaxBindings => this with { MaxBindings = (int)value },
         EngineLimit.MaxPolicies => this with { MaxPolicies = (int)value },
+        EngineLimit.MaxMemoryBytes => this with { MaxMemoryBytes = value },
+        EngineLimit.MaxWorkPerRequest => this with { MaxWorkPerRequest = (int)value },
+        EngineLimit.MaxWorkPerEntry => this with { MaxWorkPerEntry = (int)value },
         _ => this with { MaxBytes = value },
     };
 }

@@ -11,8 +11,8 @@ public readonly record struct Message : IPageValue
     /// <summary>The most failures that are counted.</summary>
     public const int MaxFailures = (1 << FailureBits) - 1;
 
-    /// <summary>The most hand-outs that are counted. A message that reaches it is parked.</summary>
-    public const int MaxHandOuts = (1 << HandOutBits) - 1;
+    /// <summary>The highest number of a delivery. The next one has the number 1 again.</summary>
+    public const int MaxHandOuts = int.MaxValue;
 
     /// <summary>The bits of <see cref="FailuresAndFlags"/>.</summary>
     internal const int FailureAndFlagBits = FailureBits + FlagBits;
@@ -22,12 +22,15 @@ public readonly record struct Message : IPageValue
 
     private const int TimeBits = 44;
     private const int HandOutBits = 20;
+    private const int LowHandOuts = (1 << HandOutBits) - 1;
+    private const int HighHandOutBits = 11;
+    private const int ReasonShift = 6;
     private const int FailureBits = 12;
     private const int FlagBits = 8;
 
     internal Message(ulong entry, uint offset, uint length, long publishedMs, long expiresMs)
     {
-        (Entry, Offset, Length) = (entry, offset, length);
+        (EntryBits, Offset, Length) = (entry << HighHandOutBits, offset, length);
         PublishedBits = (ulong)publishedMs << HandOutBits;
         ExpiresBits = (ulong)expiresMs << FailureAndFlagBits;
     }
@@ -54,10 +57,13 @@ public readonly record struct Message : IPageValue
 
         /// <summary>Other messages have, or had, the same body.</summary>
         Shared = 32,
+
+        /// <summary>Two bits for the <see cref="DeathReason"/> of a dead letter that waits.</summary>
+        Reason = 3 << ReasonShift,
     }
 
     /// <summary>The log index of the entry with its content.</summary>
-    public ulong Entry { get; }
+    public ulong Entry => EntryBits >> HighHandOutBits;
 
     /// <summary>Where its content begins in the payload of that entry, in bytes.</summary>
     public uint Offset { get; }
@@ -72,7 +78,7 @@ public readonly record struct Message : IPageValue
     public long PublishedMs => (long)(PublishedBits >> HandOutBits);
 
     /// <summary>How often it has been handed out. This is the number of its last receipt.</summary>
-    public int HandOuts => (int)(PublishedBits & MaxHandOuts);
+    public int HandOuts => (int)((EntryBits << HandOutBits) & MaxHandOuts) | (int)(PublishedBits & LowHandOuts);
 
     /// <summary>
     /// The log time after which it has expired by its own time to live, in milliseconds; 0 if it
@@ -106,23 +112,29 @@ public readonly record struct Message : IPageValue
     /// <summary>The failures and flags, for snapshots.</summary>
     internal uint FailuresAndFlags => (uint)ExpiresBits & ((1 << FailureAndFlagBits) - 1);
 
-    /// <summary>44 bits for the time of publishing, 20 for the number of hand-outs.</summary>
+    /// <summary>Why it died, if it waits as a <see cref="Holder.DeadLetter"/>.</summary>
+    internal DeathReason Reason => (DeathReason)((int)((Flag)ExpiresBits & Flag.Reason) >> ReasonShift) + 1;
+
+    /// <summary>53 bits for the entry, 11 for the high bits of the number of deliveries.</summary>
+    private ulong EntryBits { get; init; }
+
+    /// <summary>44 bits for the time of publishing, 20 for the low bits of the number of deliveries.</summary>
     private ulong PublishedBits { get; init; }
 
     /// <summary>44 bits for the time of expiry, 12 for the failures, 8 for the flags.</summary>
     private ulong ExpiresBits { get; init; }
 
     /// <summary>A message that was just published, with what a snapshot has besides.</summary>
-    internal Message Restored(int handOuts, uint failuresAndFlags) => this with
-    {
-        PublishedBits = PublishedBits | (uint)handOuts,
-        ExpiresBits = ExpiresBits | failuresAndFlags,
-    };
+    internal Message Restored(int handOuts, uint failuresAndFlags) =>
+        WithHandOuts(handOuts) with { ExpiresBits = ExpiresBits | failuresAndFlags };
+
+    /// <summary>The message as a dead letter that waits.</summary>
+    internal Message DeadOf(DeathReason reason) =>
+        this with { ExpiresBits = (ExpiresBits & ~(ulong)Flag.Reason) | ((ulong)(reason - 1) << ReasonShift) };
 
     /// <summary>The message after one more hand-out, with a new receipt.</summary>
-    internal Message HandedOut(Flag flags) => this with
+    internal Message HandedOut(Flag flags) => WithHandOuts(HandOuts == MaxHandOuts ? 1 : HandOuts + 1) with
     {
-        PublishedBits = PublishedBits + 1,
         ExpiresBits = (ExpiresBits & ~(ulong)(Flag.ReceiptClosed | Flag.Alone | Flag.RemoveAtDeadline)) | (ulong)flags,
     };
 
@@ -134,7 +146,7 @@ public readonly record struct Message : IPageValue
     /// now.</summary>
     internal Message PublishedAgain(long nowMs) => this with
     {
-        PublishedBits = ((ulong)nowMs << HandOutBits) | (uint)HandOuts,
+        PublishedBits = ((ulong)nowMs << HandOutBits) | (PublishedBits & LowHandOuts),
         ExpiresBits = FailuresAndFlags,
     };
 
@@ -158,6 +170,12 @@ public readonly record struct Message : IPageValue
         long own = ExpiresMs == 0 ? long.MaxValue : ExpiresMs;
         return timeToLiveMs is { } timeToLive ? Math.Min(own, PublishedMs + timeToLive) : own;
     }
+
+    private Message WithHandOuts(int handOuts) => this with
+    {
+        EntryBits = (Entry << HighHandOutBits) | ((uint)handOuts >> HandOutBits),
+        PublishedBits = ((ulong)PublishedMs << HandOutBits) | ((uint)handOuts & LowHandOuts),
+    };
 
     private bool Has(Flag flag) => ((Flag)ExpiresBits & flag) != 0;
 }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.State;
 
@@ -15,6 +14,8 @@ public sealed class Origin : IEquatable<Origin>
 
     /// <summary>The object and its lists, without the encoded bytes.</summary>
     private const int ObjectBytes = 160;
+
+    private const int DeathBytes = 64;
 
     private readonly Death[] _deaths;
 
@@ -52,8 +53,8 @@ public sealed class Origin : IEquatable<Origin>
 
     internal ulong Hash { get; }
 
-    /// <summary>About how much memory it takes.</summary>
-    internal int MemoryBytes => ObjectBytes + Encoded.Length + (_deaths.Length * Unsafe.SizeOf<Death>());
+    /// <summary>Its <see cref="Footprint"/>.</summary>
+    internal int MemoryBytes => ObjectBytes + Encoded.Length + (_deaths.Length * DeathBytes);
 
     private bool IsValid { get; }
 
@@ -77,7 +78,7 @@ public sealed class Origin : IEquatable<Origin>
         {
             if (earlier.Queue == queue && earlier.Reason == reason)
             {
-                deaths[0] = earlier with { Count = earlier.Count + 1 };
+                deaths[0] = earlier with { Count = int.CreateSaturating(earlier.Count + 1L) };
             }
             else
             {
@@ -111,7 +112,8 @@ public sealed class Origin : IEquatable<Origin>
     }
 
     /// <summary>Origins are equal if all their values are.</summary>
-    public bool Equals(Origin? other) => other is not null && Encoded.Span.SequenceEqual(other.Encoded.Span);
+    public bool Equals(Origin? other) =>
+        ReferenceEquals(this, other) || (other is not null && Encoded.Span.SequenceEqual(other.Encoded.Span));
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Origin);

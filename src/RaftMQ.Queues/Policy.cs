@@ -18,6 +18,9 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, i
     /// <summary>The highest priority.</summary>
     public const int MaxPriority = 1_000_000;
 
+    /// <summary>The most steps of <see cref="Work"/> that <see cref="Fits"/> takes.</summary>
+    internal int WorkToMatch => 1 + (Pattern.Bytes.Length / 16);
+
     /// <summary>Whether the pattern fits the name of a queue.</summary>
     internal bool Fits(QueueName queue)
     {
@@ -28,30 +31,27 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, i
 
         ReadOnlySpan<byte> pattern = Pattern.Bytes.Span;
         ReadOnlySpan<byte> name = queue.Utf8.Span;
-        (int at, int place, int star, int retry) = (0, 0, -1, 0);
-        while (place < name.Length)
+        (int first, int last) = (pattern.IndexOf((byte)'*'), pattern.LastIndexOf((byte)'*'));
+        if (first < 0 || !name.StartsWith(pattern[..first]) || !name[first..].EndsWith(pattern[(last + 1)..]))
         {
-            if (at < pattern.Length && pattern[at] == '*')
-            {
-                (star, retry) = (at++, place);
-            }
-            else if (at < pattern.Length && pattern[at] == name[place])
-            {
-                at++;
-                place++;
-            }
-            else if (star >= 0)
-            {
-                // The last star stands for one character more.
-                (at, place) = (star + 1, ++retry);
-            }
-            else
+            return first < 0 && name.SequenceEqual(pattern);
+        }
+
+        // The earliest place of each part between two stars leaves the most room for the next parts, so nothing is retried.
+        name = name[first..^(pattern.Length - last - 1)];
+        ReadOnlySpan<byte> middle = pattern[first..last];
+        foreach (Range range in middle.Split((byte)'*'))
+        {
+            int place = name.IndexOf(middle[range]);
+            if (place < 0)
             {
                 return false;
             }
+
+            name = name[(place + middle[range].Length)..];
         }
 
-        return pattern[at..].IndexOfAnyExcept((byte)'*') < 0;
+        return true;
     }
 
     internal void Write(PayloadWriter writer)

@@ -46,7 +46,7 @@ public sealed class QueueEngine
     /// <summary>How many queues there are.</summary>
     public int QueueCount => _state.Queues.Count;
 
-    /// <summary>The number that the next new queue gets.</summary>
+    /// <summary>No queue has had this number or a higher one, unless the numbers have wrapped after 2³² queues.</summary>
     public uint NextQueueNumber => _state.Queues.NextNumber;
 
     /// <summary>The messages of all queues, whoever holds them. The remains of deleted queues do not count.</summary>
@@ -62,8 +62,8 @@ public sealed class QueueEngine
     public int RequestKeyCount => (int)_state.Memory.RequestKeys.Items;
 
     /// <summary>
-    /// About how many bytes of memory the state takes, rather more than less. There may be 32 MiB
-    /// of unused pages besides, which wait for new messages.
+    /// The size of the state in bytes, the same on every node. <see cref="EngineLimits.MaxMemoryBytes"/> limits it. The state
+    /// usually takes less of the heap. Unused pages and cached routes take about 6 MiB besides.
     /// </summary>
     public long MemoryBytes => _state.MemoryBytes;
 
@@ -117,7 +117,15 @@ public sealed class QueueEngine
         (_scope.Run, _scope.Results) = (batch.Run, results);
         foreach (Request request in batch)
         {
-            results.Add(_rules.Apply(request));
+            if (results.Work >= _state.Limits.MaxWorkPerEntry)
+            {
+                // The later batches in flight must not overtake the rest of this one.
+                results.IsCut = true;
+                _state.Runs.Set(_state.Runs.FindRun(batch.Run)!.Value with { LastBatch = batch.Number + Batch.MaxInFlight });
+                return;
+            }
+
+            results.Add(_rules.Apply(request, out long work), work);
         }
     }
 
@@ -160,12 +168,14 @@ public sealed class QueueEngine
     /// <param name="chunks">What <see cref="EngineSnapshot.Encode"/> made, in the same
     /// chunks.</param>
     /// <param name="stateHash">The hash that the state must have.</param>
+    /// <param name="checkSize">Gets <see cref="MemoryBytes"/> and the limits before anything is restored. It may throw.</param>
     /// <exception cref="FormatException">The bytes are damaged, or those of another
     /// state.</exception>
-    public static QueueEngine Restore(IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash)
+    public static QueueEngine Restore(
+        IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, Action<long, EngineLimits>? checkSize = null)
     {
         using IEnumerator<ReadOnlyMemory<byte>> enumerator = chunks.GetEnumerator();
-        var engine = new QueueEngine(new SnapshotDecoder(enumerator).Decode());
+        var engine = new QueueEngine(new SnapshotDecoder(enumerator, checkSize).Decode());
         ulong actual = engine.ComputeStateHash();
         return actual == stateHash ? engine
             : throw new FormatException($"the snapshot of the queues has the hash {actual:x16}, not {stateHash:x16}");
@@ -317,8 +327,9 @@ public sealed class QueueEngine
     /// <param name="virtualHost">The number of its virtual host.</param>
     /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
     /// <param name="amount">How much more.</param>
-    public RequestResult Check(uint virtualHost, Resource resource, long amount) =>
-        _state.Check(_state.VirtualHosts.FindOrDeleted(virtualHost), resource, amount);
+    public RequestResult Check(uint virtualHost, Resource resource, long amount) => resource == Resource.MemoryBytes
+        ? _state.CheckMemory(_state.VirtualHosts.FindOrDeleted(virtualHost), amount, Growth.Publish)
+        : _state.Check(_state.VirtualHosts.FindOrDeleted(virtualHost), resource, amount);
 
     /// <summary>
     /// All exchanges but the default ones, in the order of their creation. Apply nothing while you

@@ -29,10 +29,11 @@ internal sealed class ApplyLoop(ReplicaContext context, SnapshotScheduler snapsh
         }
 
         for (
-            int work = 0;
+            long work = 0;
             work < context.Options.MaxWorkPerTurn && _applier.TryApplyNext(out LogEntry entry, out bool hasResults);
             work += _applier.Work)
         {
+            context.Options.Heap.Require(context.Machine.MemoryBytes, context.Machine.Limits);
             snapshots.OnApplied(entry);
             if (entry.Kind == EntryKind.Bootstrap)
             {
@@ -41,6 +42,7 @@ internal sealed class ApplyLoop(ReplicaContext context, SnapshotScheduler snapsh
 
             if (hasResults)
             {
+                context.LeaderEntryWork = _applier.Results.Run == 0 ? _applier.Work : context.LeaderEntryWork;
                 operations.OnApplied(entry, _applier.Results);
             }
         }
@@ -73,7 +75,7 @@ internal sealed class ApplyLoop(ReplicaContext context, SnapshotScheduler snapsh
 
     private void CompareLimits()
     {
-        if (context.Machine.Limits != context.Options.Limits)
+        if (context.Machine.Limits with { MaxMemoryBytes = context.Options.Limits.MaxMemoryBytes } != context.Options.Limits)
         {
             context.Ports.Report(new LimitsDiffer());
         }

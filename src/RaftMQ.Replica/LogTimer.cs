@@ -8,24 +8,39 @@ namespace RaftMQ.Replica;
 /// Proposes an entry when something is due in the queues: the end of a lease, a delay or a time to
 /// live. Only such entries make anything expire, so it happens at the same point of the log on
 /// every node. There is one for each tick at most, and one under way at a time. So a million
-/// messages that are due together do not keep others waiting.
+/// messages that are due together do not keep others waiting. After an entry with many dead letters the timer rests.
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
 internal sealed class LogTimer(ReplicaContext context)
 {
     private static readonly byte[] Entry = BatchWriter.Alone(default(AdvanceTime));
 
+    private readonly Rest _rest = new();
     private LogPosition _proposed;
+    private long? _proposedMs;
     private bool _mayPropose;
 
-    public void OnTick() => _mayPropose = true;
+    private bool IsUnderWay => _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
+
+    public void OnTick()
+    {
+        if (_proposedMs is { } proposedMs && !IsUnderWay)
+        {
+            _proposedMs = null;
+            if (context.LeaderEntryWork > context.Machine.Limits.MaxWorkPerEntry / 4)
+            {
+                _rest.Begin(proposedMs);
+            }
+        }
+
+        _rest.OnTick(context.NowMs, context.Options.TickMilliseconds);
+        _mayPropose = !IsUnderWay && !_rest.IsOn;
+    }
 
     /// <summary>Proposes the entry if this node leads and something is due.</summary>
     public void Update()
     {
-        bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
-        if (!_mayPropose || !context.LeadsWithFullState || isUnderWay
-            || context.Machine.NextAdvanceMs > context.Clock.Now.Milliseconds)
+        if (!_mayPropose || !context.LeadsWithFullState || context.Machine.NextAdvanceMs > context.Clock.Now.Milliseconds)
         {
             return;
         }
@@ -33,7 +48,7 @@ internal sealed class LogTimer(ReplicaContext context)
         ProposeResult result = context.Core.Propose(context.Clock.Now, Entry);
         if (result.Outcome == ProposeOutcome.Proposed)
         {
-            (_proposed, _mayPropose) = (result.Position, false);
+            (_proposed, _proposedMs, _mayPropose) = (result.Position, context.NowMs, false);
         }
     }
 }

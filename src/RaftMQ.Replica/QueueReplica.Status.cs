@@ -46,20 +46,6 @@ public sealed partial class QueueReplica
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
     public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, _capacity.RefusalOfPublish(0) is not null);
 
-    /// <summary>
-    /// About how many bytes of memory the queues, the end of the log and the buffers of the owner
-    /// use. The program itself is not included, nor anything with a limit of its own, such as
-    /// connections.
-    /// </summary>
-    public long MemoryBytes => _capacity.Memory.UsedBytes;
-
-    /// <summary>How many bytes the owner uses for requests.</summary>
-    public long BufferBytes
-    {
-        get => _capacity.Memory.BufferBytes;
-        set => _capacity.Memory.BufferBytes = value;
-    }
-
     /// <summary>Whether this server is a voter as far as it knows. Its log may be behind.</summary>
     public bool IsMember => _context.IsMember;
 

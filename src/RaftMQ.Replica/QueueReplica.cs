@@ -71,7 +71,7 @@ public sealed partial class QueueReplica
         _context.Clock.Observe(recovered.LastTime);
         _context.UpdateTime(start);
         _contents = new ContentLoader(_context);
-        _capacity = new DiskCapacity(_context, new MemoryBudget(_context));
+        _capacity = new DiskCapacity(_context);
         _snapshots = new SnapshotScheduler(_context, _capacity, _contents);
         _relay = new SnapshotRelay(_context);
         _backups = new BackupReader(_context, _snapshots);
@@ -81,7 +81,8 @@ public sealed partial class QueueReplica
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
         _apply = new ApplyLoop(_context, _snapshots, _requests.Operations);
         _idle = new IdleDetector(_context, _cutOff);
-        _reports = new StatusReports(_context, _capacity, _requests.Operations, _idle, _cutOff, _entries.LostRuns, peers);
+        _reports = new StatusReports(
+            _context, _capacity, _entries.MemoryLimit, _requests.Operations, _idle, _cutOff, _entries.LostRuns, peers);
         _bootstrap = new Bootstrap(_context, peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, peers, _snapshots);

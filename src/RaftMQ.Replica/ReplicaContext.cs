@@ -35,6 +35,9 @@ internal sealed class ReplicaContext(
     /// </summary>
     public ServerIdentity Identity { get; set; } = identity;
 
+    /// <summary>The steps of <see cref="Work"/> that the last entry took that belongs to no run.</summary>
+    public long LeaderEntryWork { get; set; }
+
     /// <summary>The time for new log entries.</summary>
     public LogClock Clock { get; } = new();
 

@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Replica;
 
@@ -102,11 +103,10 @@ public sealed record ReplicaOptions
     public int LostNodeMilliseconds { get; init; } = 10_000;
 
     /// <summary>
-    /// When so much was applied, the turn ends, so that heartbeats go out during a long catch-up.
-    /// An entry counts as one, and so does each request and each message that was handed out or
-    /// settled. The default is about 10 ms of work.
+    /// When entries with so many steps of <see cref="Work"/> were applied, the turn ends, so that heartbeats go out during a long
+    /// catch-up. The default is about 10 ms.
     /// </summary>
-    public int MaxWorkPerTurn { get; init; } = 16_384;
+    public int MaxWorkPerTurn { get; init; } = 200_000;
 
     /// <summary>The most bytes of a log entry with several requests. Default 256 KiB.</summary>
     public int MaxBatchBytes { get; init; } = BatchWriter.DefaultMaxBytes;
@@ -126,11 +126,13 @@ public sealed record ReplicaOptions
     public long SnapshotLogBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The memory budget of this node (<see cref="QueueReplica.MemoryBytes"/>). Above it, a leader
-    /// refuses publishes before it proposes them, and a follower tells its leader. It has no effect
-    /// on how entries are applied.
+    /// How large the state may grow on this node (<see cref="QueueEngine.MemoryBytes"/>). The smallest budget of a voter becomes
+    /// the limit of the cluster.
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The memory of the process. If the state outgrows it, the replica ends with a message.</summary>
+    public Heap Heap { get; init; } = Heap.Unlimited;
 
     /// <summary>The time between two status reports. A confirmation takes up to two.</summary>
     internal int ReportMilliseconds => Math.Min(1_000, CutOffMilliseconds / 4);

@@ -83,17 +83,9 @@ public sealed class Budgets
     [CiFact]
     public async Task An_exhausted_memory_budget_refuses_publishes_but_not_pops()
     {
-        // The smallest budget that is allowed: 8 MiB for requests, 8 MiB for uncommitted entries, 8
-        // MiB for the log and 12 MiB for topics. Topics of 1.5 KiB fill it.
-        const int MemoryBudget = (32 * 1024 * 1024) + 4_096;
-        const int Topics = 40_000;
-        using var cluster = new ServeCluster(
-            1, limits: new { maxQueues = Topics }, budgets: new
-            {
-                memoryBytes = MemoryBudget,
-                maxRequestBytes = 8_388_608,
-                maxUncommittedBytes = 8_388_608,
-            });
+        const int MemoryBudget = 4 * 1024 * 1024;
+        const int Topics = 4_000;
+        using var cluster = new ServeCluster(1, budgets: new { memoryBytes = MemoryBudget });
         Node node = await cluster.StartAllAsync();
         var refused = new List<Answer>();
         await Parallel.ForEachAsync(
@@ -110,11 +102,11 @@ public sealed class Budgets
 
         refused.ShouldNotBeEmpty();
         refused.ShouldAllBe(answer => answer.Status == HttpStatusCode.InsufficientStorage && answer.Reason == "memory-full");
-        refused[0].Body.ShouldContain($"{MemoryBudget} bytes (budgets.memoryBytes)");
+        refused[0].Body.ShouldContain($"{MemoryBudget} bytes of memory (budgets.memoryBytes)");
         (await node.PublishAsync("topic 0", "message")).Reason.ShouldBe("memory-full");
         (await node.PopAsync("topic 0")).Reason.ShouldBe("empty");
         (await node.ReportAsync()).ShouldNotBeNull().UsedOf("budgets.memoryBytes")
-            .ShouldBeInRange(MemoryBudget, MemoryBudget + 1_000_000);
+            .ShouldBeInRange(MemoryBudget * 8 / 10, MemoryBudget);
     }
 
     /// <summary>

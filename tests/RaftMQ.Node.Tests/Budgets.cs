@@ -72,7 +72,7 @@ public sealed class Budgets
         (gauges.Queues, gauges.RequestKeys).ShouldBe((1, 2));
         gauges.Bytes.ShouldBeInRange(1_500, 1_600);
         (gauges.UncommittedEntries, gauges.UncommittedBytes).ShouldBe((0, 0));
-        gauges.MemoryBytes.ShouldBeGreaterThan(1_500, "the end of the log is in memory, too");
+        gauges.MemoryBytes.ShouldBeInRange(5_000, 20_000);
         gauges.FreeBytes.ShouldBeGreaterThan(1_000_000);
         cluster[1].RequestsUnderWay.ShouldBe((0, 0));
     }

@@ -36,6 +36,7 @@ internal sealed class EngineInvariants
         engine.StateHash.ShouldBe(hash, "Q4: the hash kept is the hash of the state");
         twin.StateHash.ShouldBe(hash, "Q4: the same entries lead to the same state");
         CheckTotals(engine);
+        CheckMemory(engine);
         foreach (Queue queue in engine.State.Queues.InOrder)
         {
             CheckQueue(queue, engine.State);
@@ -74,6 +75,16 @@ internal sealed class EngineInvariants
         (engine.Used(Resource.Messages), engine.MessageBytes).ShouldBe((messages.Length, bytes), "Q2: totals are the sums");
         (engine.Used(Resource.IdempotencyKeys), engine.Used(Resource.DeduplicationIds))
             .ShouldBe((engine.State.Memory.RequestKeys.Items, engine.State.Memory.MessageIds.Items), "Q2: each key counts once");
+    }
+
+    /// <summary>
+    /// Above the limit only a few consumers, keys and virtual hosts are added. An entry may raise the limit for a while.
+    /// </summary>
+    private void CheckMemory(QueueEngine engine)
+    {
+        long limit = Math.Max(engine.Limits.MaxMemoryBytes, _recordBefore!.Limits.MaxMemoryBytes);
+        engine.MemoryBytes.ShouldBeLessThanOrEqualTo(
+            Math.Max(limit, _recordBefore.MemoryBytes) + Footprint.VirtualHost, "Q13: the state does not grow beyond its limit");
     }
 
     private static void CheckQueue(Queue queue, EngineState state)
@@ -209,7 +220,7 @@ internal sealed class EngineInvariants
             if (now.Number == before.Number)
             {
                 (now.LastBatch - before.LastBatch).ShouldBeLessThanOrEqualTo(
-                    results.IsSkipped ? 0UL : 1UL,
+                    results.IsSkipped ? 0UL : results.IsCut ? 1UL + Batch.MaxInFlight : 1UL,
                     "Q12: batches are counted one by one");
                 (before.HasEnded && !now.HasEnded).ShouldBeFalse("Q12: a run does not begin again");
             }

@@ -112,13 +112,12 @@ public sealed class SortedPagesTests
     }
 
     [Fact]
-    public void Pages_count_as_memory_until_their_collection_is_cleared()
+    public void Items_count_until_their_collection_is_cleared()
     {
         var store = new PageStore<ulong, Value>(new CaptureVersions(), maxFreeItems: 0);
         var pages = new SortedPages<ulong, Value>(store, identity: 7);
         var other = new SortedPages<ulong, Value>(store, identity: 8);
         other.Add(1, new Value(5));
-        long ofOther = store.MemoryBytes;
         var random = new Random(1);
         for (int i = 0; i < 20_000; i++)
         {
@@ -135,11 +134,10 @@ public sealed class SortedPagesTests
 
         store.Items.ShouldBe(pages.Count + 1);
         store.LogBytes.ShouldBe(pages.Count + 5);
-        store.MemoryBytes.ShouldBeGreaterThan(pages.Count * (sizeof(ulong) + sizeof(uint)));
 
         pages.Clear();
 
-        (store.Items, store.LogBytes, store.MemoryBytes).ShouldBe((1, 5, ofOther));
+        (store.Items, store.LogBytes).ShouldBe((1, 5));
     }
 
     [Fact]

@@ -18,7 +18,9 @@ public sealed class TenantTests
 
     public TenantTests() => _shop = _engine.Do(new CreateVirtualHost(Shop)).Number;
 
-    public static TheoryData<Resource> Resources => [.. ResourceRow.OfEngine.Select(row => row.Resource)];
+    /// <summary>Memory cannot be used one byte at a time; see <see cref="Limits.MemoryLimitTests"/>.</summary>
+    public static TheoryData<Resource> Resources =>
+        [.. ResourceRow.OfEngine.Select(row => row.Resource).Where(resource => resource != Resource.MemoryBytes)];
 
     [Theory]
     [MemberData(nameof(Resources))]
@@ -152,7 +154,7 @@ public sealed class TenantTests
         _engine.Do(new CreateVirtualHost(Shop)).Refusal.ShouldBe(Refusal.InUse);
 
         _engine.Wait(0);
-        ResourceRow.OfEngine.ShouldAllBe(row => _engine.Engine.Used(row.Resource) == 0);
+        ResourceRow.OfEngine.ShouldAllBe(row => _engine.Engine.Used(row.Resource) == new QueueEngine().Used(row.Resource));
         _engine.Do(new CreateVirtualHost(Shop)).Number.ShouldBe(_shop + 1);
     }
 

@@ -9,132 +9,46 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// Publishes are refused beyond the memory and disk budgets, before they are in a batch. A refusal
+/// Publishes are refused beyond the disk budget, before they are in a batch. A refusal
 /// names the limit.
 /// </summary>
 public sealed class Budgets
 {
-    private const long MemoryBudget = 130_000;
 
     private static readonly QueueRequest CreateOrders = Ask.Create("orders");
     private static readonly QueueRequest PopOrders = Ask.Pop("orders");
     private static readonly QueueRequest PublishOrder = Ask.Publish("orders", "an order"u8);
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public void A_leader_refuses_publishes_beyond_its_memory_budget_until_messages_are_consumed(int nodes)
-    {
-        var cluster = new TestCluster(seed: 3, nodes, WithLittleMemory);
-        cluster.StartAndElect();
-        cluster.Do(1, CreateOrders).Outcome.ShouldBe(RequestOutcome.Replied);
-        uint asked = nodes == 1 ? 1 : cluster.Follower.Id;
-        int accepted = 0;
-        OperationResult result;
-        while ((result = cluster.Do(asked, PublishOrder)).Outcome == RequestOutcome.Replied)
-        {
-            (++accepted).ShouldBeLessThan(10_000);
-            cluster.Pass();
-        }
-
-        accepted.ShouldBeInRange(100, 2_000);
-        result.Outcome.ShouldBe(RequestOutcome.MemoryFull);
-        result.Limit.ShouldBe(new LimitReached(NodeLimit.MemoryBudget, MemoryBudget));
-        LogIndex last = cluster.Leader!.Replica.Core.Log.Last.Index;
-        cluster.Do(asked, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
-        cluster.Do(asked, Ask.Create("more")).Outcome.ShouldBe(RequestOutcome.MemoryFull);
-        cluster.Leader!.Replica.Core.Log.Last.Index.ShouldBe(last, "nothing was proposed");
-
-        for (int i = 0; i < accepted / 2; i++)
-        {
-            TakenMessage popped = cluster.Do(asked, PopOrders).Messages.ShouldHaveSingleItem();
-            cluster.Do(asked, Ask.Accept([popped.Delivery])).Outcome.ShouldBe(RequestOutcome.Replied);
-        }
-
-        cluster.Until(() => cluster.Do(asked, PublishOrder).Outcome == RequestOutcome.Replied);
-        cluster.Until(() => cluster.Running.Select(node => node.Replica.AppliedIndex).Distinct().Count() == 1);
-        cluster.Running.Select(node => node.Replica.Machine.StateHash).Distinct().Count().ShouldBe(1);
-    }
-
     [Fact]
     public void A_repeated_publish_is_accepted_beyond_the_budget()
     {
-        var cluster = new TestCluster(seed: 3, 3, WithLittleMemory);
+        var cluster = new TestCluster(seed: 3, 3);
         TestNode leader = cluster.StartAndElect();
         cluster.Do(1, CreateOrders);
         QueueRequest keyed = Ask.Publish("orders", "an order"u8, "key");
         OperationResult first = cluster.Do(1, keyed);
         foreach (TestNode node in cluster.Running)
         {
-            node.Replica.BufferBytes = MemoryBudget;
+            FillDisk(node);
         }
 
         cluster.Pass(50);
         QueueRequest other = Ask.Publish("orders", "an order"u8, "another key");
-        cluster.Do(leader.Id, other).Outcome.ShouldBe(RequestOutcome.MemoryFull);
+        cluster.Do(leader.Id, other).Outcome.ShouldBe(RequestOutcome.DiskFull);
         OperationResult again = cluster.Do(leader.Id, keyed);
 
         (again.Outcome, again.Reply.Message).ShouldBe((RequestOutcome.Replied, first.Reply.Message));
     }
 
     [Fact]
-    public void Buffers_for_requests_count_as_memory()
-    {
-        var cluster = new TestCluster(seed: 3, 1, WithLittleMemory);
-        TestNode leader = cluster.StartAndElect();
-        cluster.Do(1, CreateOrders);
-        leader.Replica.BufferBytes = MemoryBudget;
-
-        cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
-
-        leader.Replica.BufferBytes = 0;
-        cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
-    }
-
-    [Fact]
-    public void A_leader_beyond_its_memory_budget_transfers_leadership_to_a_node_with_free_memory()
-    {
-        int made = 0;
-        var cluster = new TestCluster(seed: 3, 3, options => ++made == 1 ? WithLittleMemory(options) : options);
-        cluster.StartAndElect();
-        cluster.Do(1, CreateOrders);
-        cluster.Leader!.Replica.Core.TransferLeadership(new NodeId(1));
-        cluster.Until(() => cluster.Leader?.Id == 1);
-
-        cluster.Until(() =>
-        {
-            cluster.Submit(1, PublishOrder);
-            cluster.Settle();
-            return cluster.Leader?.Id != 1;
-        });
-
-        cluster.Do(1, PublishOrder).Outcome.ShouldBe(RequestOutcome.Replied);
-        cluster[1].Reports.OfType<LeaderFull>().ShouldContain(report => !report.IsDisk);
-    }
-
-    [Fact]
-    public void A_leader_whose_buffers_exceed_the_memory_budget_stays_leader()
-    {
-        var cluster = new TestCluster(seed: 3, 3, WithLittleMemory);
-        TestNode leader = cluster.StartAndElect();
-        cluster.Do(1, CreateOrders);
-
-        leader.Replica.BufferBytes = MemoryBudget;
-        cluster.Pass(200);
-
-        cluster.Leader.ShouldBe(leader);
-        cluster.Do(cluster.Follower.Id, PublishOrder).Outcome.ShouldBe(RequestOutcome.MemoryFull);
-    }
-
-    [Fact]
     public void If_fewer_than_a_majority_have_space_the_refusal_says_how_many_nodes_need_it()
     {
-        var cluster = new TestCluster(seed: 3, 3, WithLittleMemory);
+        var cluster = new TestCluster(seed: 3, 3);
         TestNode leader = cluster.StartAndElect();
         cluster.Do(1, CreateOrders);
         foreach (TestNode follower in cluster.Running.Where(node => node != leader))
         {
-            follower.Replica.BufferBytes = MemoryBudget;
+            FillDisk(follower);
         }
 
         cluster.Pass(50);
@@ -293,9 +207,10 @@ public sealed class Budgets
         return cluster.Do(1, request).Outcome == RequestOutcome.Replied;
     }
 
-    /// <summary>
-    /// Applied entries are not kept in memory, so that only waiting messages count.
-    /// </summary>
-    private static ReplicaOptions WithLittleMemory(ReplicaOptions options) =>
-        options with { MemoryBudgetBytes = MemoryBudget, Raft = options.Raft with { TailBytes = 0 } };
+    private static void FillDisk(TestNode node)
+    {
+        node.Disk.CapacityBytes = node.Disk.UsedBytes;
+        node.RestDisk();
+        node.Handle(new DiskSpaceInput(WalSpace.ReserveOnly, 0));
+    }
 }

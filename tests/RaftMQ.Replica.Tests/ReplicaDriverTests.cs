@@ -37,7 +37,7 @@ public sealed class ReplicaDriverTests
     [Fact]
     public void A_turn_ends_when_it_has_applied_entries_with_enough_work()
     {
-        var cluster = new TestCluster(seed: 54, nodes: 1, options => options with { MaxWorkPerTurn = 10 });
+        var cluster = new TestCluster(seed: 54, nodes: 1, options => options with { MaxWorkPerTurn = 400 });
         TestNode node = cluster.StartAndElect();
         cluster.Do(1, Ask.Create("orders"));
         node.DiskIsHeld = true;
@@ -60,7 +60,7 @@ public sealed class ReplicaDriverTests
         }
         while (node.Replica.HasWork);
 
-        messages.ShouldBe([8, 16, 20], "an entry with four publishes is five units of work");
+        messages.ShouldBe([8, 16, 20], "an entry with four publishes takes more than 200 steps");
     }
 
     [Fact]

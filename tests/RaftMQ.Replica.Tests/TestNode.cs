@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
@@ -41,6 +42,11 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     /// <summary>The cluster versions that its program supports from the next start on.</summary>
     public ClusterVersions Understands { get; set; } = ClusterVersions.OfThisProgram;
+
+    /// <summary>The memory budget and the heap of its next start.</summary>
+    public long MemoryBudgetBytes { get; set; } = long.MaxValue;
+
+    public Heap Heap { get; set; } = Heap.Unlimited;
 
     public bool IsRunning => _replica is not null;
 
@@ -92,7 +98,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     {
         IFileSystem files = DiskBudgetBytes is { } budget ? new BudgetedFileSystem(Disk, budget, WalOptions.ReserveBytes) : Disk;
         ReplicaFolder folder = ReplicaFolder.Open(
-            files, new NodeId(Id), WalOptions, cluster.DrawId, null, understands: Understands);
+            files, new NodeId(Id), WalOptions, cluster.DrawId, null, understands: Understands, heap: Heap);
         _identity = folder.Identity;
         _log = folder.Log;
         _disk = new DiskWorkers(files, folder);
@@ -100,6 +106,8 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         _replica = new QueueReplica(
             options with
             {
+                MemoryBudgetBytes = MemoryBudgetBytes,
+                Heap = Heap,
                 Understands = Understands,
                 Seed = cluster.DrawId(),
                 FreshCluster = new ClusterId(new UInt128(cluster.DrawId(), cluster.DrawId()))

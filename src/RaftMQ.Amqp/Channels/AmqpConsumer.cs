@@ -29,7 +29,7 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
 
     public bool NeedsNoAck => needsNoAck;
 
-    public uint Number { get; } = ClientSession.NextNumber();
+    public uint Number { get; } = channel.Session.ReserveId();
 
     public uint Session => channel.Session.Number;
 

@@ -107,7 +107,7 @@ internal sealed class Confirms(AmqpChannel channel)
         }
         finally
         {
-            Session.Publishes.Leave(list.Request.ListCount, list.Request.Encoded.Length);
+            Session.Publishes.Leave(list.Request.Client, list.Request.ListCount, list.Request.Encoded.Length);
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class Confirms(AmqpChannel channel)
         Confirm(ref confirmed);
         RefusalCounters.RecordAmqpPublish(new OperationResult(outcome, null) { Reply = reply }, Session.Queues.Status);
         Session.Blocked.OnRefused(outcome, reply, Session.VirtualHost.Number, content.EncodedBytes);
-        if (reply.Refusal is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge)
+        if (reply.Refusal is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge or Refusal.TooMuchWork)
         {
             string exchange = System.Text.Encoding.UTF8.GetString(content.Exchange.Span);
             string what = $"exchange '{exchange}' in vhost '{Session.VirtualHost.Name}'";

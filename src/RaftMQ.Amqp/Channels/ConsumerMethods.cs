@@ -51,6 +51,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         {
             var cancel = new Cancel(consumer.Number, ReturnHeld: true);
             await channel.Session.DoOrRepeatAsync(QueueRequest.Of(cancel), consumer);
+            channel.Session.ReleaseId(consumer.Number);
         }
 
         _consumers.Clear();
@@ -88,7 +89,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     private async ValueTask ConsumeAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName queue, string tag, byte flags, byte priority) = ReadConsume(payload);
-        tag = tag.Length > 0 ? tag : $"amq.ctag-{ClientSession.NextNumber()}";
+        tag = tag.Length > 0 ? tag : $"amq.ctag-{channel.Session.NextId()}";
         if (queue.ToString() == DirectReplies.QueueName)
         {
             BeginReplies(tag, flags);
@@ -115,10 +116,16 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         {
             await channel.Session.DoAsync(subscribe, $"queue '{queue}'", consumer);
         }
-        catch (AmqpException)
+        catch (AmqpException refused)
         {
             _consumers.Remove(tag);
-            throw;
+            channel.Session.ReleaseId(consumer.Number);
+            if (!refused.IsIdInUse)
+            {
+                throw;
+            }
+
+            await ConsumeAsync(payload);
         }
     }
 
@@ -128,6 +135,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         foreach (AmqpConsumer cancelled in _consumers.Values.Where(consumer => consumer.IsCancelled))
         {
             _consumers.Remove(cancelled.Tag);
+            channel.Session.ReleaseId(cancelled.Number);
         }
     }
 
@@ -170,6 +178,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             // The client may still settle what it has.
             await channel.Session.DoIfFoundAsync(new Cancel(consumer.Number, ReturnHeld: false), $"consumer '{tag}'", consumer);
             consumer.OnCancelled();
+            channel.Session.ReleaseId(consumer.Number);
         }
         else if (channel.Replies.Has(tag))
         {

@@ -23,14 +23,7 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
                     + "acknowledge earlier, or use basic.consume");
         }
 
-        var take = new Take(queue, 1, 0)
-        {
-            Consumer = ClientSession.NextNumber(),
-            Session = channel.Session.Number,
-            User = channel.Session.UserTag,
-        };
-        SessionWatch? watch = needsNoAck ? null : new SessionWatch(channel.Session);
-        OperationResult result = await channel.Session.DoAsync(take, $"queue '{queue}'", watch);
+        OperationResult result = await TakeAsync(queue, needsNoAck ? null : new SessionWatch(channel.Session));
         if (result.Messages.Count == 0)
         {
             channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
@@ -45,6 +38,24 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         finally
         {
             channel.Session.Queues.Release(result);
+        }
+    }
+
+    private async ValueTask<OperationResult> TakeAsync(QueueName queue, SessionWatch? watch)
+    {
+        ClientSession session = channel.Session;
+        while (true)
+        {
+            try
+            {
+                var take =
+                    new Take(queue, 1, 0) { Consumer = session.NextId(), Session = session.Number, User = session.UserTag };
+                return await session.DoAsync(take, $"queue '{queue}'", watch);
+            }
+            catch (AmqpException refused) when (refused.IsIdInUse)
+            {
+                // The ids have wrapped. The cluster has a limited number of consumers, so a free id follows.
+            }
         }
     }
 

@@ -66,8 +66,8 @@ internal sealed class Publisher(AmqpChannel channel, Confirms confirms)
 
     private async ValueTask SendAsync(QueueRequest list)
     {
-        list = channel.Session.Caller.AsSender(list);
-        await channel.Session.Publishes.EnterAsync(list.ListCount, list.Encoded.Length);
+        list = channel.Session.AsSender(list);
+        await channel.Session.Publishes.EnterAsync(list.Client, list.ListCount, list.Encoded.Length);
         confirms.OnSubmitted(list, channel.Session.Queues.SubmitAsync(list, null, CancellationToken.None));
     }
 }

@@ -36,7 +36,7 @@ internal sealed class AmqpConnection : IDisposable
         IConsumerService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
     {
         (_options, _client, _shares, _logger) = (options, client, shares, logger);
-        _session = new ClientSession(queues, _outbox, shares.Publishes)
+        _session = new ClientSession(queues, _outbox, shares.Publishes, options.Ids)
         {
             Close = Close,
             Fail = Fail,
@@ -52,6 +52,7 @@ internal sealed class AmqpConnection : IDisposable
     public void Dispose()
     {
         _closer.Dispose();
+        _session.ReleaseIds();
         _login?.Dispose();
     }
 

@@ -77,6 +77,9 @@ public sealed record AmqpOptions
     /// <summary>Where open connections are listed.</summary>
     public ClientDirectory Clients { get; init; } = new();
 
+    /// <summary>The ids of sessions and consumers. All ports of a node must share them.</summary>
+    internal SessionIds Ids { get; init; } = SessionIds.OfProcess;
+
     /// <summary>This node, for the client.</summary>
     public required NodeId Node { get; init; }
 }

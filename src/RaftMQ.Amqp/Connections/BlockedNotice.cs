@@ -28,7 +28,7 @@ internal sealed class BlockedNotice(IConsumerService queues, Outbox outbox)
         string? what = outcome switch
         {
             RequestOutcome.DiskFull => "disk",
-            RequestOutcome.MemoryFull => "memory",
+            _ when reply.Resource == Resource.MemoryBytes => "memory",
             _ when reply.Refusal == Refusal.LimitReached && ResourceRow.Of(reply.Resource).IsSpace =>
                 $"space within the limits of the {(reply.Scope == LimitScope.VirtualHost ? "virtual host" : "cluster")}",
             _ => null,
@@ -43,8 +43,10 @@ internal sealed class BlockedNotice(IConsumerService queues, Outbox outbox)
 
     private async Task UnblockAsync(uint virtualHost, int bytes)
     {
+        // Memory is asked for with a margin, because the message may go to several queues.
+        long AmountOf(Resource resource) => resource == Resource.Messages ? 1 : resource == Resource.Bytes ? bytes : 16 * 1024;
         bool HasSpace(QueueEngine state) => ResourceRow.OfEngine.Where(row => row.IsSpace).All(row =>
-            state.Check(virtualHost, row.Resource, row.Resource == Resource.Messages ? 1 : bytes).Refusal == Refusal.None);
+            state.Check(virtualHost, row.Resource, AmountOf(row.Resource)).Refusal == Refusal.None);
 
         NodeStatus status;
         do

@@ -15,7 +15,8 @@ namespace RaftMQ.Amqp.Connections;
 /// <param name="queues">The node.</param>
 /// <param name="outbox">What is sent to the client.</param>
 /// <param name="publishes">The messages of all clients that are not confirmed yet.</param>
-internal sealed class ClientSession(IConsumerService queues, Outbox outbox, PublishWindow publishes)
+/// <param name="ids">The ids of all sessions and consumers.</param>
+internal sealed class ClientSession(IConsumerService queues, Outbox outbox, PublishWindow publishes, SessionIds ids)
 {
     /// <summary>The time between two attempts of something that must be done.</summary>
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
@@ -24,13 +25,13 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     private const int SmallDeclarationBytes = 1_024;
     private const int SmallBindingParts = 10;
 
-    private static int _lastNumber;
+    private readonly HashSet<uint> _consumerIds = [];
 
     private SendPermissions? _sends;
     private ServingPeriod? _period;
 
     /// <summary>The number of the session within the run of the node.</summary>
-    public uint Number { get; } = NextNumber();
+    public uint Number { get; } = ids.Reserve();
 
     public IConsumerService Queues => queues;
 
@@ -86,8 +87,39 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
     public bool PublishesWithoutConfirms { get; private set; }
 
-    /// <summary>A number for a session or a consumer. No process uses one twice.</summary>
-    public static uint NextNumber() => (uint)Interlocked.Increment(ref _lastNumber);
+    /// <summary>An id for a consumer. It is reserved until <see cref="ReleaseId"/> or <see cref="ReleaseIds"/>.</summary>
+    public uint ReserveId()
+    {
+        uint id = ids.Reserve();
+        _consumerIds.Add(id);
+        return id;
+    }
+
+    /// <summary>No further request will name this consumer.</summary>
+    public void ReleaseId(uint id)
+    {
+        if (_consumerIds.Remove(id))
+        {
+            ids.Release(id);
+        }
+    }
+
+    /// <summary>An id that only one request names.</summary>
+    public uint NextId()
+    {
+        uint id = ids.Reserve();
+        ids.Release(id);
+        return id;
+    }
+
+    /// <summary>The connection has ended.</summary>
+    public void ReleaseIds()
+    {
+        foreach (uint id in _consumerIds.Append(Number))
+        {
+            ids.Release(id);
+        }
+    }
 
     /// <summary>
     /// Whether the login can be checked now. If not, close the socket before
@@ -113,6 +145,10 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
         }
     }
 
+    /// <summary>Marks a request as one of this connection and its user. Such requests take effect in order.</summary>
+    public QueueRequest AsSender(in QueueRequest request) =>
+        Caller.AsSender(request with { Client = new RequestClient(VirtualHost.Number, this) });
+
     /// <summary>The name of a queue in the virtual host of the client.</summary>
     public QueueName QueueNamed(ReadOnlyMemory<byte> name) => new(name, VirtualHost.Number);
 
@@ -125,7 +161,7 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     public async ValueTask<OperationResult> DoAsync<T>(T operation, string what, IDeliveryTarget? consumer = null)
         where T : IOperation
     {
-        QueueRequest request = QueueRequest.Of(operation);
+        QueueRequest request = AsSender(QueueRequest.Of(operation));
         if (operation is DeclareQueue or DeclareExchange or Bind { Parts: <= SmallBindingParts }
             && request.Encoded.Length <= SmallDeclarationBytes)
         {
@@ -180,7 +216,7 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <returns>Ends after the first attempt.</returns>
     public async Task DoOrRepeatAsync(QueueRequest request, IDeliveryTarget? consumer = null)
     {
-        request = Caller.AsSender(request);
+        request = AsSender(request);
         if (MustRepeat(await queues.SubmitAsync(request, consumer, CancellationToken.None)))
         {
             _ = RepeatAsync(request, consumer);

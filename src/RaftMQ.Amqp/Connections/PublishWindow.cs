@@ -1,54 +1,138 @@
+using RaftMQ.Replica.Requests;
+
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// Limits the messages of all connections that are published and not confirmed yet. A client that
-/// sends faster is read more slowly, and no message is refused for that.
+/// Limits the messages of all connections that are published and not confirmed yet. A client that sends faster is read more
+/// slowly, and no message is refused for that. The messages of a client that is slowed down stay in the window for long. So a
+/// connection with nothing in flight may overtake, with a small reserve of which each virtual host gets a part.
 /// </summary>
-/// <param name="maxCount">The most messages.</param>
-/// <param name="maxBytes">The most bytes of them. A single message may be larger.</param>
+/// <param name="maxCount">The most messages, without the reserve.</param>
+/// <param name="maxBytes">The most bytes of them. A single message may be larger. The reserve is half as large.</param>
 internal sealed class PublishWindow(int maxCount, long maxBytes)
 {
     private readonly Lock _gate = new();
-    private readonly Queue<(int Count, int Bytes, TaskCompletionSource Entry)> _waiting = new();
+    private readonly LinkedList<Waiter> _waiting = new();
+    private readonly Dictionary<RequestClient, Sender> _senders = [];
+    private readonly Dictionary<uint, long> _reservedByHost = [];
     private int _count;
     private long _bytes;
+    private long _reserved;
 
     /// <summary>Waits until there is space for messages. All clients get it in turn.</summary>
-    public ValueTask EnterAsync(int count, int bytes)
+    public ValueTask EnterAsync(RequestClient client, int count, int bytes)
     {
         lock (_gate)
         {
-            if (_waiting.Count == 0 && TryEnter(count, bytes))
+            if (!_senders.TryGetValue(client, out Sender? sender))
+            {
+                _senders.Add(client, sender = new Sender(client.VirtualHost));
+            }
+
+            if ((_waiting.Count == 0 && TryEnter(sender, count, bytes))
+                || (sender.Waiting.Count == 0 && TryOvertake(sender, count, bytes)))
             {
                 return ValueTask.CompletedTask;
             }
 
-            var entry = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiting.Enqueue((count, bytes, entry));
-            return new ValueTask(entry.Task);
+            var waiter = new Waiter(sender, count, bytes);
+            sender.Waiting.Enqueue(_waiting.AddLast(waiter));
+            return new ValueTask(waiter.Entered.Task);
         }
     }
 
     /// <summary>Messages have their result.</summary>
-    public void Leave(int count, int bytes)
+    public void Leave(RequestClient client, int count, int bytes)
     {
         lock (_gate)
         {
-            _count -= count;
-            _bytes -= bytes;
-            while (_waiting.TryPeek(out (int Count, int Bytes, TaskCompletionSource Entry) next)
-                && TryEnter(next.Count, next.Bytes))
+            Sender sender = _senders[client];
+            sender.InFlight--;
+            if (sender.Overtaking == (count, bytes))
             {
-                _waiting.Dequeue();
-                next.Entry.SetResult();
+                sender.Overtaking = null;
+                Reserve(sender.VirtualHost, -bytes);
+            }
+            else
+            {
+                (_count, _bytes) = (_count - count, _bytes - bytes);
+            }
+
+            while (_waiting.First?.Value is { } first && TryEnter(first.Sender, first.Count, first.Bytes))
+            {
+                WakeFirst(first.Sender);
+            }
+
+            if (sender.Waiting.TryPeek(out LinkedListNode<Waiter>? own) && TryOvertake(sender, own.Value.Count, own.Value.Bytes))
+            {
+                WakeFirst(sender);
+            }
+
+            if (sender is { InFlight: 0, Waiting.Count: 0 })
+            {
+                _senders.Remove(client);
             }
         }
     }
 
-    private bool TryEnter(int count, int bytes)
+    private bool TryEnter(Sender sender, int count, int bytes)
     {
         bool fits = _count == 0 || (_count + count <= maxCount && _bytes + bytes <= maxBytes);
-        (_count, _bytes) = fits ? (_count + count, _bytes + bytes) : (_count, _bytes);
+        if (fits)
+        {
+            (_count, _bytes) = (_count + count, _bytes + bytes);
+            sender.InFlight++;
+        }
+
         return fits;
+    }
+
+    private bool TryOvertake(Sender sender, int count, int bytes)
+    {
+        bool fits = sender.InFlight == 0
+            && _reserved + bytes <= maxBytes / 2
+            && _reservedByHost.GetValueOrDefault(sender.VirtualHost) + bytes <= maxBytes / 8;
+        if (fits)
+        {
+            (sender.InFlight, sender.Overtaking) = (1, (count, bytes));
+            Reserve(sender.VirtualHost, bytes);
+        }
+
+        return fits;
+    }
+
+    private void Reserve(uint virtualHost, int bytes)
+    {
+        _reserved += bytes;
+        _reservedByHost.Remove(virtualHost, out long before);
+        if (before + bytes > 0)
+        {
+            _reservedByHost.Add(virtualHost, before + bytes);
+        }
+    }
+
+    private void WakeFirst(Sender sender)
+    {
+        LinkedListNode<Waiter> first = sender.Waiting.Dequeue();
+        _waiting.Remove(first);
+        first.Value.Entered.SetResult();
+    }
+
+    /// <summary>A connection that has lists of messages in the window, or waits for it.</summary>
+    private sealed class Sender(uint virtualHost)
+    {
+        public uint VirtualHost => virtualHost;
+
+        public int InFlight { get; set; }
+
+        /// <summary>Its list in the reserve, if it has one.</summary>
+        public (int Count, int Bytes)? Overtaking { get; set; }
+
+        public Queue<LinkedListNode<Waiter>> Waiting { get; } = new();
+    }
+
+    private sealed record Waiter(Sender Sender, int Count, int Bytes)
+    {
+        public TaskCompletionSource Entered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

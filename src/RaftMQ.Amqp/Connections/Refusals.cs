@@ -20,7 +20,6 @@ internal static class Refusals
             RequestOutcome.OutcomeUnknown => "no result in time; the last method may have been carried out",
             RequestOutcome.Overloaded => "the node is overloaded; try again",
             RequestOutcome.DiskFull => "a disk is full; consume messages, or free space on it",
-            RequestOutcome.MemoryFull => "the memory is full; consume messages",
             _ => "the node cannot do this now; try again",
         });
 
@@ -55,6 +54,7 @@ internal static class Refusals
         Refusal.TooManyRoutedMessages => new(
             ReplyCode.PreconditionFailed,
             $"a transaction may add {result.Limit} messages to queues, counted once for each queue; commit earlier"),
+        Refusal.ConsumerExists => new(ReplyCode.InternalError, $"the id of a consumer of {what} is in use") { IsIdInUse = true },
         Refusal.ExclusiveConsumer => new(ReplyCode.AccessRefused, $"{what} in exclusive use"),
         Refusal.Reserved => new(ReplyCode.AccessRefused, $"the predefined {what} cannot be changed like this"),
         Refusal.InternalExchange => new(ReplyCode.AccessRefused, $"cannot publish to internal {what}"),

@@ -7,6 +7,9 @@ namespace RaftMQ.Amqp.Wire;
 /// <param name="message">What is wrong, and what is allowed.</param>
 internal sealed class AmqpException(ReplyCode code, string message) : Exception(message)
 {
+    /// <summary>Whether the request only needs another consumer id. The client then sees no error.</summary>
+    public bool IsIdInUse { get; init; }
+
     public ReplyCode Code => code;
 
     /// <summary>The method that has caused it, if any.</summary>

@@ -7,14 +7,17 @@ namespace RaftMQ.Broker.Security;
 
 /// <summary>
 /// Finds the names of queues by their numbers. A receipt has the number, and a client could write
-/// that of another queue into it. A number is never used again, so its name is kept.
+/// that of another queue into it. Numbers wrap after 2³² queues, which takes hours at least,
+/// so a name is cached for a few minutes.
 /// </summary>
 /// <param name="accounts">Reads the state.</param>
 internal sealed class QueueNumbers(KnownAccounts accounts)
 {
     private const int MaxKept = 100_000;
+    private const int KeepMs = 600_000;
 
     private readonly ConcurrentDictionary<uint, QueueName> _kept = [];
+    private long _clearedMs;
 
     /// <summary>Finds the queues that an operation settles. A deleted one has no name.</summary>
     /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
@@ -31,6 +34,12 @@ internal sealed class QueueNumbers(KnownAccounts accounts)
             return _ => null;
         }
 
+        if (Environment.TickCount64 - Volatile.Read(ref _clearedMs) > KeepMs)
+        {
+            _kept.Clear();
+            Volatile.Write(ref _clearedMs, Environment.TickCount64);
+        }
+
         Dictionary<uint, QueueName?> names = settles.Select(settle => settle.Queue).Distinct()
             .ToDictionary(number => number, number => _kept.TryGetValue(number, out QueueName kept) ? kept : (QueueName?)null);
         if (names.ContainsValue(null))
@@ -45,7 +54,7 @@ internal sealed class QueueNumbers(KnownAccounts accounts)
     {
         (Dictionary<uint, QueueName?> names, uint next) = await accounts.ReadAsync(
             state => (numbers.ToDictionary(number => number, state.NameOfQueue), state.NextQueueNumber), cancellation);
-        if (numbers.Max() >= next)
+        if (numbers.Any(number => number >= next && names[number] is null))
         {
             // Somebody else could create this queue before the request is carried out.
             throw new ProblemException(new Problem(Reason.BadReceipt, "its queue has never existed"));

@@ -34,7 +34,9 @@ internal sealed class PublishEndpoint(HttpService service)
         {
             // All are checked first, so that a refusal publishes none.
             await caller.RequireAsync(requests[i], context.RequestAborted);
-            requests[i] = caller.AsSender(requests[i]);
+
+            // Unconfirmed publishes count as one client, so that they keep their order over several connections.
+            requests[i] = caller.AsSender(isConfirmed ? context.FromConnection(requests[i]) : requests[i]);
         }
 
         if (!isConfirmed)

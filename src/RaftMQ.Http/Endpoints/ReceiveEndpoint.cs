@@ -51,7 +51,7 @@ internal sealed class ReceiveEndpoint(HttpService service)
             RemoveAtDeadline = accepts,
         };
         var waitMs = (int)(fields.Number("waitMs", 0, MaxWaitMs) ?? 0);
-        QueueRequest request = QueueRequest.Of(take, key) with { WaitMs = waitMs };
+        QueueRequest request = context.FromConnection(QueueRequest.Of(take, key) with { WaitMs = waitMs });
         OperationResult result = await _poll.TakeAsync(
             context.Caller(), take.Queue, request, service.Connections.Draining, context.RequestAborted);
         if (service.Connections.IsDraining)

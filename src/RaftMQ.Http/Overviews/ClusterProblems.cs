@@ -46,7 +46,7 @@ internal static class ClusterProblems
         else if (status.IsClusterFull)
         {
             yield return new(
-                Critical, "nodes-full", "publishes are refused, because disks or memory are full", FreeSpace);
+                Critical, "nodes-full", "publishes are refused, because disks are full", FreeSpace);
         }
     }
 
@@ -110,7 +110,7 @@ internal static class ClusterProblems
 
         string remedy = member.SnapshotBytes is null ? FreeSpace : SnapshotNotStored.NoSpaceAdvice($"node {member.Node}");
         return (facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false
-            ? ("member-full", "its disk or its memory budget is full", remedy)
+            ? ("member-full", "its disk is full", remedy)
             : facts is { IsCurrent: false } && all.Report.Leader is not null
                 ? ("member-behind", "is not caught up", "wait, and stop no other node meanwhile; if it lasts, check its disk")
             : null;

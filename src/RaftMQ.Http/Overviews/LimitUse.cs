@@ -2,6 +2,7 @@ using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Http.Overviews;
 
@@ -65,6 +66,7 @@ internal sealed record LimitUse(
         string remedy = IsOwn
                 ? $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {setting}=NUMBER"
             : Node is not null ? ", or connect to other nodes"
+            : Resource == Resource.MemoryBytes ? ", or give the smallest node more memory"
             : setting is null ? ""
             : $", or raise the limit: raftmq cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER";
         return new OverviewProblem(
@@ -86,9 +88,10 @@ internal sealed record LimitUse(
             return null;
         }
 
-        long ofMeanMessage = used / Math.Max(1, queues.Used(host.Number, Resource.Messages));
+        long ofMeanMessage = row.Resource == Resource.Bytes ? used / Math.Max(1, queues.Used(host.Number, Resource.Messages)) : 1;
         long needed = row.IsSpace ? Math.Max(ofMeanMessage, most / SmallestFreePart) : 1;
-        var use = new LimitUse(row.Resource, host.Number, used, isOwn ? most : limit, isOwn, used + needed > most);
+        bool isReached = queues.Check(host.Number, row.Resource, needed).Refusal != Refusal.None;
+        var use = new LimitUse(row.Resource, host.Number, used, isOwn ? most : limit, isOwn, isReached);
         return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share) : use;
     }
 

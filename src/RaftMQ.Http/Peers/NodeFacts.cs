@@ -9,7 +9,7 @@ namespace RaftMQ.Http.Peers;
 /// <param name="Cluster">The cluster as it sees it.</param>
 /// <param name="Role">leader, follower or candidate.</param>
 /// <param name="IsCurrent">Whether it has a leader and is caught up.</param>
-/// <param name="AcceptsPublishes">False if its disk or its memory budget is full.</param>
+/// <param name="AcceptsPublishes">False if its disk is full.</param>
 /// <param name="Gauges">Its use of disk and memory.</param>
 /// <param name="MemoryBudgetBytes">Its memory budget, if it has one.</param>
 /// <param name="ProcessBytes">The resident memory of its process.</param>

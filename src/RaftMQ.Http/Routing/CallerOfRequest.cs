@@ -13,5 +13,12 @@ internal static class CallerOfRequest
     /// <summary>Carries out a request to the queues, if the client may do that.</summary>
     /// <exception cref="ProblemException">It may not.</exception>
     public static ValueTask<OperationResult> SubmitAsync(this HttpContext context, QueueRequest request) =>
-        context.Caller().SubmitAsync(request, context.RequestAborted);
+        context.Caller().SubmitAsync(context.FromConnection(request), context.RequestAborted);
+
+    /// <summary>Marks a request as one of this connection, so that its work slows down no other connection.</summary>
+    public static QueueRequest FromConnection(this HttpContext context, in QueueRequest request) => request with
+    {
+        Client = new RequestClient(
+            request.Client.VirtualHost is not 0 and var named ? named : VirtualHost.NumberOf(context), context.Connection.Id),
+    };
 }

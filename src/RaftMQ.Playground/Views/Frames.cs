@@ -68,7 +68,7 @@ internal static class Frames
         string state = stored.Holder switch
         {
             0 or Holder.Isolated => "ready",
-            Holder.Delayed => "delayed",
+            Holder.Delayed or Holder.DeadLetter => "delayed",
             Holder.Parked => "parked",
             _ => "held",
         };

@@ -9,6 +9,9 @@ namespace RaftMQ.Queues.Entries;
 /// </summary>
 public readonly struct Batch
 {
+    /// <summary>The most batches of one run that are sent and not applied. A cut uses up the numbers of all of them.</summary>
+    public const int MaxInFlight = 64;
+
     internal const byte Format = 1;
     internal const int HeaderBytes = 13;
 

@@ -45,6 +45,20 @@ public sealed class RequestList
         return requests;
     }
 
+    /// <summary>Some of the requests that <see cref="Complete"/> returned, in the same form.</summary>
+    public static ReadOnlySpan<byte> Slice(ReadOnlyMemory<byte> requests, int skip, int count)
+    {
+        var reader = new PayloadReader(requests);
+        int start = 0;
+        for (int i = 0; i < skip + count; i++)
+        {
+            start = i == skip ? reader.Offset : start;
+            reader.Bytes((int)reader.Number(int.MaxValue));
+        }
+
+        return reader.Since(start).Span;
+    }
+
     /// <summary>Reads what <see cref="Complete"/> returned.</summary>
     public static IEnumerable<Request> Read(ReadOnlyMemory<byte> requests)
     {

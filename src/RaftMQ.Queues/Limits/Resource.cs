@@ -40,6 +40,9 @@ public enum Resource : byte
 
     /// <summary>AMQP channels. The engine stores their limits, and the nodes count them.</summary>
     Channels = 11,
+
+    /// <summary>The size of the state in memory, as <see cref="Footprint"/> counts it.</summary>
+    MemoryBytes = 12,
 }
 
 /// <summary>One row of the table of resources. Checks, errors, the overview and the APIs are derived from this table.</summary>
@@ -63,6 +66,7 @@ public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit Clu
         new(Resource.IdempotencyKeys, "idempotency keys", EngineLimit.MaxKeys),
         new(Resource.Connections, "connections", EngineLimit.None),
         new(Resource.Channels, "channels", EngineLimit.None),
+        new(Resource.MemoryBytes, "bytes of memory", EngineLimit.MaxMemoryBytes, IsSpace: true),
     ];
 
     /// <summary>The rows of the resources that the engine counts.</summary>

@@ -19,16 +19,6 @@ internal sealed class CaptureVersions
     /// <summary>Whether a capture is open.</summary>
     public bool IsOpen => _open > 0;
 
-    /// <summary>
-    /// The memory of pages that no collection has any longer, but that a capture can still see.
-    /// </summary>
-    public long KeptBytes { get; private set; }
-
-    /// <summary>
-    /// Tells that a collection has given up pages. While a capture is open, they count as kept.
-    /// </summary>
-    public void GiveUp(long bytes) => KeptBytes += IsOpen ? bytes : 0;
-
     public void Begin()
     {
         _open++;
@@ -42,7 +32,7 @@ internal sealed class CaptureVersions
         _open--;
         if (_open == 0)
         {
-            (SharedBelow, KeptBytes) = (0, 0);
+            SharedBelow = 0;
         }
     }
 }

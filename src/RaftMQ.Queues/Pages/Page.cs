@@ -11,12 +11,6 @@ internal sealed class Page<TKey, TValue>
     /// <summary>The most items of a leaf, and the most children of a branch.</summary>
     public const int MaxItems = 64;
 
-    /// <summary>
-    /// The object itself and the headers of its arrays: 104 bytes, and a little more for the gaps
-    /// between objects.
-    /// </summary>
-    private const int ObjectBytes = 160;
-
     /// <summary>A leaf with room for <paramref name="capacity"/> items.</summary>
     public Page(int capacity) => (Keys, Values) = (new TKey[capacity], new TValue[capacity]);
 
@@ -37,10 +31,6 @@ internal sealed class Page<TKey, TValue>
     public ulong Version { get; set; }
 
     public bool IsFull => Count == Keys.Length;
-
-    /// <summary>The memory that it takes, in bytes.</summary>
-    public int MemoryBytes => ObjectBytes + (Keys.Length * (Unsafe.SizeOf<TKey>()
-        + (Children is null ? Unsafe.SizeOf<TValue>() : Unsafe.SizeOf<object>())));
 
     /// <summary>Makes room for an item.</summary>
     public void Open(int index)
@@ -73,6 +63,7 @@ internal sealed class Page<TKey, TValue>
         else
         {
             Array.Copy(Values, index + 1, Values, index, after);
+            Values[Count] = default!;
         }
     }
 
@@ -101,6 +92,10 @@ internal sealed class Page<TKey, TValue>
         if (Children is not null)
         {
             Array.Clear(Children, count, Count - count);
+        }
+        else if (RuntimeHelpers.IsReferenceOrContainsReferences<TValue>())
+        {
+            Array.Clear(Values, count, Count - count);
         }
 
         Count = count;

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>
@@ -29,25 +31,11 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
     /// <summary>The bytes of the log that these items refer to.</summary>
     public long LogBytes { get; private set; }
 
-    /// <summary>
-    /// The memory of all pages that collections use, in bytes. Unused ones do not count, because
-    /// new items go there.
-    /// </summary>
-    public long MemoryBytes { get; private set; }
-
     /// <summary>Counts items that were added, or removed if the numbers are negative.</summary>
     public void CountItems(long items, long logBytes)
     {
         Items += items;
         LogBytes += logBytes;
-    }
-
-    /// <summary>Leaves the pages of a collection to the garbage collector.</summary>
-    /// <param name="bytes">Their memory.</param>
-    public void GiveUp(long bytes)
-    {
-        MemoryBytes -= bytes;
-        versions.GiveUp(bytes);
     }
 
     /// <summary>Whether a capture can see this page, so that it must not change.</summary>
@@ -86,20 +74,21 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
             return;
         }
 
-        if (_freeItems + page.Keys.Length > maxFreeItems)
+        // A captured leaf cannot be emptied, so it would keep the objects that its items refer to.
+        bool keepsObjects = IsShared(page) && RuntimeHelpers.IsReferenceOrContainsReferences<TValue>();
+        if (keepsObjects || _freeItems + page.Keys.Length > maxFreeItems)
         {
-            GiveUp(page.MemoryBytes);
             return;
         }
 
         _freeItems += page.Keys.Length;
-        MemoryBytes -= page.MemoryBytes;
         if (IsShared(page))
         {
             _captured.Push(page);
         }
         else
         {
+            page.Truncate(0);
             _free[SizeOf(page)].Push(page);
         }
     }
@@ -109,19 +98,13 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
         if (!IsShared(branch) && _freeBranches.Count < MaxFreeBranches)
         {
             branch.Truncate(0);
-            MemoryBytes -= branch.MemoryBytes;
             _freeBranches.Push(branch);
-        }
-        else
-        {
-            GiveUp(branch.MemoryBytes);
         }
     }
 
     private Page<TKey, TValue> Register(Page<TKey, TValue> page)
     {
         page.Version = versions.Current;
-        MemoryBytes += page.MemoryBytes;
         return page;
     }
 

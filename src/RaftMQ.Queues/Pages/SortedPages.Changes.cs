@@ -4,13 +4,16 @@ internal sealed partial class SortedPages<TKey, TValue>
 {
     private const int MergeAt = 48;
 
+    /// <summary>The only leaf of a collection is replaced by a smaller one when it has this many slots for each item.</summary>
+    private const int ShrinkFactor = 8;
+
     /// <summary>Adds an item with a new key.</summary>
     public void Add(TKey key, in TValue value)
     {
-        _root = _root is null ? Leaf(1) : Writable(_root);
+        _root = _root is null ? store.Leaf(1) : Writable(_root);
         if (Insert(ref _root, key, value) is { } next)
         {
-            Page<TKey, TValue> root = Branch();
+            Page<TKey, TValue> root = store.Branch();
             (root.Keys[0], root.Children![0]) = (_root.Keys[0], _root);
             (root.Keys[1], root.Children[1]) = (next.Keys[0], next);
             root.Count = 2;
@@ -48,13 +51,17 @@ internal sealed partial class SortedPages<TKey, TValue>
         {
             Page<TKey, TValue> former = _root;
             _root = children[0];
-            Free(former);
+            store.Free(former);
         }
 
         if (_root.Count == 0)
         {
-            Free(_root);
+            store.Free(_root);
             _root = null;
+        }
+        else if (_root.Count * ShrinkFactor <= _root.Keys.Length)
+        {
+            _root = _root.Children is null ? Copy(_root, _root.Count) : _root;
         }
 
         Account(key, value, -1);
@@ -98,7 +105,7 @@ internal sealed partial class SortedPages<TKey, TValue>
     /// <returns>The leaf that now follows it.</returns>
     private Page<TKey, TValue> SplitLeaf(Page<TKey, TValue> leaf, ref int place)
     {
-        Page<TKey, TValue> next = Leaf(Page<TKey, TValue>.MaxItems);
+        Page<TKey, TValue> next = store.Leaf(Page<TKey, TValue>.MaxItems);
         if (place == 0)
         {
             leaf.Swap(next);
@@ -125,7 +132,7 @@ internal sealed partial class SortedPages<TKey, TValue>
         Page<TKey, TValue>? next = null;
         if (branch.IsFull)
         {
-            next = Branch();
+            next = store.Branch();
             int kept = place == branch.Count ? place : Page<TKey, TValue>.MaxItems / 2;
             next.Append(branch, kept);
             branch.Truncate(kept);
@@ -156,7 +163,7 @@ internal sealed partial class SortedPages<TKey, TValue>
         if (child.Count == 0)
         {
             page.Close(index);
-            Free(child);
+            store.Free(child);
         }
         else if (child.Count < MergeAt)
         {
@@ -194,7 +201,7 @@ internal sealed partial class SortedPages<TKey, TValue>
         }
 
         branch.Close(left + 1);
-        Free(source);
+        store.Free(source);
     }
 
     private static int Existing(Page<TKey, TValue> leaf, TKey key)
@@ -215,25 +222,9 @@ internal sealed partial class SortedPages<TKey, TValue>
     /// <summary>Replaces a page by a copy with room for this many items.</summary>
     private Page<TKey, TValue> Copy(Page<TKey, TValue> page, int items)
     {
-        Page<TKey, TValue> copy = page.Children is not null ? Branch() : Leaf(items);
+        Page<TKey, TValue> copy = page.Children is not null ? store.Branch() : store.Leaf(items);
         copy.Append(page, 0);
-        Free(page);
-        return copy;
-    }
-
-    private Page<TKey, TValue> Leaf(int items) => Own(store.Leaf(items));
-
-    private Page<TKey, TValue> Branch() => Own(store.Branch());
-
-    private Page<TKey, TValue> Own(Page<TKey, TValue> page)
-    {
-        _pageBytes += page.MemoryBytes;
-        return page;
-    }
-
-    private void Free(Page<TKey, TValue> page)
-    {
-        _pageBytes -= page.MemoryBytes;
         store.Free(page);
+        return copy;
     }
 }

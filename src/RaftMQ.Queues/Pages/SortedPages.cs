@@ -16,7 +16,6 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     where TValue : struct, IPageValue
 {
     private Page<TKey, TValue>? _root;
-    private long _pageBytes;
 
     /// <summary>How many items there are.</summary>
     public long Count { get; private set; }
@@ -31,8 +30,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     public void Clear()
     {
         store.CountItems(identity == 0 ? 0 : -Count, -Bytes);
-        store.GiveUp(_pageBytes);
-        (_root, _pageBytes, Count, Bytes, Hash) = (null, 0, 0, 0, 0);
+        (_root, Count, Bytes, Hash) = (null, 0, 0, 0);
     }
 
     /// <summary>Finds the value of a key.</summary>

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace RaftMQ.Queues.Results;
 
 /// <summary>
@@ -7,6 +9,9 @@ namespace RaftMQ.Queues.Results;
 public sealed class EngineResults
 {
     private readonly List<RequestResult> _requests = [];
+
+    /// <summary>For each request, the work of the entry up to its end.</summary>
+    private readonly List<long> _workUpTo = [];
     private readonly List<Delivery> _deliveries = [];
     private readonly List<SettleResult> _settled = [];
     private readonly List<RequestResult> _published = [];
@@ -25,6 +30,15 @@ public sealed class EngineResults
     /// all lists are empty.
     /// </summary>
     public bool IsSkipped { get; internal set; }
+
+    /// <summary>
+    /// Whether the entry reached <see cref="EngineLimits.MaxWorkPerEntry"/> before its last request. The requests without a
+    /// result were not executed, and the next <see cref="Entries.Batch.MaxInFlight"/> batches of the run will be skipped.
+    /// </summary>
+    public bool IsCut { get; internal set; }
+
+    /// <summary>The steps of <see cref="Queues.Work"/> of all executed requests.</summary>
+    public long Work { get; private set; }
 
     /// <summary>One result for each request, in their order. If applying throws, those of the requests before.</summary>
     public IReadOnlyList<RequestResult> Requests => _requests;
@@ -54,10 +68,22 @@ public sealed class EngineResults
     /// </summary>
     public IReadOnlyList<uint> ReadyQueues => _readyQueues;
 
+    /// <summary>What became of each attempt to send a dead letter. The reference model follows those that waited.</summary>
+    internal List<DeadLetterOutcome> DeadLetters { get; } = [];
+
+    /// <summary>Some of <see cref="Requests"/>, without a copy.</summary>
+    public ReadOnlySpan<RequestResult> RepliesAt(Range places) => CollectionsMarshal.AsSpan(_requests)[places];
+
+    /// <summary>The steps of <see cref="Queues.Work"/> of some executed requests.</summary>
+    public long WorkOf(int first, int count) =>
+        count == 0 ? 0 : _workUpTo[first + count - 1] - (first == 0 ? 0 : _workUpTo[first - 1]);
+
     /// <summary>Begins the results of the next batch.</summary>
     internal void Clear()
     {
-        (Run, Batch, IsSkipped) = (0, 0, false);
+        (Run, Batch, IsSkipped, IsCut, Work) = (0, 0, false, false, 0);
+        _workUpTo.Clear();
+        DeadLetters.Clear();
         _requests.Clear();
         _deliveries.Clear();
         _settled.Clear();
@@ -67,7 +93,11 @@ public sealed class EngineResults
         _readyQueues.Clear();
     }
 
-    internal void Add(in RequestResult result) => _requests.Add(result);
+    internal void Add(in RequestResult result, long work)
+    {
+        _requests.Add(result);
+        _workUpTo.Add(Work += work);
+    }
 
     internal void Add(in Delivery delivery) => _deliveries.Add(delivery);
 
@@ -80,4 +110,22 @@ public sealed class EngineResults
     internal void Add(ConsumerEnd end) => _endedConsumers.Add(end);
 
     internal void AddReady(uint queue) => _readyQueues.Add(queue);
+}
+
+/// <summary>What became of an attempt to send a dead letter.</summary>
+internal enum DeadLetterOutcome : byte
+{
+    Sent,
+
+    /// <summary>It has no route, would go round, or a target queue is full. It is parked.</summary>
+    Refused,
+
+    /// <summary>Routing it takes more than <see cref="EngineLimits.MaxWorkPerRequest"/>. It is parked.</summary>
+    TooMuchWork,
+
+    /// <summary>Its virtual host or the cluster is at a limit of messages or memory. It waits.</summary>
+    NoSpace,
+
+    /// <summary>The request has spent its work for dead letters. It waits.</summary>
+    NoWorkLeft,
 }

@@ -113,6 +113,12 @@ public enum Refusal : byte
     /// </summary>
     TooManyRoutedMessages,
 
+    /// <summary>
+    /// The request takes more steps than <see cref="EngineLimits.MaxWorkPerRequest"/>, which is
+    /// <see cref="RequestResult.Limit"/>.
+    /// </summary>
+    TooMuchWork,
+
     /// <summary>There is no such user.</summary>
     NoSuchUser,
 

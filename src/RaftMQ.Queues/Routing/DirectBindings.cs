@@ -20,18 +20,18 @@ internal sealed class DirectBindings : IBindingIndex
     public void Remove(Binding binding)
     {
         HashSet<Binding> bindings = _byKey[binding.RoutingKey];
-        bindings.Remove(binding);
+        bindings.RemoveAndShrink(binding);
         if (bindings.Count == 0)
         {
-            _byKey.Remove(binding.RoutingKey);
+            _byKey.RemoveAndShrink(binding.RoutingKey);
         }
     }
 
-    public void Find(Utf8Text routingKey, MessageHeaders headers, List<Binding> found)
+    public void Find(RouteSearch search)
     {
-        if (_byKey.TryGetValue(routingKey, out HashSet<Binding>? bindings))
+        if (_byKey.TryGetValue(search.RoutingKey, out HashSet<Binding>? bindings))
         {
-            found.AddRange(bindings);
+            search.Found.AddRange(bindings);
         }
     }
 }

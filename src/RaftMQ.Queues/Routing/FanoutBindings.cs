@@ -9,7 +9,7 @@ internal sealed class FanoutBindings : IBindingIndex
 
     public void Add(Binding binding) => _all.Add(binding);
 
-    public void Remove(Binding binding) => _all.Remove(binding);
+    public void Remove(Binding binding) => _all.RemoveAndShrink(binding);
 
-    public void Find(Utf8Text routingKey, MessageHeaders headers, List<Binding> found) => found.AddRange(_all);
+    public void Find(RouteSearch search) => search.Found.AddRange(_all);
 }

@@ -9,15 +9,20 @@ internal sealed class HeadersBindings : IBindingIndex
 
     public void Add(Binding binding) => _patterns.Add(binding, new HeadersPattern(binding.Arguments));
 
-    public void Remove(Binding binding) => _patterns.Remove(binding);
+    public void Remove(Binding binding) => _patterns.RemoveAndShrink(binding);
 
-    public void Find(Utf8Text routingKey, MessageHeaders headers, List<Binding> found)
+    public void Find(RouteSearch search)
     {
         foreach ((Binding binding, HeadersPattern pattern) in _patterns)
         {
-            if (pattern.Fits(headers))
+            if (!search.TrySpend(Work.Comparison))
             {
-                found.Add(binding);
+                return;
+            }
+
+            if (pattern.Fits(search))
+            {
+                search.Found.Add(binding);
             }
         }
     }

@@ -27,11 +27,11 @@ internal sealed class HeadersPattern
         _fields.RemoveAll(field => !withX && field.Name.Span.StartsWith("x-"u8));
     }
 
-    public bool Fits(MessageHeaders headers)
+    public bool Fits(RouteSearch search)
     {
         foreach (Field field in _fields)
         {
-            if (headers.Has(field) != _all)
+            if (search.HasHeader(field) != _all)
             {
                 return !_all;
             }

@@ -42,26 +42,26 @@ internal sealed class TopicBindings : IBindingIndex
             path.Add(_children[(path[^1], word)]);
         }
 
-        path[^1].Bindings!.Remove(binding);
+        path[^1].Bindings!.RemoveAndShrink(binding);
         for (int i = words.Length; i > 0 && path[i].IsEmpty; i--)
         {
-            _children.Remove((path[i - 1], words[i - 1]));
+            _children.RemoveAndShrink((path[i - 1], words[i - 1]));
             path[i - 1].ChildCount--;
-        }
-
-        if (_children.Count < _children.Capacity / 4)
-        {
-            _children.TrimExcess();
         }
     }
 
-    public void Find(Utf8Text routingKey, MessageHeaders headers, List<Binding> found)
+    public void Find(RouteSearch search)
     {
         // All nodes that the words up to now can lead to.
         var reached = new HashSet<Node>();
         Reach(_root, reached);
-        foreach (Utf8Text word in WordsOf(routingKey))
+        foreach (Utf8Text word in WordsOf(search.RoutingKey))
         {
+            if (!search.TrySpend((1L + reached.Count) * Work.Visit))
+            {
+                return;
+            }
+
             var next = new HashSet<Node>();
             foreach (Node node in reached)
             {
@@ -84,11 +84,12 @@ internal sealed class TopicBindings : IBindingIndex
             reached = next;
         }
 
+        search.TrySpend(reached.Count * Work.Visit);
         foreach (Node node in reached)
         {
             if (node.Bindings is not null)
             {
-                found.AddRange(node.Bindings);
+                search.Found.AddRange(node.Bindings);
             }
         }
     }

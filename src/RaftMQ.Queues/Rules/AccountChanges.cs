@@ -6,7 +6,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Carries out the operations on users, permissions and tokens.</summary>
-internal sealed class AccountChanges(EngineState state)
+internal sealed class AccountChanges(EngineState state, RequestScope scope)
 {
     private Accounts Accounts => state.Accounts;
 
@@ -75,9 +75,17 @@ internal sealed class AccountChanges(EngineState state)
 
     private RequestResult Change(Accounts changed, bool isNew = false)
     {
+        // Some changes look at all records.
+        scope.Work += Work.Definition + Accounts.PermissionSet.Count + Accounts.TokenSet.Count;
         if (Math.Max(changed.UserSet.Count, Math.Max(changed.PermissionSet.Count, changed.TokenSet.Count)) > Accounts.MaxOfEach)
         {
             return new RequestResult { Refusal = Refusal.TooManyAccounts, Limit = Accounts.MaxOfEach };
+        }
+
+        if (state.CheckCluster(changed.MemoryBytes - Accounts.MemoryBytes, Accounts.MemoryBytes)
+            is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
         }
 
         state.Accounts = changed with { Version = Accounts.Version + 1 };

@@ -31,6 +31,7 @@ internal sealed class Arrivals(RequestScope scope)
         }
 
         scope.Messages++;
+        scope.Work += Work.Copy;
         scope.Change(queue);
     }
 }

@@ -29,6 +29,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
             return 0;
         }
 
+        scope.Work += Work.Queue;
         int done = 0;
         while (done < work && !queue.IsAbandoned && ServeOne(queue))
         {

@@ -3,7 +3,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Removes the contents of deleted virtual hosts and the remains of deleted queues, a bounded part at a time.</summary>
-internal sealed class Cleanup(EngineState state, QueueRemoval removal)
+internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     /// <summary>The part of an <see cref="Operations.AdvanceTime"/>.</summary>
     public void Continue()
@@ -18,6 +18,7 @@ internal sealed class Cleanup(EngineState state, QueueRemoval removal)
         {
             for (; work > 0 && queue.Messages.TryGetFrom(0, out StoredMessage stored); work--)
             {
+                scope.Work += Work.Message;
                 queue.Messages.Remove(stored);
                 queue.Messages.Forget(stored.Position, stored.Message);
             }

@@ -5,11 +5,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Sends messages that a queue gives up to its dead-letter target.</summary>
-internal sealed class DeadLetters(EngineState state, Router router, Space space, Arrivals arrivals)
+internal sealed class DeadLetters(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
 {
-    /// <summary>The most queues that get one dead letter, so that each step is short.</summary>
-    private const int MaxQueues = 16;
-
     private readonly List<Queue> _targets = [];
 
     // Many messages of a queue often die together. They share the object that says how.
@@ -17,31 +14,13 @@ internal sealed class DeadLetters(EngineState state, Router router, Space space,
     private Origin? _lastOrigin;
 
     /// <summary>Sends a detached message to the dead-letter target of its queue.</summary>
-    /// <returns>False if it cannot go there. Then nothing has changed.</returns>
-    public bool TrySend(Queue queue, ulong position, in Message message, DeathReason reason)
+    /// <returns>Unless it was sent, nothing has changed.</returns>
+    public DeadLetterOutcome Send(Queue queue, ulong position, in Message message, DeathReason reason)
     {
-        DeadLetterTarget target = queue.Settings.DeadLetters!;
-        Origin origin = OriginAfter(queue, queue.Messages.OriginOf(position, message), reason, target);
-        _targets.Clear();
-        bool canGo = origin.Deaths.Count <= Origin.MaxDeaths
-            && router.TryFind(queue.Name.VirtualHost, target.Exchange, origin.RoutingKey, default, _targets)
-            && _targets.Count is > 0 and <= MaxQueues
-            && !HasCycle(origin)
-            && space.CheckMove(_targets, message.Length).Refusal == Refusal.None;
-        if (canGo)
-        {
-            Message letter = message.Renewed(state.NowMs, hasOrigin: true)
-                .Returned(_targets.Count > 1 ? Message.Flag.Shared : Message.Flag.None);
-            foreach (Queue to in _targets)
-            {
-                arrivals.Add(to, letter, Position.PriorityOf(position), origin);
-
-                // It may be served later in this request.
-                state.Queues.Reindex(to);
-            }
-        }
-
-        return canGo;
+        scope.HasPostponed |= scope.DeadLetterWork <= 0;
+        DeadLetterOutcome outcome = scope.HasPostponed ? DeadLetterOutcome.NoWorkLeft : Move(queue, position, message, reason);
+        scope.Results.DeadLetters.Add(outcome);
+        return outcome;
     }
 
     /// <summary>Sends a detached dead letter back to the queue that gave it up last.</summary>
@@ -56,16 +35,66 @@ internal sealed class DeadLetters(EngineState state, Router router, Space space,
         }
 
         _targets.Add(source);
-        if (space.CheckMove(_targets, message.Length, mayDisplace: false).Refusal != Refusal.None)
+        bool cameByName = death.Exchange.IsEmpty && death.RoutingKey == death.Queue;
+        Origin? origin = cameByName ? null : Origin.Of(death.Exchange, death.RoutingKey);
+        DeadLetterOutcome outcome = OutcomeOf(space.CheckMove(_targets, message, origin, mayDisplace: false));
+        scope.Results.DeadLetters.Add(outcome);
+        if (outcome != DeadLetterOutcome.Sent)
         {
             return false;
         }
 
-        bool cameByName = death.Exchange.IsEmpty && death.RoutingKey == death.Queue;
-        Origin? origin = cameByName ? null : Origin.Of(death.Exchange, death.RoutingKey);
         arrivals.Add(source, message.Renewed(state.NowMs, hasOrigin: !cameByName), Position.PriorityOf(position), origin);
         return true;
     }
+
+    private DeadLetterOutcome Move(Queue queue, ulong position, in Message message, DeathReason reason)
+    {
+        DeadLetterTarget target = queue.Settings.DeadLetters!;
+        Origin origin = OriginAfter(queue, queue.Messages.OriginOf(position, message), reason, target);
+        _targets.Clear();
+        Route route = router.Find(queue.Name.VirtualHost, target.Exchange, origin.RoutingKey, default, _targets);
+
+        // The origin is encoded, and each of its deaths is compared with each target.
+        long steps =
+            route.Steps + (origin.Deaths.Count * (Work.Message + _targets.Count)) + (origin.Encoded.Length / Work.BytesPerStep);
+        long withCopies = steps + ((long)_targets.Count * (Work.Copy + Work.Queue));
+        scope.Work += steps;
+        scope.SpendOnDeadLetter(withCopies);
+        if (withCopies > state.Limits.MaxWorkPerRequest)
+        {
+            return DeadLetterOutcome.TooMuchWork;
+        }
+
+        if (origin.Deaths.Count > Origin.MaxDeaths || _targets.Count == 0 || HasCycle(origin))
+        {
+            return DeadLetterOutcome.Refused;
+        }
+
+        if (OutcomeOf(space.CheckMove(_targets, message, origin)) is not DeadLetterOutcome.Sent and var outcome)
+        {
+            return outcome;
+        }
+
+        Message letter = message.Renewed(state.NowMs, hasOrigin: true)
+            .Returned(_targets.Count > 1 ? Message.Flag.Shared : Message.Flag.None);
+        foreach (Queue to in _targets)
+        {
+            arrivals.Add(to, letter, Position.PriorityOf(position), origin);
+
+            // It may be served later in this request.
+            state.Queues.Reindex(to);
+        }
+
+        return DeadLetterOutcome.Sent;
+    }
+
+    private static DeadLetterOutcome OutcomeOf(in RequestResult check) => check.Refusal switch
+    {
+        Refusal.None => DeadLetterOutcome.Sent,
+        Refusal.LimitReached => DeadLetterOutcome.NoSpace,
+        _ => DeadLetterOutcome.Refused,
+    };
 
     private bool HasCycle(Origin origin)
     {

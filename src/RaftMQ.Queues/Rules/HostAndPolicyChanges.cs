@@ -25,7 +25,15 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             return new RequestResult { Refusal = Refusal.TooManyVirtualHosts, Limit = VirtualHostTable.MaxHosts };
         }
 
-        VirtualHostState host = state.VirtualHosts.Set(new VirtualHostInfo(state.VirtualHosts.NextNumber++, create.Name.Copy()));
+        if (state.CheckCluster(Footprint.VirtualHost, state.VirtualHosts.All.Count * Footprint.VirtualHost)
+            is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        uint number = Collections.FreeNumber(state.VirtualHosts.NextNumber, each => state.VirtualHosts.Find(each) is not null);
+        state.VirtualHosts.NextNumber = number + 1;
+        VirtualHostState host = state.VirtualHosts.Set(new VirtualHostInfo(number, create.Name.Copy()));
         state.Topology.AddPredefined(host);
         return new RequestResult { Number = host.Number, Count = 1 };
     }
@@ -66,39 +74,50 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         Policy? former = state.Policies.Find(policy.VirtualHost, policy.Name);
         RequestResult refused = !new QueueName(policy.Name.Bytes).IsValid ? new() { Refusal = Refusal.InvalidName }
             : !state.VirtualHosts.Exists(policy.VirtualHost) ? new() { Refusal = Refusal.NoSuchVirtualHost }
-            : state.Check(state.VirtualHosts.Find(policy.VirtualHost)!, Resource.Policies, former is null ? 1 : 0);
-        if (refused.Refusal != Refusal.None)
-        {
-            return refused;
-        }
-
-        state.Policies.Set(policy);
-        Reapply(former, policy);
-        return new RequestResult { Count = 1 };
+            : former is not null ? default
+            : state.CheckDefinition(state.VirtualHosts.Find(policy.VirtualHost)!, Resource.Policies, 1, Footprint.Policy);
+        refused = refused.Refusal == Refusal.None ? Replace(former, policy) : refused;
+        return refused.Refusal == Refusal.None ? new RequestResult { Count = 1 } : refused;
     }
 
-    public RequestResult Apply(in DeletePolicy delete)
+    public RequestResult Apply(in DeletePolicy delete) => state.Policies.Find(delete.VirtualHost, delete.Policy) is { } policy
+        ? Replace(policy, null)
+        : new RequestResult { Refusal = Refusal.NoSuchPolicy };
+
+    /// <summary>Replaces, adds or removes a policy, and sets the settings of all queues that one of the two matches.</summary>
+    /// <returns>A refusal if that takes too much work, or the default.</returns>
+    private RequestResult Replace(Policy? former, Policy? policy)
     {
-        if (state.Policies.Find(delete.VirtualHost, delete.Policy) is not { } policy)
+        (uint host, Utf8Text name, _, _, _) = (policy ?? former)!;
+        long stepsToMatch = (former?.WorkToMatch ?? 0) + (policy?.WorkToMatch ?? 0);
+        long steps = state.Queues.Count + (state.VirtualHosts.FindOrDeleted(host).Used(Resource.Queues) * stepsToMatch);
+        if (state.CheckWork(steps) is { Refusal: not Refusal.None } tooManyQueues)
         {
-            return new RequestResult { Refusal = Refusal.NoSuchPolicy };
+            return tooManyQueues;
         }
 
-        state.Policies.Remove(delete.VirtualHost, delete.Policy);
-        Reapply(policy, null);
+        Queue[] matching =
+            [.. state.Queues.InOrder.Where(queue => former?.Fits(queue.Name) == true || policy?.Fits(queue.Name) == true)];
+        long stepsToApply = (long)matching.Length * (state.Policies.WorkToApply(host) + (policy?.WorkToMatch ?? 0));
+        scope.Work += steps;
+        if (state.CheckWork(steps + stepsToApply) is { Refusal: not Refusal.None } tooManyMatches)
+        {
+            return tooManyMatches;
+        }
+
+        scope.Work += stepsToApply;
+        state.Policies.Remove(host, name);
+        if (policy is not null)
+        {
+            state.Policies.Add(policy);
+        }
+
+        foreach (Queue queue in matching)
+        {
+            state.Policies.ApplyChange(queue, state.NowMs);
+            scope.Change(queue);
+        }
+
         return default;
-    }
-
-    /// <summary>Sets the settings of all queues that one of the two fits.</summary>
-    private void Reapply(Policy? former, Policy? policy)
-    {
-        foreach (Queue queue in state.Queues.InOrder)
-        {
-            if (former?.Fits(queue.Name) == true || policy?.Fits(queue.Name) == true)
-            {
-                state.Policies.ApplyChange(queue, state.NowMs);
-                scope.Change(queue);
-            }
-        }
     }
 }

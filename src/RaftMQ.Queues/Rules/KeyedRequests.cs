@@ -37,6 +37,12 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         uint host = VirtualHostOf(request);
         _host = state.VirtualHosts.Find(state.VirtualHosts.Exists(host) ? host : 0)!;
         result = WithRetry(state.Check(_host, Resource.IdempotencyKeys, 1), state.RequestKeys, state);
+        if (result.Refusal == Refusal.None)
+        {
+            int bytes = state.RequestKeys.BytesOfNext(_host, state.NowMs, state.Limits.IdempotencyKeyWindowMs);
+            result = state.CheckConsuming(_host, Resource.IdempotencyKeys, Footprint.Key, bytes);
+        }
+
         return result.Refusal != Refusal.None;
     }
 

@@ -9,11 +9,14 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLetters deadLetters)
 {
+    private const int SpaceRetryMs = 1_000;
+
     /// <summary>
     /// Removes a message from where it is. The caller puts it elsewhere, or counts why it is gone.
     /// </summary>
     public void Detach(Queue queue, in StoredMessage stored)
     {
+        scope.Work += Work.Message;
         queue.Messages.Remove(stored);
         if (Holder.IsNobody(stored.Holder))
         {
@@ -56,7 +59,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     /// <param name="consumer">The holder, if it is a consumer.</param>
     /// <param name="untilMs">The end of the hold; <see cref="long.MaxValue"/> for never.</param>
     /// <param name="flags">How it is handed out.</param>
-    /// <returns>False if it could not be: it has expired, or it was parked.</returns>
+    /// <returns>False if it has expired.</returns>
     public bool TryHandOut(
         Queue queue,
         in StoredMessage stored,
@@ -69,12 +72,6 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         if (IsExpired(queue, stored.Message))
         {
             GiveUp(queue, stored.Position, stored.Message, DeathReason.Expired);
-            return false;
-        }
-
-        if (stored.Message.HandOuts == Message.MaxHandOuts)
-        {
-            Park(queue, stored.Position, stored.Message);
             return false;
         }
 
@@ -146,33 +143,27 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Sends a detached message to the dead-letter target of its queue. If it cannot go there it is
-    /// parked. Without a target it is parked, too, unless it has expired or was discarded.
+    /// Sends a detached message to the dead-letter target of its queue, after the dead letters that wait there. Without a target
+    /// the message is parked, unless it has expired or was discarded.
     /// </summary>
     public void GiveUp(Queue queue, ulong position, in Message message, DeathReason reason, bool isDiscarded = false)
     {
-        QueueCounters counters = queue.Counters;
-        if (queue.Settings.DeadLetters is not null)
+        if (queue.Settings.DeadLetters is not null && queue.Messages.DeadLetters > 0)
         {
-            if (deadLetters.TrySend(queue, position, message, reason))
-            {
-                // The counters are read again: the queue may have got its own dead letter.
-                Remove(queue, position, message, queue.Counters with { Moved = queue.Counters.Moved + 1 });
-                return;
-            }
+            queue.Messages.AddHeld(position, message.DeadOf(reason), Holder.DeadLetter, long.MaxValue);
         }
-        else if (isDiscarded)
+        else
         {
-            Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
-            return;
+            GiveUpNow(queue, position, message, reason, isDiscarded);
         }
-        else if (reason == DeathReason.Expired)
-        {
-            Remove(queue, position, message, counters with { Expired = counters.Expired + 1 });
-            return;
-        }
+    }
 
-        Park(queue, position, message);
+    /// <summary>Tries again to send the first dead letter that waits in a queue.</summary>
+    public void RetryDeadLetter(Queue queue)
+    {
+        queue.Messages.TryGetFirstOf(Holder.DeadLetter, 0, out StoredMessage first);
+        Detach(queue, first);
+        GiveUpNow(queue, first.Position, first.Message, first.Message.Reason, isDiscarded: false);
     }
 
     /// <summary>Ends the stay of a detached message.</summary>
@@ -184,6 +175,36 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     {
         queue.Counters = counters;
         queue.Messages.Forget(position, message);
+    }
+
+    private void GiveUpNow(Queue queue, ulong position, in Message message, DeathReason reason, bool isDiscarded)
+    {
+        DeadLetterOutcome? outcome =
+            queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, reason);
+
+        // The counters are read after sending: the queue may have got its own dead letter.
+        QueueCounters counters = queue.Counters;
+        switch (outcome)
+        {
+            case DeadLetterOutcome.Sent:
+                Remove(queue, position, message, counters with { Moved = counters.Moved + 1 });
+                break;
+            case DeadLetterOutcome.NoSpace or DeadLetterOutcome.NoWorkLeft:
+                // All queues that wait for space try again in the same entry.
+                long waitMs = outcome == DeadLetterOutcome.NoWorkLeft ? 1 : SpaceRetryMs - (state.NowMs % SpaceRetryMs);
+                queue.DeadLettersDueMs = state.NowMs + waitMs;
+                queue.Messages.AddHeld(position, message.DeadOf(reason), Holder.DeadLetter, long.MaxValue);
+                break;
+            case null when isDiscarded:
+                Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
+                break;
+            case null when reason == DeathReason.Expired:
+                Remove(queue, position, message, counters with { Expired = counters.Expired + 1 });
+                break;
+            case null or DeadLetterOutcome.Refused or DeadLetterOutcome.TooMuchWork:
+                Park(queue, position, message);
+                break;
+        }
     }
 
     /// <summary>Keeps a detached message until it is redriven.</summary>

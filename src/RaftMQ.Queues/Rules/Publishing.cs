@@ -30,10 +30,22 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// </summary>
     public int RoutedQueues { get; private set; }
 
+    /// <summary>The steps of <see cref="Work"/> for routing the last planned message and for its copies.</summary>
+    public long Steps { get; private set; }
+
+    /// <summary>The most <see cref="Footprint"/> that the last checked message adds.</summary>
+    public long MemoryBytes { get; private set; }
+
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);
-        return refused.Refusal != Refusal.None ? refused : space.Check(_targets, publish.Content.EncodedBytes);
+        if (refused.Refusal != Refusal.None)
+        {
+            return refused;
+        }
+
+        MemoryBytes += Space.MemoryBytesOf(_targets, OriginOf(publish));
+        return space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
     }
 
     /// <summary>Finds the queues that get the message, without a look at their space.</summary>
@@ -42,6 +54,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         _targets.Clear();
         _first = null;
         _reply = null;
+        MemoryBytes = 0;
         if (publish.Content.Body.Length > state.Limits.MaxMessageBytes)
         {
             return new RequestResult { Refusal = Refusal.MessageTooLarge, Limit = state.Limits.MaxMessageBytes };
@@ -54,12 +67,19 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
 
         var exchange = new Utf8Text(publish.Content.Exchange);
         var routingKey = new Utf8Text(publish.Content.RoutingKey);
-        if (!router.TryFind(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, _targets))
+        Route route = router.Find(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, _targets);
+        scope.Work += route.Steps + (_targets.Count * Work.Comparison);
+        if (!route.HasExchange)
         {
             return new RequestResult { Refusal = Refusal.NoSuchExchange };
         }
 
-        RoutedQueues = _targets.Count;
+        (RoutedQueues, Steps) = (_targets.Count, route.Steps + (_targets.Count * Work.Copy));
+        if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
+        {
+            return tooMuch;
+        }
+
         if (!exchange.IsEmpty && state.Topology.Find(publish.VirtualHost, exchange)!.Settings.IsInternal)
         {
             return new RequestResult { Refusal = Refusal.InternalExchange };
@@ -131,25 +151,27 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     {
         _id = KeyHash.Of(publish.Id.Span);
         (Queue? remembering, int newIds) = (null, 0);
-        for (int i = _targets.Count - 1; i >= 0; i--)
+        scope.Work += _targets.Count * Work.Visit;
+        int kept = 0;
+        for (int i = 0; i < _targets.Count; i++)
         {
             Queue queue = _targets[i];
-            if (queue.Settings.DeduplicationWindowMs == 0)
+            long windowMs = queue.Settings.DeduplicationWindowMs;
+            if (windowMs > 0 && queue.Ids.TryGet(_id, state.NowMs, out KeyRecord known))
             {
+                _first ??= known.Result;
                 continue;
             }
 
-            if (queue.Ids.TryGet(_id, state.NowMs, out KeyRecord known))
+            _targets[kept++] = queue;
+            if (windowMs > 0)
             {
-                _first = known.Result;
-                _targets.RemoveAt(i);
-            }
-            else
-            {
-                (remembering, newIds) = (queue, newIds + 1);
+                (remembering, newIds) = (remembering ?? queue, newIds + 1);
+                MemoryBytes += queue.Ids.BytesOfNext(queue.Host, state.NowMs, windowMs);
             }
         }
 
+        _targets.RemoveRange(kept, _targets.Count - kept);
         return remembering is null ? default
             : KeyedRequests.WithRetry(state.Check(remembering.Host, Resource.DeduplicationIds, newIds), remembering.Ids, state);
     }

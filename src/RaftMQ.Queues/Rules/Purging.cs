@@ -50,6 +50,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
                 };
             }
 
+            scope.Work += Work.Comparison;
             count += TryTreat(queue, stored, treatment) ? 1 : 0;
             from = stored.Position + 1;
         }
@@ -134,7 +135,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
     private static bool TryGetWaiting(Queue queue, ulong from, out StoredMessage stored)
     {
         bool found = queue.Messages.TryGetReadyFrom(from, out stored);
-        for (ulong holder = Holder.Delayed; holder <= Holder.Isolated; holder++)
+        foreach (ulong holder in (ReadOnlySpan<ulong>)[Holder.Delayed, Holder.Isolated, Holder.DeadLetter])
         {
             if (queue.Messages.TryGetFirstOf(holder, from, out StoredMessage held) && (!found || held.Position < stored.Position))
             {

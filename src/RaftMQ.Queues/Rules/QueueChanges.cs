@@ -18,7 +18,8 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         if (state.Queues.Find(declare.Queue) is not { } queue)
         {
-            return state.Check(state.VirtualHosts.Find(declare.Queue.VirtualHost)!, Resource.Queues, 1);
+            VirtualHostState host = state.VirtualHosts.Find(declare.Queue.VirtualHost)!;
+            return state.CheckDefinition(host, Resource.Queues, 1, QueueTable.MemoryBytesOf(declare.Queue, declare.Settings));
         }
 
         if (declare.MustBeNew)
@@ -50,11 +51,13 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             // The name must not hold on to the memory of the whole entry.
             var name = new QueueName(declare.Queue.Utf8.ToArray(), declare.Queue.VirtualHost);
             VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
-            queue = new Queue(state.Memory, host, state.Queues.NextNumber++, name, OwnerOf(declare))
+            queue = new Queue(state.Memory, host, state.Queues.FreeNumber, name, OwnerOf(declare))
             {
                 Declared = declare.Settings,
                 Settings = declare.Settings,
             };
+            state.Queues.NextNumber = queue.Number + 1;
+            scope.Work += state.Policies.WorkToApply(host.Number);
             state.Policies.Apply(queue);
             state.Queues.Add(queue);
         }
@@ -75,8 +78,16 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     public RequestResult Execute(in ChangeQueue change)
     {
         Queue queue = state.Queues.Find(change.Queue)!;
+        QueueSettings declared = change.Changes.Except(queue.Settings).ApplyTo(queue.Declared);
+        int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declared);
+        if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
         queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        state.Queues.Declare(queue, change.Changes.Except(queue.Settings).ApplyTo(queue.Declared));
+        scope.Work += state.Policies.WorkToApply(queue.Host.Number);
+        state.Queues.Declare(queue, declared);
         state.Policies.ApplyChange(queue, state.NowMs);
         scope.Change(queue);
         return new RequestResult { Number = queue.Number };

@@ -34,7 +34,7 @@ internal sealed class RequestRules
     {
         (_state, _scope) = (state, scope);
         (var router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(scope));
-        var deadLetters = new DeadLetters(state, router, space, arrivals);
+        var deadLetters = new DeadLetters(state, scope, router, space, arrivals);
         var moves = new MessageMoves(state, scope, deadLetters);
         var removal = new QueueRemoval(state, scope);
         _assignment = new Assignment(state, scope, moves, removal);
@@ -44,22 +44,36 @@ internal sealed class RequestRules
         _subscribing = new Subscribing(state, scope, moves);
         _changes = new QueueChanges(state, scope, removal);
         _topology = new TopologyChanges(state, scope);
-        _accounts = new AccountChanges(state);
-        _cleanup = new Cleanup(state, removal);
+        _accounts = new AccountChanges(state, scope);
+        _cleanup = new Cleanup(state, scope, removal);
         _hosts = new HostAndPolicyChanges(state, scope, _accounts, _cleanup);
         _transactions = new Transactions(state, scope, _settling, _publishing, space);
         _purging = new Purging(state, scope, moves, deadLetters);
         _runs = new Runs(state, scope, _subscribing, removal);
-        _time = new TimeSteps(state, moves, _assignment, removal);
+        _time = new TimeSteps(state, scope, moves, _assignment, removal);
         _keys = new KeyedRequests(state, scope);
     }
 
-    public RequestResult Apply(in Request request)
+    /// <param name="request">The next request of the entry.</param>
+    /// <param name="work">The steps of <see cref="Work"/> that it took.</param>
+    public RequestResult Apply(in Request request, out long work)
     {
         _scope.Begin(request.Place);
+        _scope.AllowDeadLetters(_state.Limits.DeadLetterWork);
+        long topologyWork = _state.Topology.Work;
+        RequestResult result = ApplyOnce(request);
+        work = _scope.Work + _state.Topology.Work - topologyWork;
+        return result;
+    }
+
+    private RequestResult ApplyOnce(in Request request)
+    {
         bool hasKey = !request.Key.IsEmpty;
+        int listed = _scope.Results.Deliveries.Count + _scope.Results.Settled.Count;
         if (hasKey && _keys.TryAnswer(request, out RequestResult known))
         {
+            // A repeated request does no more than list its messages again.
+            _scope.Work += (_scope.Results.Deliveries.Count + _scope.Results.Settled.Count - listed) * Work.Message;
             return known;
         }
 
@@ -80,7 +94,7 @@ internal sealed class RequestRules
 
     private int WorkFor(OperationKind kind) => kind is OperationKind.EndSession or OperationKind.EndRun or OperationKind.OpenRun
         ? _state.Limits.WorkPerAdvance
-        : _state.Limits.WorkPerRequest + (_state.Limits.WorkPerMessage * _scope.Messages);
+        : int.CreateSaturating(_state.Limits.WorkPerRequest + ((long)_state.Limits.WorkPerMessage * _scope.Messages));
 
     private RequestResult CarryOut(in Request request)
     {

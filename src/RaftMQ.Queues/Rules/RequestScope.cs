@@ -18,14 +18,29 @@ internal sealed class RequestScope
     /// <summary>How many messages it added or settled: each allows more work.</summary>
     public int Messages { get; set; }
 
+    /// <summary>The steps of <see cref="Queues.Work"/> that the request has taken.</summary>
+    public long Work { get; set; }
+
+    /// <summary>The steps that dead letters may still take. The last one may take more.</summary>
+    public long DeadLetterWork { get; private set; }
+
+    /// <summary>Whether a dead letter had to wait because <see cref="DeadLetterWork"/> was spent.</summary>
+    public bool HasPostponed { get; set; }
+
     public EngineResults Results { get; set; } = new();
 
     public void Begin(int place)
     {
         Place = place;
         Messages = 0;
+        Work = Queues.Work.Request;
         _changed.Clear();
     }
+
+    public void AllowDeadLetters(long work) => (DeadLetterWork, HasPostponed) = (Math.Max(1, work), false);
+
+    /// <summary>Counts the steps of a dead letter. Those of its copies are counted as they are made.</summary>
+    public void SpendOnDeadLetter(long steps) => DeadLetterWork -= steps;
 
     /// <summary>Takes the queue with the lowest number among those that changed.</summary>
     public bool TryTakeChanged([NotNullWhen(true)] out Queue? queue)

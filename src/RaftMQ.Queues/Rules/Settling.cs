@@ -19,6 +19,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         }
 
         scope.Messages += settle.Receipts.Count;
+        scope.Work += settle.Receipts.Count * Work.Comparison;
         if (queue is not null)
         {
             scope.Change(queue);

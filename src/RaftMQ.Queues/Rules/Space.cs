@@ -12,22 +12,49 @@ internal sealed class Space(EngineState state)
     private readonly Dictionary<Queue, (long Messages, long Bytes)> _planned = [];
     private (long Messages, long Bytes) _plannedInAll;
 
+    /// <summary>The memory of the planned publishes, and what the planned settles free.</summary>
+    private (long Added, long Freed) _plannedMemory;
+
+    /// <summary>How many queues a transaction changes.</summary>
+    public int PlannedQueues => _planned.Count;
+
+    /// <summary>The most <see cref="Footprint"/> that a message adds in these queues.</summary>
+    public static long MemoryBytesOf(List<Queue> queues, Origin? origin)
+    {
+        long bytes = queues.Count > 1 ? Footprint.SharedBody : 0;
+        foreach (Queue queue in queues)
+        {
+            bytes += queue.Messages.BytesOfNext + (origin is null ? 0 : Footprint.OriginReference + origin.MemoryBytes);
+        }
+
+        return bytes;
+    }
+
     /// <summary>Checks a new message: the limits of its queues, and then the shared ones.</summary>
     /// <param name="queues">The queues that get it, all of one virtual host. Without any, no space is needed.</param>
     /// <param name="bytes">Its length. It is stored once.</param>
-    public RequestResult Check(List<Queue> queues, long bytes) => queues.Count == 0 ? default
+    /// <param name="memoryBytes">What it adds to the state.</param>
+    public RequestResult Check(List<Queue> queues, long bytes, long memoryBytes) => queues.Count == 0 ? default
         : CheckQueues(queues, bytes, mayDisplace: true) is { Refusal: not Refusal.None } full ? full
         : state.Check(queues[0].Host, Resource.Messages, _plannedInAll.Messages + queues.Count)
             is { Refusal: not Refusal.None } tooMany ? tooMany
-        : state.Check(queues[0].Host, Resource.Bytes, _plannedInAll.Bytes + bytes);
+        : state.Check(queues[0].Host, Resource.Bytes, _plannedInAll.Bytes + bytes) is { Refusal: not Refusal.None } large ? large
+        : state.CheckMemory(
+            queues[0].Host,
+            memoryBytes + _plannedMemory.Added - _plannedMemory.Freed,
+            _plannedMemory.Freed > 0 ? Growth.Move : Growth.Publish);
 
     /// <summary>Checks a message that leaves one queue for others. It keeps its body, so only further copies count.</summary>
     /// <param name="queues">The queues that get it, at least one.</param>
-    /// <param name="bytes">Its length.</param>
+    /// <param name="message">The message as it was.</param>
+    /// <param name="origin">Its origin in these queues.</param>
     /// <param name="mayDisplace">Whether a full queue that does not reject may give up other messages for it.</param>
-    public RequestResult CheckMove(List<Queue> queues, long bytes, bool mayDisplace = true) =>
-        CheckQueues(queues, bytes, mayDisplace) is { Refusal: not Refusal.None } full ? full
-            : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1);
+    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, bool mayDisplace = true) =>
+        CheckQueues(queues, message.Length, mayDisplace) is { Refusal: not Refusal.None } full ? full
+            : queues[0].Host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
+            : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1) is { Refusal: not Refusal.None } tooMany ? tooMany
+            : state.CheckMemory(
+                queues[0].Host, MemoryBytesOf(queues, origin) - Footprint.Message + _plannedMemory.Added, Growth.Move);
 
     /// <summary>Whether one more message of this length makes a queue give one up.</summary>
     public static bool WouldDisplace(Queue queue, long bytes) => queue.Settings.Overflow != QueueOverflow.Reject
@@ -46,12 +73,19 @@ internal sealed class Space(EngineState state)
         _plannedInAll = (_plannedInAll.Messages + messages, _plannedInAll.Bytes + (countsBody ? bytes : 0));
     }
 
-    /// <summary>Forgets the plan.</summary>
+    /// <summary>Counts memory that a transaction will add, or free if it is negative.</summary>
+    public void PlanMemory(long bytes) =>
+        _plannedMemory = (_plannedMemory.Added + Math.Max(bytes, 0), _plannedMemory.Freed - Math.Min(bytes, 0));
+
+    /// <summary>Forgets the planned messages. Their memory stays reserved, so that dead letters cannot take it.</summary>
     public void EndPlan()
     {
         _planned.Clear();
         _plannedInAll = default;
     }
+
+    /// <summary>Forgets the planned memory.</summary>
+    public void EndReservation() => _plannedMemory = default;
 
     private RequestResult CheckQueues(List<Queue> queues, long bytes, bool mayDisplace)
     {

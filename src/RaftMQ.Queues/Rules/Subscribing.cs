@@ -20,7 +20,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             : state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null ? Refusal.ConsumerExists
             : IsExclusive(queue) || (subscribe.Exclusive && queue.Consumers.Subscribed > 0) ? Refusal.ExclusiveConsumer
             : Refusal.None;
-        return refusal == Refusal.None ? state.CheckConsumer(queue.Host, subscribe.User)
+        return refusal == Refusal.None ? state.CheckConsumer(queue, subscribe.User)
             : new RequestResult { Refusal = refusal };
     }
 
@@ -87,6 +87,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
     private void Changed(Consumer consumer)
     {
+        scope.Work += Work.Consumer;
         Queue queue = state.Queues.Find(consumer.Queue)!;
         if (consumer.Held == 0 && !consumer.IsSubscribed)
         {

@@ -18,7 +18,7 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
             : queue.Settings.SingleActiveConsumer ? Refusal.SingleActiveConsumer
             : take.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, take.Consumer)) is not null ? Refusal.ConsumerExists
             : Refusal.None;
-        return refusal == Refusal.None && take.Consumer != 0 ? state.CheckConsumer(queue.Host, take.User)
+        return refusal == Refusal.None && take.Consumer != 0 ? state.CheckConsumer(queue, take.User)
             : new RequestResult { Refusal = refusal };
     }
 

@@ -6,7 +6,8 @@ namespace RaftMQ.Queues.Rules;
 /// Carries out <see cref="Operations.AdvanceTime"/>: a limited part of what is due, then of the
 /// work that earlier requests left.
 /// </summary>
-internal sealed class TimeSteps(EngineState state, MessageMoves moves, Assignment assignment, QueueRemoval removal)
+internal sealed class TimeSteps(
+    EngineState state, RequestScope scope, MessageMoves moves, Assignment assignment, QueueRemoval removal)
 {
     /// <summary>The most queues that forget old ids in one step.</summary>
     private const int MaxDrops = 1_000;
@@ -14,19 +15,36 @@ internal sealed class TimeSteps(EngineState state, MessageMoves moves, Assignmen
     public void Execute()
     {
         ForgetKeys();
+        Share([.. state.VirtualHosts.States.Where(host => state.Queues.FirstDue(host, state.NowMs) is not null)], DoDue);
+        Share([.. state.VirtualHosts.States.Where(host => state.Queues.NextWithWork(host) is not null)], Serve);
+    }
+
+    /// <summary>Gives each virtual host an equal part of half of the work, so that a backlog delays no other one.</summary>
+    private void Share(VirtualHostState[] hosts, Action<VirtualHostState, int> run)
+    {
         int half = state.Limits.WorkPerAdvance / 2;
-        int work = half;
-        while (work > 0 && state.Queues.FirstDue(state.NowMs) is { } queue)
+        foreach (VirtualHostState host in hosts.Take(half))
+        {
+            scope.AllowDeadLetters(state.Limits.DeadLetterWork / hosts.Length);
+            run(host, Math.Max(1, half / hosts.Length));
+        }
+    }
+
+    private void DoDue(VirtualHostState host, int work)
+    {
+        while (work > 0 && !scope.HasPostponed && state.Queues.FirstDue(host, state.NowMs) is { } queue)
         {
             int done = DoDue(queue, work);
             Invariant.Require(done > 0, "something is due in a queue that is due");
             work -= done;
         }
+    }
 
-        work = half;
-        while (work > 0 && state.Queues.NextWithWork(state.ServedLast) is { } queue)
+    private void Serve(VirtualHostState host, int work)
+    {
+        while (work > 0 && state.Queues.NextWithWork(host) is { } queue)
         {
-            state.ServedLast = queue.Number;
+            host.ServedLast = queue.Number;
             work -= assignment.Serve(queue, Math.Min(work, state.Limits.WorkPerTurn));
         }
     }
@@ -36,6 +54,7 @@ internal sealed class TimeSteps(EngineState state, MessageMoves moves, Assignmen
         state.RequestKeys.Drop(state.NowMs);
         for (int i = 0; i < MaxDrops && state.Queues.FirstWithOldIds(state.NowMs) is { } queue; i++)
         {
+            scope.Work += Work.Queue;
             queue.Ids.Drop(state.NowMs);
             state.Queues.Reindex(queue);
         }
@@ -46,11 +65,15 @@ internal sealed class TimeSteps(EngineState state, MessageMoves moves, Assignmen
     private int DoDue(Queue queue, int work)
     {
         int done = 0;
-        for (; done < work; done++)
+        for (; done < work && !scope.HasPostponed; done++)
         {
             if (queue.Messages.TryGetFirstDeadline(out StoredMessage held) && held.UntilMs <= state.NowMs)
             {
                 EndHold(queue, held);
+            }
+            else if (queue.Messages.DeadLetters > 0 && queue.DeadLettersDueMs <= state.NowMs)
+            {
+                moves.RetryDeadLetter(queue);
             }
             else if (queue.Messages.TryGetFirstReady(out StoredMessage ready) && moves.IsExpired(queue, ready.Message))
             {

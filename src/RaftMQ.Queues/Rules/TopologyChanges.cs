@@ -24,12 +24,14 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         }
 
         VirtualHostState host = state.VirtualHosts.Find(declare.VirtualHost)!;
-        if (state.Check(host, Resource.Exchanges, 1) is { Refusal: not Refusal.None } refused)
+        exchange = new Exchange(Topology.FreeExchange, host, declare.Exchange.Copy(), declare.Settings);
+        if (state.CheckDefinition(host, Resource.Exchanges, 1, exchange.MemoryBytes) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }
 
-        Topology.Add(new Exchange(Topology.NextExchange++, host, declare.Exchange.Copy(), declare.Settings));
+        Topology.NextExchange = exchange.Number + 1;
+        Topology.Add(exchange);
         return new RequestResult { Count = 1 };
     }
 
@@ -65,8 +67,9 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             return new RequestResult { Refusal = refusal };
         }
 
+        scope.Work += Work.Definition + (bind.Parts * Work.Comparison);
         var arguments = new FieldTable(bind.Arguments.Encoded.ToArray());
-        var binding = new Binding(Topology.NextBinding, source!, bind.RoutingKey.Copy(), arguments)
+        var binding = new Binding(Topology.FreeBinding, source!, bind.RoutingKey.Copy(), arguments)
         {
             Queue = queue,
             Exchange = exchange,
@@ -88,12 +91,14 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 
     private RequestResult Add(Binding binding)
     {
-        if (state.Check(binding.Source.Host, Resource.Bindings, 1) is { Refusal: not Refusal.None } refused)
+        RequestResult refused =
+            state.CheckDefinition(binding.Source.Host, Resource.Bindings, binding.Weight, binding.MemoryBytes);
+        if (refused.Refusal != Refusal.None)
         {
             return refused;
         }
 
-        Topology.NextBinding++;
+        Topology.NextBinding = binding.Number + 1;
         Topology.Add(binding);
         return new RequestResult { Number = binding.Number, Count = 1 };
     }

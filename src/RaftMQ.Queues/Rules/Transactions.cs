@@ -14,14 +14,15 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         RequestResult refused = Check(transaction);
         _settled.Clear();
         space.EndPlan();
+        foreach (Settle settle in refused.Refusal == Refusal.None ? transaction.Settles : [])
+        {
+            settling.Execute(settle);
+        }
+
+        space.EndReservation();
         if (refused.Refusal != Refusal.None)
         {
             return refused;
-        }
-
-        foreach (Settle settle in transaction.Settles)
-        {
-            settling.Execute(settle);
         }
 
         int first = scope.Results.Published.Count;
@@ -53,7 +54,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             place++;
         }
 
-        int routed = 0;
+        (int routed, long steps) = (0, 0);
         foreach (Publish publish in transaction.Publishes)
         {
             if (publishing.Check(publish) is { Refusal: not Refusal.None } refused)
@@ -72,9 +73,16 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
                 };
             }
 
+            space.PlanMemory(publishing.MemoryBytes);
             foreach (Queue queue in publishing.Targets)
             {
                 space.Plan(queue, 1, publish.Content.EncodedBytes, countsBody: queue == publishing.Targets[0]);
+            }
+
+            steps += publishing.Steps;
+            if (state.CheckWork(steps + (space.PlannedQueues * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
+            {
+                return tooMuch with { First = place };
             }
 
             place++;
@@ -87,6 +95,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
     /// frees.</summary>
     private bool Check(in Settle settle)
     {
+        scope.Work += settle.Receipts.Count * Work.Visit;
         Queue? queue = state.Queues.Find(settle.Queue);
         foreach (Receipt receipt in settle.Receipts)
         {
@@ -100,6 +109,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
             {
                 space.Plan(queue, -1, -(long)stored.Message.Length, countsBody: !stored.Message.IsShared);
+                space.PlanMemory(settle.Outcome == SettleOutcome.Accept ? -Footprint.Message : 0);
             }
         }
 

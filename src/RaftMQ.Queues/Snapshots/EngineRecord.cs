@@ -7,7 +7,8 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>The scalars of <see cref="EngineState"/>.</summary>
 internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, EngineLimits Limits, QueueCounters Deleted)
 {
-    public uint ServedLast { get; private init; }
+    /// <summary>The size of the state. It is derived, and stored so that a node knows it before it restores the state.</summary>
+    public long MemoryBytes { get; private init; }
 
     public uint NextQueue { get; private init; }
 
@@ -24,7 +25,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
     public static EngineRecord Of(EngineState state) =>
         new(state.LastIndex, state.NowMs, state.LogHash, state.Limits, state.Deleted)
         {
-            ServedLast = state.ServedLast,
+            MemoryBytes = state.MemoryBytes,
             NextQueue = state.Queues.NextNumber,
             NextConsumer = state.Consumers.NextSince,
             NextRun = state.Runs.NextNumber,
@@ -40,7 +41,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
         writer.UInt64(LogHash);
         LimitChanges.To(Limits).Write(writer);
         QueueRecord.Write(writer, Deleted);
-        writer.Number(ServedLast);
+        writer.Number(MemoryBytes);
         writer.Number(NextQueue);
         writer.UInt64(NextConsumer);
         writer.Number(NextRun);
@@ -57,7 +58,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
             LimitChanges.Read(ref reader).ApplyTo(EngineLimits.Default),
             QueueRecord.ReadCounters(ref reader))
         {
-            ServedLast = reader.SmallNumber(),
+            MemoryBytes = reader.Number(long.MaxValue),
             NextQueue = reader.SmallNumber(),
             NextConsumer = reader.UInt64(),
             NextRun = reader.SmallNumber(),
@@ -69,7 +70,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
     public void Restore(EngineState state)
     {
         (state.LastIndex, state.NowMs, state.LogHash) = (LastIndex, NowMs, LogHash);
-        (state.Limits, state.Deleted, state.ServedLast) = (Limits, Deleted, ServedLast);
+        (state.Limits, state.Deleted) = (Limits, Deleted);
         (state.Queues.NextNumber, state.Consumers.NextSince, state.Runs.NextNumber) = (NextQueue, NextConsumer, NextRun);
         state.VirtualHosts.NextNumber = NextVirtualHost;
         (state.Topology.NextExchange, state.Topology.NextBinding) = (NextExchange, NextBinding);

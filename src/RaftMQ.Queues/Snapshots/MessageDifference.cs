@@ -13,7 +13,7 @@ internal struct MessageDifference
     /// neighbours rarely differ by more than 17 billion. <see cref="SnapshotEncoder.MaxBytesOf"/>
     /// has space for that with each queue.
     /// </summary>
-    public const int MaxBytes = 5 + 5 + 3 + 4 + 6 + 3 + 4 + 5;
+    public const int MaxBytes = 5 + 5 + 3 + 4 + 6 + 5 + 4 + 5;
 
     private const int PriorityBits = 4;
     private const int AttributeBits = Message.FailureAndFlagBits + PriorityBits;

@@ -13,6 +13,8 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
 
     public long UsedAtMs { get; private init; }
 
+    public long DeadLettersDueMs { get; private init; }
+
     public bool HadConsumer { get; private init; }
 
     /// <summary>Whether it is one of <see cref="QueueTable.Remains"/>.</summary>
@@ -23,6 +25,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
         NextSequence = queue.NextSequence,
         LastServed = queue.LastServed,
         UsedAtMs = queue.UsedAtMs,
+        DeadLettersDueMs = queue.DeadLettersDueMs,
         HadConsumer = queue.HadConsumer,
         IsDeleted = queue.IsDeleted,
     };
@@ -37,6 +40,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
         writer.UInt64(NextSequence);
         writer.UInt64(LastServed);
         writer.Number(UsedAtMs);
+        writer.Number(DeadLettersDueMs);
         writer.Flag(HadConsumer);
         writer.Flag(IsDeleted);
     }
@@ -51,6 +55,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
             NextSequence = reader.UInt64(),
             LastServed = reader.UInt64(),
             UsedAtMs = reader.Number(long.MaxValue),
+            DeadLettersDueMs = reader.Number(long.MaxValue),
             HadConsumer = reader.Flag(),
             IsDeleted = reader.Flag(),
         };
@@ -68,6 +73,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
             NextSequence = NextSequence,
             LastServed = LastServed,
             UsedAtMs = UsedAtMs,
+            DeadLettersDueMs = DeadLettersDueMs,
             HadConsumer = HadConsumer,
             IsDeleted = IsDeleted,
         };

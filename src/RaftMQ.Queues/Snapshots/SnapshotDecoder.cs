@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>
 /// Reads what <see cref="SnapshotEncoder"/> wrote, and rebuilds all that is derived.
 /// </summary>
-internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
+internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, Action<long, EngineLimits>? checkSize)
 {
     private readonly EngineState _state = new();
     private readonly HashSet<uint> _deletedQueues = [];
@@ -22,7 +22,9 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
         Require(
             Next((ref PayloadReader reader) => reader.Byte()) == SnapshotEncoder.Format,
             "its format is not known to this program");
-        Next(EngineRecord.Read).Restore(_state);
+        EngineRecord engine = Next(EngineRecord.Read);
+        checkSize?.Invoke(engine.MemoryBytes, engine.Limits);
+        engine.Restore(_state);
         (long runs, long hosts, long exchanges, long policies) = (NextCount(), NextCount(), NextCount(), NextCount());
         (long consumers, long queues, long bindings) = (NextCount(), NextCount(), NextCount());
         for (long i = 0; i < runs; i++)
@@ -32,7 +34,8 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
 
         for (long i = 0; i < hosts; i++)
         {
-            _state.VirtualHosts.Set(Next(TopologyRecord.ReadHost));
+            (VirtualHostInfo host, uint servedLast) = Next(TopologyRecord.ReadHost);
+            _state.VirtualHosts.Set(host).ServedLast = servedLast;
         }
 
         for (long i = 0; i < exchanges; i++)
@@ -47,7 +50,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
 
         for (long i = 0; i < policies; i++)
         {
-            _state.Policies.Set(Next(Policy.Read));
+            _state.Policies.Add(Next(Policy.Read));
         }
 
         for (long i = 0; i < consumers; i++)
@@ -79,6 +82,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
         _state.Accounts = IsAtEnd() ? Accounts.Empty : ReadAccounts();
         Require(IsAtEnd(), "something follows its end");
         RebuildIndexes();
+        Require(_state.MemoryBytes == engine.MemoryBytes, "its size is not the one that it states");
         return _state;
     }
 
@@ -128,18 +132,18 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks)
 
     private void ReadOrigins(Queue queue, long count)
     {
-        (ulong position, Origin? origin) = (0, null);
+        (ulong position, ulong run, Origin? origin) = (0, 0, null);
         for (long i = 0; i < count; i++)
         {
             PayloadReader reader = Begin();
             position += (ulong)reader.SignedNumber();
             int length = (int)reader.Number(int.MaxValue);
-            origin = length == 0 ? origin : Origin.Read(reader.Bytes(length));
+            (run, origin) = length == 0 ? (run, origin) : (position, Origin.Read(reader.Bytes(length)));
             End(reader);
             Require(
                 origin is not null && queue.Messages.TryGet(position, out StoredMessage stored) && stored.Message.HasOrigin,
                 "an origin belongs to no message");
-            queue.Messages.AddOrigin(position, origin!);
+            queue.Messages.AddOrigin(position, new OriginPages.Reference(origin!, run));
         }
     }
 

@@ -21,12 +21,12 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     private const int MaxAccountHeadBytes = 20;
     private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 40;
-    private const int MaxQueueBytes = 320;
+    private const int MaxQueueBytes = 330;
 
     /// <summary>Its names and its settings.</summary>
     private const int MaxPolicyBytes = (4 * 256) + 200;
     /// <summary>Its number, its name, its mark of deletion, and a limit for each resource.</summary>
-    private static readonly int MaxHostBytes = 5 + 256 + 2 + (9 * ResourceRow.All.Count);
+    private static readonly int MaxHostBytes = 5 + 256 + 2 + 5 + (9 * ResourceRow.All.Count);
 
     /// <summary>The holder and the deadline of a held message.</summary>
     private const int MaxHoldBytes = 20;
@@ -93,9 +93,9 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        foreach (VirtualHostInfo host in topology.Hosts)
+        foreach ((VirtualHostInfo host, uint servedLast) in topology.Hosts)
         {
-            TopologyRecord.Write(_writer, host);
+            TopologyRecord.Write(_writer, host, servedLast);
             yield return default;
         }
 
@@ -187,15 +187,15 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        (ulong last, Origin? same) = (0, null);
+        (ulong last, ulong? run) = (0, null);
         foreach ((ulong position, OriginPages.Reference reference) in queue.Origins.Items())
         {
-            // Neighbours mostly share an origin. A length of 0 stands for the one before.
-            ReadOnlyMemory<byte> encoded = ReferenceEquals(reference.Origin, same) ? default : reference.Origin.Encoded;
+            // A length of 0 continues the run of the message before.
+            ReadOnlyMemory<byte> encoded = reference.Run == run ? default : reference.Origin.Encoded;
             _writer.SignedNumber((long)(position - last));
             _writer.Number(encoded.Length);
             _writer.Bytes(encoded.Span);
-            (last, same) = (position, reference.Origin);
+            (last, run) = (position, reference.Run);
             yield return default;
         }
 

@@ -36,9 +36,9 @@ internal sealed class StateHash(EngineState state)
             hash += TakeHash(Identity.Run);
         }
 
-        foreach (VirtualHostInfo host in state.VirtualHosts.All)
+        foreach (VirtualHostState host in state.VirtualHosts.States)
         {
-            TopologyRecord.Write(_writer, host);
+            TopologyRecord.Write(_writer, host.Info, host.ServedLast);
             hash += TakeHash(Identity.VirtualHost);
         }
 

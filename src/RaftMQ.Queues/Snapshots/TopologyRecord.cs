@@ -7,7 +7,8 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>The virtual hosts, exchanges, bindings and policies at one moment.</summary>
 internal sealed class TopologyRecord(EngineState state)
 {
-    public VirtualHostInfo[] Hosts { get; } = [.. state.VirtualHosts.All];
+    public (VirtualHostInfo Info, uint ServedLast)[] Hosts { get; } =
+        [.. state.VirtualHosts.States.Select(host => (host.Info, host.ServedLast))];
 
     public Exchange[] Exchanges { get; } = [.. state.Topology.Exchanges];
 
@@ -15,19 +16,22 @@ internal sealed class TopologyRecord(EngineState state)
 
     public Policy[] Policies { get; } = [.. state.Policies.InOrder];
 
-    public static void Write(PayloadWriter writer, VirtualHostInfo host)
+    public static void Write(PayloadWriter writer, VirtualHostInfo host, uint servedLast)
     {
         writer.Number(host.Number);
         writer.Text(host.Name);
         writer.Flag(host.IsDeleted);
         host.Limits.Write(writer);
+        writer.Number(servedLast);
     }
 
-    public static VirtualHostInfo ReadHost(ref PayloadReader reader) => new(reader.SmallNumber(), reader.Text().Copy())
-    {
-        IsDeleted = reader.Flag(),
-        Limits = ResourceLimits.Read(ref reader),
-    };
+    public static (VirtualHostInfo Info, uint ServedLast) ReadHost(ref PayloadReader reader) => (
+        new VirtualHostInfo(reader.SmallNumber(), reader.Text().Copy())
+        {
+            IsDeleted = reader.Flag(),
+            Limits = ResourceLimits.Read(ref reader),
+        },
+        reader.SmallNumber());
 
     /// <summary>Reads a binding. Its queue or exchange was read before.</summary>
     public static Binding? ReadBinding(ref PayloadReader reader, EngineState state)

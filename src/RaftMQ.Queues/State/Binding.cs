@@ -6,6 +6,8 @@ namespace RaftMQ.Queues.State;
 /// <summary>Leads messages from an exchange to a queue or to another exchange.</summary>
 internal sealed class Binding(uint number, Exchange source, Utf8Text routingKey, FieldTable arguments)
 {
+    private const int WordsPerWeight = 16;
+
     public uint Number => number;
 
     public Exchange Source => source;
@@ -25,11 +27,27 @@ internal sealed class Binding(uint number, Exchange source, Utf8Text routingKey,
     {
         get
         {
-            var writer = new PayloadWriter();
-            WriteFields(writer);
-            return new Utf8Text(writer.Written);
+            if (field.IsEmpty)
+            {
+                var writer = new PayloadWriter();
+                WriteFields(writer);
+                field = new Utf8Text(writer.Written.ToArray());
+            }
+
+            return field;
         }
     }
+
+    /// <summary>The words of its routing key in the index of a topic exchange; otherwise 0.</summary>
+    public int Words => source.Settings.Type == ExchangeType.Topic ? routingKey.Bytes.Span.Count((byte)'.') + 1 : 0;
+
+    /// <summary>How many bindings it counts as. Long topic patterns count more, because removing them takes longer.</summary>
+    public int Weight => Math.Max(1, (Words + WordsPerWeight - 1) / WordsPerWeight);
+
+    /// <summary>Its <see cref="Footprint"/>.</summary>
+    public int MemoryBytes => field > 0 ? field : field = Footprint.Binding
+        + (Footprint.BindingPart * Operations.Bind.PartsOf(routingKey, arguments))
+        + (Footprint.PerEncodedByte * Identity.Bytes.Length);
 
     public void Write(PayloadWriter writer)
     {

@@ -36,7 +36,7 @@ internal sealed class ConsumerTable(EngineMemory memory)
     public void Remove(Consumer consumer)
     {
         _records.Remove(consumer.Id);
-        _byId.Remove(consumer.Id);
+        _byId.RemoveAndShrink(consumer.Id);
         _bySession.Remove(consumer.Session, consumer.Id);
     }
 

@@ -2,10 +2,10 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>The memory of all collections of an engine: at most 32 MiB of unused pages.</summary>
+/// <summary>The pages of all collections of an engine. It keeps about 4 MiB of unused pages at most.</summary>
 internal sealed class EngineMemory
 {
-    private const int MaxFreeItems = 150 * 1024;
+    private const int MaxFreeItems = 16 * 1024;
 
     public EngineMemory()
     {
@@ -35,9 +35,6 @@ internal sealed class EngineMemory
 
     public PageStore<ulong, OriginPages.Reference> Origins { get; }
 
-    /// <summary>About how much memory the origins take that these pages refer to.</summary>
-    public long OriginBytes { get; set; }
-
     /// <summary>The most bytes that all origins take in a snapshot.</summary>
     public long EncodedOriginBytes { get; set; }
 
@@ -46,9 +43,4 @@ internal sealed class EngineMemory
     public PageStore<Pair, SharedBodies.Copies> BodyCounts { get; }
 
     public SharedBodies SharedBodies { get; }
-
-    /// <summary>The memory of all pages in use, in bytes.</summary>
-    public long Bytes => Ready.MemoryBytes + Held.MemoryBytes + RequestKeys.MemoryBytes + MessageIds.MemoryBytes
-        + Consumers.MemoryBytes + Indexes.MemoryBytes + Origins.MemoryBytes + OriginBytes + BodyCounts.MemoryBytes
-        + Versions.KeptBytes;
 }

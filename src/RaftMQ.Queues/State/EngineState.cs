@@ -6,14 +6,11 @@ namespace RaftMQ.Queues.State;
 /// <summary>The complete state of an engine.</summary>
 internal sealed class EngineState
 {
-    private const long BaseMemoryBytes = 64 * 1024;
-    private const long PolicyMemoryBytes = 2 * 1024;
+    /// <summary>The parts of <see cref="Growth"/>.</summary>
+    private const int Parts = 64;
 
-    /// <summary>The objects of a queue, and its places in lists; measured.</summary>
-    private const long QueueMemoryBytes = 1_900;
-
-    /// <summary>The object of a consumer, and its places in lists; measured.</summary>
-    private const long ConsumerMemoryBytes = 148;
+    /// <summary>Above the memory limit, consumers, keys and accounts may each still use the limit divided by this.</summary>
+    private const int ReserveDivisor = 16;
 
     public EngineState()
     {
@@ -26,12 +23,8 @@ internal sealed class EngineState
 
     public EngineMemory Memory { get; } = new();
 
-    /// <summary>About how many bytes of memory the state takes, rather more than less.</summary>
-    public long MemoryBytes =>
-        BaseMemoryBytes + Memory.Bytes
-            + ((Queues.Count + Queues.Remains.Count) * QueueMemoryBytes) + Queues.NameBytes
-            + (Consumers.Count * ConsumerMemoryBytes)
-            + Topology.MemoryBytes + (Policies.InOrder.Count * PolicyMemoryBytes) + Accounts.MemoryBytes;
+    /// <summary>The size of the state, as <see cref="Footprint"/> counts it.</summary>
+    public long MemoryBytes => VirtualHosts.Used(Resource.MemoryBytes);
 
     public EngineLimits Limits { get; set; } = new();
 
@@ -48,9 +41,6 @@ internal sealed class EngineState
     /// in the state.
     /// </summary>
     public ulong LogHash { get; set; }
-
-    /// <summary>The queue that AdvanceTime served last.</summary>
-    public uint ServedLast { get; set; }
 
     /// <summary>What happened to the messages of queues that were deleted.</summary>
     public QueueCounters Deleted { get; set; }
@@ -75,7 +65,16 @@ internal sealed class EngineState
 
     public PolicyTable Policies { get; }
 
-    public Accounts Accounts { get; set; } = Accounts.Empty;
+    /// <summary>Their memory counts for the cluster, and for no virtual host.</summary>
+    public Accounts Accounts
+    {
+        get;
+        set
+        {
+            VirtualHosts.CountForCluster(Resource.MemoryBytes, value.MemoryBytes - field.MemoryBytes);
+            field = value;
+        }
+    } = Accounts.Empty;
 
     /// <summary>The state of an engine that has applied nothing.</summary>
     public static EngineState New()
@@ -106,21 +105,70 @@ internal sealed class EngineState
             : default;
     }
 
+    /// <summary>Checks that a request may take so many steps of <see cref="Work"/>.</summary>
+    public RequestResult CheckWork(long steps) => steps <= Limits.MaxWorkPerRequest ? default
+        : new RequestResult { Refusal = Refusal.TooMuchWork, Limit = Limits.MaxWorkPerRequest };
+
+    /// <summary>Checks one more definition of a virtual host, and its memory.</summary>
+    public RequestResult CheckDefinition(VirtualHostState host, Resource resource, long amount, long bytes) =>
+        Check(host, resource, amount) is { Refusal: not Refusal.None } refused ? refused
+            : CheckMemory(host, bytes, Growth.Definition);
+
+    /// <summary>Checks that a virtual host may use more memory, and keeps free what <see cref="Growth"/> demands.</summary>
+    public RequestResult CheckMemory(VirtualHostState host, long bytes, Growth growth)
+    {
+        long kept = (host.Used(Resource.MemoryBytes) + bytes) * (int)growth / (Parts - (int)growth);
+        return bytes <= 0 ? default : Check(host, Resource.MemoryBytes, bytes + kept);
+    }
+
+    /// <summary>
+    /// Checks the memory for a consumer or a key. Without them nobody could free memory. So a virtual host gets a few of them
+    /// also above its share, and the cluster also above a limit that was lowered.
+    /// </summary>
+    /// <param name="host">The virtual host.</param>
+    /// <param name="resource">Consumers or keys.</param>
+    /// <param name="bytesOfEach">Their <see cref="Footprint"/>.</param>
+    /// <param name="bytes">What this one needs.</param>
+    public RequestResult CheckConsuming(VirtualHostState host, Resource resource, int bytesOfEach, long bytes)
+    {
+        RequestResult refused = CheckMemory(host, bytes, Growth.Consuming);
+        bool hasFew = host.Used(resource) * bytesOfEach <= Limits.MaxMemoryBytes / Parts;
+        return refused.Refusal == Refusal.LimitReached && hasFew && FitsCluster(bytes, VirtualHosts.Used(resource) * bytesOfEach)
+            ? default
+            : refused;
+    }
+
+    /// <summary>Checks memory that belongs to no virtual host yet.</summary>
+    /// <param name="bytes">How much more is needed.</param>
+    /// <param name="bytesOfKind">What the things of this kind use already.</param>
+    public RequestResult CheckCluster(long bytes, long bytesOfKind) => bytes <= 0 || FitsCluster(bytes, bytesOfKind) ? default
+        : Reached(Resource.MemoryBytes, LimitScope.Cluster, Limits.MaxMemoryBytes);
+
     /// <summary>
     /// Checks one more consumer. Read permission is enough to add consumers, so the users of a virtual host divide its share by
     /// the same rule.
     /// </summary>
-    /// <param name="host">The virtual host.</param>
+    /// <param name="queue">Its queue.</param>
     /// <param name="user">See <see cref="Consumer.User"/>.</param>
-    public RequestResult CheckConsumer(VirtualHostState host, ulong user)
+    public RequestResult CheckConsumer(Queue queue, ulong user)
     {
+        VirtualHostState host = queue.Host;
         RequestResult refused = Check(host, Resource.Consumers, 1);
+        if (refused.Refusal == Refusal.None)
+        {
+            int bytes = Footprint.Consumer + (queue.Consumers.Count == 0 ? Footprint.FirstConsumer : 0);
+            refused = CheckConsuming(host, Resource.Consumers, Footprint.Consumer + Footprint.FirstConsumer, bytes);
+        }
+
         (long ofUser, long ofHost) = (host.ConsumersOf(user), host.Used(Resource.Consumers));
         long shareOfHost = SharedLimit.ShareOf(Limits.MaxConsumers, VirtualHosts.Used(Resource.Consumers) - ofHost);
         return refused.Refusal == Refusal.None && user != 0 && ofUser >= SharedLimit.ShareOf(shareOfHost, ofHost - ofUser)
             ? Reached(Resource.Consumers, LimitScope.UserShare, Limits.MaxConsumers)
             : refused;
     }
+
+    private bool FitsCluster(long bytes, long bytesOfKind) =>
+        MemoryBytes + bytes <= Limits.MaxMemoryBytes || bytesOfKind <= Limits.MaxMemoryBytes / ReserveDivisor;
 
     private static RequestResult Reached(Resource resource, LimitScope scope, long limit) =>
         new() { Refusal = Refusal.LimitReached, Resource = resource, Scope = scope, Limit = limit };

@@ -25,6 +25,10 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
     /// <summary>The bindings that lead to it; derived.</summary>
     public HashSet<Binding> Incoming { get; } = [];
 
+    /// <summary>Its <see cref="Footprint"/>.</summary>
+    public int MemoryBytes =>
+        Footprint.Exchange + (Footprint.PerEncodedByte * (name.Bytes.Length + settings.Alternate.Bytes.Length));
+
     public void Write(PayloadWriter writer)
     {
         writer.Number(number);

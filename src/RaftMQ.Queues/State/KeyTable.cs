@@ -59,6 +59,12 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         return false;
     }
 
+    /// <summary>The <see cref="Footprint"/> that <see cref="Put"/> would add at most.</summary>
+    public int BytesOfNext(VirtualHostState host, long nowMs, long windowMs) =>
+        _generations is [.., var last] && last.ExpiresMs >= nowMs + windowMs && last.Owners.ContainsKey(host.Number)
+            ? Footprint.Key
+            : Footprint.Key + Footprint.KeyGeneration;
+
     /// <summary>Remembers a key.</summary>
     /// <param name="host">The virtual host that it counts for.</param>
     /// <param name="key">The key.</param>
@@ -90,8 +96,10 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     public void Count(VirtualHostState host, long keys)
     {
         SortedList<uint, (VirtualHostState Host, long Keys)> owners = _generations[^1].Owners;
-        owners[host.Number] = (host, owners.GetValueOrDefault(host.Number).Keys + keys);
+        long before = owners.GetValueOrDefault(host.Number).Keys;
+        owners[host.Number] = (host, before + keys);
         host.Count(resource, keys);
+        host.Count(Resource.MemoryBytes, (keys * Footprint.Key) + (before == 0 ? Footprint.KeyGeneration : 0));
     }
 
     /// <summary>Adds a generation; also when a snapshot is read.</summary>
@@ -110,6 +118,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
             foreach ((VirtualHostState host, long keys) in _generations[0].Owners.Values)
             {
                 host.Count(resource, -keys);
+                host.Count(Resource.MemoryBytes, -(keys * Footprint.Key) - Footprint.KeyGeneration);
             }
 
             _generations[0].Records.Clear();

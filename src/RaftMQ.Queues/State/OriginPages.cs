@@ -2,36 +2,45 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>The origins of the messages of a queue, by position.</summary>
-internal sealed class OriginPages(EngineMemory memory, uint queue)
+/// <summary>
+/// The origins of the messages of a queue, by position. Messages that arrive one after the other with equal origins form a run.
+/// A run shares one object, and its memory counts once. Snapshots keep the runs, so every node counts the same.
+/// </summary>
+internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, uint queue)
 {
-    // Its pages have references, which cannot be hashed as bytes. So it keeps the hash itself.
-    private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, identity: 0);
-    private Origin? _last;
-    private long _bytes;
-    private long _encodedBytes;
-
     /// <summary>The position of an origin and its length in a snapshot.</summary>
     private const int HeadBytes = 12;
+
+    // Its pages have references, which cannot be hashed as bytes. So it keeps the hash itself.
+    private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, identity: 0);
+    private long _bytes;
+    private long _encodedBytes;
 
     /// <summary>The sum of the hashes of all origins with their positions.</summary>
     public ulong Hash { get; private set; }
 
-    public void Add(ulong position, Origin origin)
+    /// <summary>Adds the origin of a new message.</summary>
+    public void Add(ulong position, Origin origin) => Add(
+        position,
+        _pages.TryGet(position - 1, out Reference before) && before.Origin.Equals(origin) ? before
+            : new Reference(origin, position));
+
+    /// <summary>Adds a message to a run, or begins one.</summary>
+    public void Add(ulong position, Reference reference)
     {
-        // Neighbours mostly share an object. Its memory counts once.
-        int bytes = ReferenceEquals(origin, _last) ? 0 : origin.MemoryBytes;
-        _last = origin;
-        _pages.Add(position, new Reference(origin, (uint)bytes));
-        Count(bytes, HeadBytes + origin.Encoded.Length);
+        Origin origin = reference.Origin;
+        _pages.Add(position, reference);
+        Count(
+            Footprint.OriginReference + (reference.Run == position ? origin.MemoryBytes : 0), HeadBytes + origin.Encoded.Length);
         Hash += HashOf(position, origin);
     }
 
     public void Remove(ulong position)
     {
-        Reference removed = _pages.Remove(position);
-        Count(-removed.Bytes, -HeadBytes - removed.Origin.Encoded.Length);
-        Hash -= HashOf(position, removed.Origin);
+        (Origin origin, ulong run) = _pages.Remove(position);
+        bool wasLast = !_pages.TryGetFrom(run, out _, out Reference left) || left.Run != run;
+        Count(-Footprint.OriginReference - (wasLast ? origin.MemoryBytes : 0), -HeadBytes - origin.Encoded.Length);
+        Hash -= HashOf(position, origin);
     }
 
     public Origin? Find(ulong position) => _pages.TryGet(position, out Reference found) ? found.Origin : null;
@@ -41,7 +50,7 @@ internal sealed class OriginPages(EngineMemory memory, uint queue)
     {
         _pages.Clear();
         Count(-_bytes, -_encodedBytes);
-        (_last, Hash) = (null, 0);
+        Hash = 0;
     }
 
     public CapturedPages<ulong, Reference> Capture() => _pages.Capture();
@@ -62,16 +71,18 @@ internal sealed class OriginPages(EngineMemory memory, uint queue)
     {
         _bytes += bytes;
         _encodedBytes += encodedBytes;
-        memory.OriginBytes += bytes;
+        host.Count(Resource.MemoryBytes, bytes);
         memory.EncodedOriginBytes += encodedBytes;
     }
 
     private ulong HashOf(ulong position, Origin origin) =>
         RecordHash.Of(Identity.Of(Identity.Origin, queue), position, origin.Hash);
 
-    /// <summary>Refers to an origin.</summary>
-    /// <param name="Origin">The origin.</param>
-    /// <param name="Bytes">How much memory counts for it here; 0 if it counts for another
-    /// one.</param>
-    internal readonly record struct Reference(Origin Origin, uint Bytes) : IPageValue;
+    /// <summary>The origin of one message.</summary>
+    /// <param name="Origin">The object that its run shares.</param>
+    /// <param name="Run">A position at or before the first message of its run, and after all earlier runs.</param>
+    internal readonly record struct Reference(Origin Origin, ulong Run) : IPageValue
+    {
+        public uint Bytes => 0;
+    }
 }

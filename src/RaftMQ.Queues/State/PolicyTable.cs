@@ -5,6 +5,9 @@ namespace RaftMQ.Queues.State;
 /// <summary>The policies, in the order in which they are tried.</summary>
 internal sealed class PolicyTable(VirtualHostTable hosts)
 {
+    /// <summary>How many policies of other virtual hosts are skipped in one step.</summary>
+    private const int SkippedPerStep = 8;
+
     private readonly List<Policy> _policies = [];
 
     /// <summary>The highest priority first, and equal ones by name.</summary>
@@ -13,20 +16,23 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     public Policy? Find(uint virtualHost, Utf8Text name) =>
         _policies.Find(policy => policy.VirtualHost == virtualHost && policy.Name == name);
 
-    /// <summary>Adds a policy, or replaces the one of the same name.</summary>
-    public void Set(Policy policy)
+    /// <summary>Adds a policy whose name is new in its virtual host.</summary>
+    public void Add(Policy policy)
     {
-        Remove(policy.VirtualHost, policy.Name);
         int place = _policies.FindIndex(other => Compare(policy, other) < 0);
         _policies.Insert(place < 0 ? _policies.Count : place, policy);
-        hosts.FindOrDeleted(policy.VirtualHost).Count(Resource.Policies, 1);
+        Count(policy.VirtualHost, 1);
     }
 
-    public void Remove(uint virtualHost, Utf8Text name) => hosts.FindOrDeleted(virtualHost).Count(
-        Resource.Policies, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost && policy.Name == name));
+    public void Remove(uint virtualHost, Utf8Text name) =>
+        Count(virtualHost, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost && policy.Name == name));
 
-    public void RemoveAllOf(uint virtualHost) => hosts.FindOrDeleted(virtualHost).Count(
-        Resource.Policies, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost));
+    public void RemoveAllOf(uint virtualHost) =>
+        Count(virtualHost, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost));
+
+    /// <summary>The most steps of <see cref="Work"/> that <see cref="Apply"/> takes for a queue of a virtual host.</summary>
+    public int WorkToApply(uint virtualHost) => Work.Definition + (_policies.Count / SkippedPerStep)
+        + _policies.Sum(policy => policy.VirtualHost == virtualHost ? policy.WorkToMatch : 0);
 
     /// <summary>Sets the settings in force for a queue.</summary>
     public void Apply(Queue queue)
@@ -45,6 +51,13 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         long formerExpiryMs = queue.Settings.ExpiresUnusedMs;
         Apply(queue);
         queue.UsedAtMs = queue.Settings.ExpiresUnusedMs == formerExpiryMs ? queue.UsedAtMs : nowMs;
+    }
+
+    private void Count(uint virtualHost, int policies)
+    {
+        VirtualHostState host = hosts.FindOrDeleted(virtualHost);
+        host.Count(Resource.Policies, policies);
+        host.Count(Resource.MemoryBytes, policies * Footprint.Policy);
     }
 
     private static int Compare(Policy one, Policy other) =>

@@ -39,6 +39,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// </summary>
     public long UsedAtMs { get; set; }
 
+    /// <summary>When its waiting dead letters are tried again, in milliseconds of log time.</summary>
+    public long DeadLettersDueMs { get; set; }
+
     /// <summary>Whether a consumer has subscribed since it was declared.</summary>
     public bool HadConsumer { get; set; }
 
@@ -110,7 +113,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     {
         get
         {
-            long due = UnusedAtMs;
+            long due = Math.Min(UnusedAtMs, Messages.DeadLetters > 0 ? DeadLettersDueMs : long.MaxValue);
             if (Messages.TryGetFirstDeadline(out StoredMessage held))
             {
                 due = Math.Min(due, held.UntilMs);
@@ -132,7 +135,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
         Consumers = Consumers.Subscribed,
         Ready = Messages.Ready + Messages.Isolated,
         Held = Messages.Held,
-        Delayed = Messages.Delayed,
+        Delayed = Messages.Delayed + Messages.DeadLetters,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
         Delivered = Delivered,
@@ -143,7 +146,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     {
         Ready = Messages.Ready,
         Held = Messages.Held,
-        Delayed = Messages.Delayed,
+        Delayed = Messages.Delayed + Messages.DeadLetters,
         Isolated = Messages.Isolated,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,

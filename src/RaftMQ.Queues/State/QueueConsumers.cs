@@ -30,6 +30,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 
     public void Add(Consumer consumer)
     {
+        CountIndexes(Count == 0 ? 1 : 0);
         _all.Add(consumer.Order, consumer.Id);
         host.Count(consumer, 1);
         Update(consumer);
@@ -42,11 +43,13 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         Update(consumer);
         _all.Remove(consumer.Order, consumer.Id);
         host.Count(consumer, -1);
+        CountIndexes(Count == 0 ? -1 : 0);
     }
 
     /// <summary>Removes all consumers at once. The caller counts each in its virtual host.</summary>
     public void Clear()
     {
+        CountIndexes(Count > 0 ? -1 : 0);
         _all.Clear();
         _subscribed.Clear();
         _free.Clear();
@@ -133,6 +136,8 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         int busy = isFirst && !_idle.Contains(candidate) ? 1 : 0;
         return isFirst && _busy == busy ? candidate.Second : 0;
     }
+
+    private void CountIndexes(int sign) => host.Count(Resource.MemoryBytes, sign * Footprint.FirstConsumer);
 
     private static ConsumerStates StatesOf(Consumer consumer)
     {

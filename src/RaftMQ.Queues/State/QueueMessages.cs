@@ -17,10 +17,13 @@ internal sealed class QueueMessages
     private readonly VirtualHostState _host;
 
     /// <summary>The number of messages of each holder that is nobody.</summary>
-    private readonly long[] _heldByNobody = new long[Holder.Parked + 1];
+    private readonly long[] _heldByNobody = new long[Holder.DeadLetter + 1];
 
     /// <summary>The bytes of delayed and isolated messages.</summary>
     private long _waitingHeldBytes;
+
+    /// <summary>The messages between <see cref="CountNew"/> and <see cref="Forget"/>, also one that is detached.</summary>
+    private long _counted;
 
     public QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
     {
@@ -29,7 +32,7 @@ internal sealed class QueueMessages
         _held = new SortedPages<ulong, Hold>(memory.Held, Identity.Of(Identity.Held, queue));
         _deadlines = new PairSet(memory.Indexes);
         _byHolder = new PairSet(memory.Indexes);
-        _origins = new OriginPages(memory, queue);
+        _origins = new OriginPages(memory, host, queue);
     }
 
     public long Count => _ready.Count + _held.Count;
@@ -44,7 +47,13 @@ internal sealed class QueueMessages
 
     public long Parked => _heldByNobody[Holder.Parked];
 
-    public long Held => _held.Count - Delayed - Isolated - Parked;
+    /// <summary>How many dead letters wait to be sent.</summary>
+    public long DeadLetters => _heldByNobody[Holder.DeadLetter];
+
+    public long Held => _held.Count - Delayed - Isolated - Parked - DeadLetters;
+
+    /// <summary>The <see cref="Footprint"/> of one more message, without its origin and its body.</summary>
+    public int BytesOfNext => Footprint.Message + (_counted < Footprint.EarlyMessages ? Footprint.EarlyMessage : 0);
 
     /// <summary>How many messages count towards the limits of the queue.</summary>
     public long Waiting => Ready + Delayed + Isolated;
@@ -105,6 +114,9 @@ internal sealed class QueueMessages
     /// <summary>Remembers how a message came into the queue.</summary>
     public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
 
+    /// <summary>Adds an origin from a snapshot.</summary>
+    public void AddOrigin(ulong position, OriginPages.Reference reference) => _origins.Add(position, reference);
+
     /// <summary>How a message came into the queue; null if by the name of the queue.</summary>
     public Origin? OriginOf(ulong position, in Message message) => message.HasOrigin ? _origins.Find(position) : null;
 
@@ -124,13 +136,14 @@ internal sealed class QueueMessages
         Invariant.Require(Shared == 0, "shared bodies are released one by one");
         _host.Count(Resource.Messages, -Count);
         _host.Count(Resource.Bytes, -Bytes);
+        _host.Count(Resource.MemoryBytes, -BytesOf(_counted));
         _ready.Clear();
         _held.Clear();
         _deadlines.Clear();
         _byHolder.Clear();
         _origins.Clear();
         Array.Clear(_heldByNobody);
-        _waitingHeldBytes = 0;
+        (_waitingHeldBytes, _counted) = (0, 0);
     }
 
     /// <summary>Moves the deadline of a held message that has one.</summary>
@@ -214,7 +227,7 @@ internal sealed class QueueMessages
     /// <summary>The messages in one state. Nothing may change meanwhile.</summary>
     public IEnumerable<StoredMessage> In(MessageState state) => state switch
     {
-        MessageState.Delayed => HeldBy(Holder.Delayed),
+        MessageState.Delayed => HeldBy(Holder.DeadLetter).Concat(HeldBy(Holder.Delayed)),
         MessageState.Parked => HeldBy(Holder.Parked),
         MessageState.Held => HeldByOthers(),
         _ => HeldBy(Holder.Isolated).Concat(InReadyOrder()),
@@ -242,7 +255,7 @@ internal sealed class QueueMessages
     /// <summary>The messages that a consumer or a take holds.</summary>
     private IEnumerable<StoredMessage> HeldByOthers()
     {
-        for (ulong holder = Holder.Parked + 1; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)
+        for (ulong holder = Holder.DeadLetter + 1; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)
         {
             foreach (StoredMessage stored in HeldBy(pair.First))
             {
@@ -267,16 +280,22 @@ internal sealed class QueueMessages
     private void CountInHost(in Message message, int sign)
     {
         _host.Count(Resource.Messages, sign);
+        _host.Count(Resource.MemoryBytes, BytesOf(_counted + sign) - BytesOf(_counted));
+        _counted += sign;
         Shared += message.IsShared ? sign : 0;
         if (!message.IsShared || _sharedBodies.Count(message, sign))
         {
             _host.Count(Resource.Bytes, sign * (long)message.Length);
+            _host.Count(Resource.MemoryBytes, message.IsShared ? sign * Footprint.SharedBody : 0);
         }
     }
+
+    private static long BytesOf(long messages) =>
+        (messages * Footprint.Message) + (Math.Min(messages, Footprint.EarlyMessages) * Footprint.EarlyMessage);
 
     private void CountHeldByNobody(ulong holder, in Message message, int sign)
     {
         _heldByNobody[holder] += sign;
-        _waitingHeldBytes += holder == Holder.Parked ? 0 : sign * (long)message.Length;
+        _waitingHeldBytes += holder is Holder.Parked or Holder.DeadLetter ? 0 : sign * (long)message.Length;
     }
 }

@@ -10,7 +10,7 @@ internal sealed class QueueTable(EngineMemory memory)
     private readonly Dictionary<QueueName, Queue> _byName = [];
     private readonly Dictionary<uint, Queue> _byNumber = [];
 
-    /// <summary>All queues in the order of their numbers, for snapshots. Deleted ones are removed many at a time.</summary>
+    /// <summary>All queues in the order of their creation, for snapshots. Deleted ones are removed many at a time.</summary>
     private readonly List<Queue> _inOrder = [];
 
     private readonly SortedDictionary<uint, Queue> _remains = [];
@@ -31,8 +31,12 @@ internal sealed class QueueTable(EngineMemory memory)
     /// </summary>
     public long NameBytes { get; private set; }
 
-    /// <summary>The number of the next queue. Numbers are never used again.</summary>
+    /// <summary>Where the search for the number of the next queue begins.</summary>
     public uint NextNumber { get; set; } = 1;
+
+    /// <summary>The number that the next new queue gets.</summary>
+    public uint FreeNumber =>
+        Collections.FreeNumber(NextNumber, each => _byNumber.ContainsKey(each) || _remains.ContainsKey(each));
 
     /// <summary>
     /// The log time at which something is due in a queue, in milliseconds; 0 if a queue has work
@@ -61,7 +65,7 @@ internal sealed class QueueTable(EngineMemory memory)
     public void Add(Queue queue)
     {
         _changed.Add(queue);
-        NameBytes += NameBytesOf(queue);
+        CountMemory(queue, 1);
         if (queue.IsDeleted)
         {
             _remains.Add(queue.Number, queue);
@@ -85,14 +89,14 @@ internal sealed class QueueTable(EngineMemory memory)
         Reindex(queue, QueueIndexEntry.Nothing);
         queue.Host.Count(Resource.Queues, -1);
         _byHost.Remove(queue.Host.Number, queue.Number);
-        _byName.Remove(queue.Name);
-        _byNumber.Remove(queue.Number);
+        _byName.RemoveAndShrink(queue.Name);
+        _byNumber.RemoveAndShrink(queue.Number);
         if (queue.Owner != 0)
         {
             _byOwner.Remove(queue.Owner, queue.Number);
         }
 
-        if (_inOrder.Count > 2 * Count)
+        if (_inOrder.Count > Count + (Count / 16))
         {
             _inOrder.RemoveAll(each => each.IsDeleted);
         }
@@ -113,15 +117,15 @@ internal sealed class QueueTable(EngineMemory memory)
         _remains.Remove(queue.Number);
         _changed.Remove(queue);
         _hash -= queue.Hash;
-        NameBytes -= NameBytesOf(queue);
+        CountMemory(queue, -1);
     }
 
     /// <summary>Gives a queue other settings.</summary>
     public void Declare(Queue queue, QueueSettings declared)
     {
-        NameBytes -= NameBytesOf(queue);
+        CountMemory(queue, -1);
         queue.Declared = declared;
-        NameBytes += NameBytesOf(queue);
+        CountMemory(queue, 1);
     }
 
     /// <summary>Brings the indexes up to date after a queue has changed.</summary>
@@ -147,7 +151,7 @@ internal sealed class QueueTable(EngineMemory memory)
         return _hash;
     }
 
-    /// <summary>All queues in the order of their numbers.</summary>
+    /// <summary>All queues in the order of their creation.</summary>
     public IReadOnlyList<Queue> InOrder
     {
         get
@@ -167,19 +171,23 @@ internal sealed class QueueTable(EngineMemory memory)
     public Queue? FirstOwnedFrom(ulong owner) =>
         _byOwner.TryGetFrom(owner, 0, out Pair pair) ? _byNumber[(uint)pair.Second] : null;
 
-    /// <summary>The queue with the earliest deadline, if log time has reached it.</summary>
-    public Queue? FirstDue(long nowMs) => FirstUntil(_due, nowMs);
+    /// <summary>The queue of a virtual host with the earliest deadline, if log time has reached it.</summary>
+    public Queue? FirstDue(VirtualHostState host, long nowMs) => host.Due is { } due ? FirstUntil(due, nowMs) : null;
 
     /// <summary>The queue whose ids can be forgotten first, if log time has reached that.</summary>
     public Queue? FirstWithOldIds(long nowMs) => FirstUntil(_oldIds, nowMs);
 
     /// <summary>
-    /// The next queue with work after this number; after the last one, the first.
+    /// The next queue with work in a virtual host after the one that was served last; after the last one, the first.
     /// </summary>
-    public Queue? NextWithWork(uint after) =>
-        _withWork.TryGetFrom(after + 1UL, 0, out Pair pair) || _withWork.TryGetFirst(out pair)
-            ? _byNumber[(uint)pair.First]
+    public Queue? NextWithWork(VirtualHostState host) =>
+        _withWork.TryGetWithin(host.Number, host.ServedLast + 1UL, out Pair pair)
+            || _withWork.TryGetWithin(host.Number, 0, out pair)
+            ? _byNumber[(uint)pair.Second]
             : null;
+
+    /// <summary>The <see cref="Footprint"/> of a queue.</summary>
+    public static int MemoryBytesOf(QueueName name, QueueSettings declared) => Footprint.Queue + NameBytesOf(name, declared);
 
     private void MarkChanged(Queue queue)
     {
@@ -191,11 +199,14 @@ internal sealed class QueueTable(EngineMemory memory)
         }
     }
 
-    private static int NameBytesOf(Queue queue) =>
-        queue.Name.Utf8.Length
-            + (queue.Declared.DeadLetters is { } target
-            ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0)
-            : 0);
+    private void CountMemory(Queue queue, int sign)
+    {
+        NameBytes += sign * NameBytesOf(queue.Name, queue.Declared);
+        queue.Host.Count(Resource.MemoryBytes, sign * MemoryBytesOf(queue.Name, queue.Declared));
+    }
+
+    private static int NameBytesOf(QueueName name, QueueSettings declared) => name.Utf8.Length
+        + (declared.DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0);
 
     private static long First(PairSet times) => times.TryGetFirst(out Pair pair) ? (long)pair.First : long.MaxValue;
 
@@ -212,16 +223,17 @@ internal sealed class QueueTable(EngineMemory memory)
 
         queue.Indexed = now;
         Move(_due, before.DueMs, now.DueMs, queue.Number);
+        Move(queue.Host.Due ??= new PairSet(memory.Indexes), before.DueMs, now.DueMs, queue.Number);
         Move(_oldIds, before.OldIdsMs, now.OldIdsMs, queue.Number);
         if (now.HasWork != before.HasWork)
         {
             if (now.HasWork)
             {
-                _withWork.Add(queue.Number, 0);
+                _withWork.Add(queue.Host.Number, queue.Number);
             }
             else
             {
-                _withWork.Remove(queue.Number, 0);
+                _withWork.Remove(queue.Host.Number, queue.Number);
             }
         }
     }

@@ -17,12 +17,8 @@ internal sealed class Topology(EngineMemory memory)
         ("amq.match", ExchangeType.Headers),
     ];
 
-    /// <summary>What an exchange and a binding take at most, with their places in lists.</summary>
-    private const long ExchangeMemoryBytes = 1_200;
-    private const long BindingMemoryBytes = 600;
-
-    /// <summary>What a word or an argument of a binding takes at most in an index.</summary>
-    private const long PartMemoryBytes = 130;
+    /// <summary>The most bytes of the number of a binding in a snapshot.</summary>
+    private const int NumberBytes = 5;
 
     private readonly SortedDictionary<uint, Exchange> _exchanges = [];
     private readonly Dictionary<(uint VirtualHost, Utf8Text Name), Exchange> _byName = [];
@@ -30,7 +26,6 @@ internal sealed class Topology(EngineMemory memory)
     private readonly Dictionary<Utf8Text, Binding> _byIdentity = [];
     private readonly PairSet _exchangesByHost = new(memory.Indexes);
     private readonly PairSet _bindingsByHost = new(memory.Indexes);
-    private long _bindingParts;
 
     /// <summary>In the order of their numbers.</summary>
     public IReadOnlyCollection<Exchange> Exchanges => _exchanges.Values;
@@ -38,10 +33,10 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>In the order of their numbers.</summary>
     public IReadOnlyCollection<Binding> Bindings => _bindings.Values;
 
-    /// <summary>The number of the next exchange. Numbers are never used again.</summary>
+    /// <summary>Where the search for the number of the next exchange begins.</summary>
     public uint NextExchange { get; set; } = 1;
 
-    /// <summary>The number of the next binding.</summary>
+    /// <summary>Where the search for the number of the next binding begins.</summary>
     public uint NextBinding { get; set; } = 1;
 
     /// <summary>Rises with each change.</summary>
@@ -50,13 +45,11 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>The sum of the hashes of all exchanges and bindings.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>The bytes of all of them in a snapshot.</summary>
+    /// <summary>The most bytes of all of them in a snapshot.</summary>
     public long EncodedBytes { get; private set; }
 
-    /// <summary>About how many bytes of memory they take, rather more than less.</summary>
-    public long MemoryBytes =>
-        (_exchanges.Count * ExchangeMemoryBytes) + (_bindings.Count * BindingMemoryBytes) + (_bindingParts * PartMemoryBytes)
-        + (4 * EncodedBytes);
+    /// <summary>The steps of <see cref="Queues.Work"/> of all changes in this process. Only differences mean something.</summary>
+    public long Work { get; private set; }
 
     /// <summary>Whether an exchange of this name exists from the beginning.</summary>
     public static bool IsPredefined(Utf8Text exchange) => exchange.IsEmpty || exchange.Bytes.Span.StartsWith("amq."u8);
@@ -76,12 +69,20 @@ internal sealed class Topology(EngineMemory memory)
     public Binding? FirstBindingOf(VirtualHostState host) =>
         _bindingsByHost.TryGetWithin(host.Number, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
 
+    /// <summary>The number that the next new exchange gets.</summary>
+    public uint FreeExchange => Collections.FreeNumber(NextExchange, _exchanges.ContainsKey);
+
+    /// <summary>The number that the next new binding gets.</summary>
+    public uint FreeBinding => Collections.FreeNumber(NextBinding, _bindings.ContainsKey);
+
     /// <summary>Adds the predefined exchanges of a new virtual host.</summary>
     public void AddPredefined(VirtualHostState host)
     {
         foreach ((string name, ExchangeType type) in Predefined)
         {
-            Add(new Exchange(NextExchange++, host, Utf8Text.Of(name), new ExchangeSettings(type)));
+            var exchange = new Exchange(FreeExchange, host, Utf8Text.Of(name), new ExchangeSettings(type));
+            NextExchange = exchange.Number + 1;
+            Add(exchange);
         }
     }
 
@@ -128,7 +129,7 @@ internal sealed class Topology(EngineMemory memory)
                 continue;
             }
 
-            _byName.Remove((next.VirtualHost, next.Name));
+            _byName.RemoveAndShrink((next.VirtualHost, next.Name));
             _exchangesByHost.Remove(next.VirtualHost, next.Number);
             Count(next, -1);
             foreach (Binding binding in next.Outgoing.Union(next.Incoming).ToArray())
@@ -153,7 +154,7 @@ internal sealed class Topology(EngineMemory memory)
 
         foreach (Binding binding in _bindings.Values)
         {
-            hash += HashOf(binding, out _);
+            hash += HashOf(binding);
         }
 
         return hash;
@@ -167,10 +168,10 @@ internal sealed class Topology(EngineMemory memory)
     public void Unlink(Binding binding)
     {
         _bindings.Remove(binding.Number);
-        _byIdentity.Remove(binding.Identity);
-        binding.Source.Outgoing.Remove(binding);
+        _byIdentity.RemoveAndShrink(binding.Identity);
+        binding.Source.Outgoing.RemoveAndShrink(binding);
         binding.Source.Index.Remove(binding);
-        IncomingOf(binding).Remove(binding);
+        IncomingOf(binding).RemoveAndShrink(binding);
         _bindingsByHost.Remove(binding.Source.VirtualHost, binding.Number);
         Count(binding, -1);
     }
@@ -178,19 +179,22 @@ internal sealed class Topology(EngineMemory memory)
     private void Count(Exchange exchange, int sign)
     {
         exchange.Host.Count(Resource.Exchanges, IsPredefined(exchange.Name) ? 0 : sign);
+        exchange.Host.Count(Resource.MemoryBytes, sign * exchange.MemoryBytes);
         Count(HashOf(exchange, out int bytes), bytes, sign);
     }
 
     private void Count(Binding binding, int sign)
     {
-        binding.Source.Host.Count(Resource.Bindings, sign);
-        _bindingParts += sign * Bind.PartsOf(binding.RoutingKey, binding.Arguments);
-        Count(HashOf(binding, out int bytes), bytes, sign);
+        binding.Source.Host.Count(Resource.Bindings, sign * binding.Weight);
+        binding.Source.Host.Count(Resource.MemoryBytes, sign * binding.MemoryBytes);
+        Work += binding.Words * Queues.Work.Comparison;
+        Count(HashOf(binding), NumberBytes + binding.Identity.Bytes.Length, sign);
     }
 
     private void Count(ulong hash, int bytes, int sign)
     {
         Version++;
+        Work += Queues.Work.Definition + (bytes / Queues.Work.BytesPerStep);
         Hash += (ulong)sign * hash;
         EncodedBytes += sign * bytes;
     }
@@ -203,11 +207,6 @@ internal sealed class Topology(EngineMemory memory)
         return RecordHash.OfBytes(Identity.Of(Identity.Exchange, 0), writer.Written.Span);
     }
 
-    private static ulong HashOf(Binding binding, out int bytes)
-    {
-        var writer = new PayloadWriter();
-        binding.Write(writer);
-        bytes = writer.Count;
-        return RecordHash.OfBytes(Identity.Of(Identity.Binding, 0), writer.Written.Span);
-    }
+    private static ulong HashOf(Binding binding) =>
+        RecordHash.OfBytes(Identity.Of(Identity.Binding, binding.Number), binding.Identity.Bytes.Span);
 }

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Pages;
+
 namespace RaftMQ.Queues.State;
 
 /// <summary>The virtual hosts, and what all of them use together. The default one, /, always exists.</summary>
@@ -18,17 +20,23 @@ internal sealed class VirtualHostTable
 
     public VirtualHostState Default { get; }
 
-    /// <summary>The number of the next virtual host. Numbers are never used again.</summary>
+    /// <summary>Where the search for the number of the next virtual host begins.</summary>
     public uint NextNumber { get; set; } = 1;
 
     /// <summary>In the order of their numbers, also those that are being deleted.</summary>
     public IReadOnlyList<VirtualHostInfo> All => _all;
+
+    /// <summary>The same virtual hosts with their state.</summary>
+    public IEnumerable<VirtualHostState> States => _all.Select(info => _byNumber[info.Number]);
 
     /// <summary>The one with the lowest number among those that are being deleted, or null.</summary>
     public VirtualHostState? FirstDeleted => _deleted.Count == 0 ? null : _byNumber[_deleted.Min];
 
     /// <summary>How much of a resource the whole cluster uses.</summary>
     public long Used(Resource resource) => _used[(int)resource];
+
+    /// <summary>Counts something that belongs to no virtual host. A negative amount frees it.</summary>
+    public void CountForCluster(Resource resource, long amount) => _used[(int)resource] += amount;
 
     /// <summary>Whether there is such a virtual host, and it is not being deleted.</summary>
     public bool Exists(uint number) => Find(number) is { Info.IsDeleted: false };
@@ -44,7 +52,7 @@ internal sealed class VirtualHostTable
     public VirtualHostState FindOrDeleted(uint number) =>
         Find(number) ?? new VirtualHostState(new VirtualHostInfo(number, default) { IsDeleted = true }, _used);
 
-    /// <summary>Adds a virtual host with a higher number than all others, or changes the one with this number.</summary>
+    /// <summary>Adds a virtual host after all others, or changes the one with this number.</summary>
     public VirtualHostState Set(VirtualHostInfo info)
     {
         if (_byNumber.TryGetValue(info.Number, out VirtualHostState? host))
@@ -87,6 +95,12 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
 
     public uint Number { get; } = info.Number;
 
+    /// <summary>Its queue that <see cref="Operations.AdvanceTime"/> served last.</summary>
+    public uint ServedLast { get; set; }
+
+    /// <summary>When something is due in each of its queues, and the number of the queue; derived.</summary>
+    public PairSet? Due { get; set; }
+
     public long Used(Resource resource) => _used[(int)resource];
 
     /// <param name="user">See <see cref="Users.User.TagOf"/>.</param>
@@ -104,6 +118,7 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
     public void Count(Consumer consumer, int sign)
     {
         Count(Resource.Consumers, sign);
+        Count(Resource.MemoryBytes, sign * Footprint.Consumer);
         if ((_consumersByUser[consumer.User] = ConsumersOf(consumer.User) + sign) == 0)
         {
             _consumersByUser.Remove(consumer.User);

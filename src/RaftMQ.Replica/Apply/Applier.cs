@@ -21,12 +21,8 @@ internal sealed class Applier(ReplicaContext context)
     /// <summary>The results of the last entry, if it had requests.</summary>
     public EngineResults Results { get; } = new();
 
-    /// <summary>
-    /// How much work the last entry was (<see cref="ReplicaOptions.MaxWorkPerTurn"/>). For an entry
-    /// that a leader proposed by itself, the results do not show it. Such an entry counts as the
-    /// maximum.
-    /// </summary>
-    public int Work { get; private set; }
+    /// <summary>The steps of <see cref="Queues.Work"/> that the last entry took; at least those of one request.</summary>
+    public long Work { get; private set; }
 
     /// <summary>Whether committed entries can be applied without waiting for the disk.</summary>
     public bool HasWork => context.Applied.Index < context.Core.CommitIndex && (!_isLoading || _loaded.Length > 0);
@@ -53,9 +49,7 @@ internal sealed class Applier(ReplicaContext context)
 
         context.Applied = entry.Position;
         hasResults = AppliedEntry.To(context.Machine, entry, Results);
-        Work = !hasResults ? 1
-            : Results.Run == 0 ? context.Machine.Limits.WorkPerAdvance
-            : 1 + Results.Requests.Count + Results.Deliveries.Count + Results.Settled.Count;
+        Work = Math.Max(Queues.Work.Request, hasResults ? Results.Work : 0);
         return true;
     }
 

@@ -42,10 +42,10 @@ internal sealed class BatchClient
     public bool IsReplaced => _run.IsReplaced;
 
     /// <summary>Whether there is something to send in the next turn.</summary>
-    public bool HasWork => _mayHaveMoreToSend && _sender.HasWaiting && CanSend;
+    public bool HasWork => _mayHaveMoreToSend && _sender.Waiting.Count > 0 && CanSend;
 
     /// <summary>The bytes of the requests that are in no batch yet.</summary>
-    public long WaitingBytes => _sender.WaitingBytes;
+    public long WaitingBytes => _sender.Waiting.Bytes;
 
     private bool CanSend =>
         _context is { IsExcluded: false, IsLagging: false, Core.Leader: not null } && _context.Core.DurableIndex > LogIndex.Zero;
@@ -54,9 +54,13 @@ internal sealed class BatchClient
     public void Add(PendingOperation operation)
     {
         ((IBatchedRequest)operation).IsSent = false;
-        _sender.Add(operation);
+        _sender.Waiting.Add(operation);
         _mayHaveMoreToSend = true;
     }
+
+    /// <summary>Whether a request waits for its turn in a virtual host that is slowed down, and not for a fault.</summary>
+    public bool IsSlowedDown(PendingOperation operation) =>
+        CanSend && _sender.Waiting.IsSlowedDown(operation, _context.NowMs - _context.Options.LeaderWaitMilliseconds);
 
     /// <summary>Sends the waiting requests to the leader.</summary>
     public void Update()
@@ -74,12 +78,13 @@ internal sealed class BatchClient
             _sender.SendAgain();
         }
 
-        if (_run.Number == 0 && (_sender.HasWaiting || HasFormerRun) && _context.NowMs >= _noProposalBeforeMs)
+        if (_run.Number == 0 && (_sender.Waiting.Count > 0 || HasFormerRun) && _context.NowMs >= _noProposalBeforeMs)
         {
             _noProposalBeforeMs = _context.NowMs + _context.ElectionTimeoutMs;
             Send(BatchWriter.Alone(_run.Proposal(OwnRun) with { LostAfterMs = (uint)_context.Options.LostNodeMilliseconds }));
         }
 
+        _sender.Waiting.MaxWorkPerEntry = _context.Machine.Limits.MaxWorkPerEntry;
         _sender.Send(_context.NowMs);
     }
 
@@ -89,9 +94,10 @@ internal sealed class BatchClient
         if (_context.NowMs >= _nextCleaningMs)
         {
             _nextCleaningMs = _context.NowMs + CleaningMs;
-            _sender.RemoveEnded();
+            _sender.Waiting.RemoveEnded(_context.NowMs);
         }
 
+        _sender.Waiting.OnTick(_context.NowMs, _context.Options.TickMilliseconds);
         if (CanSend)
         {
             _sender.OnTick(_context.NowMs, _context.ElectionTimeoutMs);
@@ -112,7 +118,7 @@ internal sealed class BatchClient
 
     /// <summary>An entry was applied.</summary>
     /// <returns>The requests of this process in it, in the order of their results.</returns>
-    public IReadOnlyList<PendingOperation> OnApplied(in LogEntry entry, EngineResults results)
+    public IReadOnlyList<BatchPart<PendingOperation>> OnApplied(in LogEntry entry, EngineResults results)
     {
         if (results.Run == 0)
         {
@@ -128,13 +134,13 @@ internal sealed class BatchClient
         _mayHaveMoreToSend = true;
         if (_sender.IsNext(entry.Payload.Span))
         {
-            return _sender.OnApplied(results.Batch, _context.NowMs);
+            return _sender.OnApplied(results, _context.NowMs);
         }
 
         // The number of the batch is used up. The requests that were sent with it get no results,
         // and end at their deadline.
         _context.WrongMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
-        _sender.TakeUpTo(results.Batch);
+        _sender.TakeUpTo(_context.Machine.FindRun(results.Run)!.Value.LastBatch);
         return [];
     }
 

@@ -90,7 +90,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
         bool isNext = number == 0 || (run?.Node == from.Node.Value && _order.IsNext(run, batch));
         if (!isNext)
         {
-            return true;
+            return !BatchOrder.FollowsCut(run, batch) || context.Applied.Index >= context.Core.CommitIndex;
         }
 
         if (capacity.IsExhausted)

@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Replica.Batches;
 
@@ -20,8 +21,17 @@ internal sealed class BatchOrder
     /// <param name="run">Its run in the state of this node, or null if there is none.</param>
     /// <param name="number">Its number in the run.</param>
     public bool IsNext(RunInfo? run, ulong number) =>
-        run is { HasEnded: false } live && number == _appended.GetValueOrDefault(live.Number, live.LastBatch) + 1;
+        run is { HasEnded: false } live && number == LastOf(live) + 1;
+
+    /// <summary>
+    /// Whether a batch is further ahead than a node sends them. Its node has then applied a cut that this node has not.
+    /// </summary>
+    public static bool FollowsCut(RunInfo? run, ulong number) =>
+        run is { HasEnded: false } live && number > live.LastBatch + Batch.MaxInFlight;
 
     /// <summary>The next batch of a run was appended to the log.</summary>
     public void OnAppended(uint run, ulong number) => _appended[run] = number;
+
+    /// <summary>A cut moves the number in the state past all batches that were in flight.</summary>
+    private ulong LastOf(RunInfo run) => Math.Max(_appended.GetValueOrDefault(run.Number), run.LastBatch);
 }

@@ -1,6 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Replica.Batches;
 
@@ -13,20 +15,17 @@ namespace RaftMQ.Replica.Batches;
 /// <param name="send">Sends a log entry to the leader. The entry may be lost.</param>
 /// <param name="maxBatchBytes">The most bytes of a batch of several requests.</param>
 internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, int maxBatchBytes)
-    where TRequest : IBatchedRequest
+    where TRequest : class, IBatchedRequest
 {
     /// <summary>The most batches that are sent and not applied yet.</summary>
-    public const int MaxSent = 64;
+    public const int MaxSent = Batch.MaxInFlight;
 
     /// <summary>
     /// The most bytes that are sent and not applied yet: 8 MiB. One larger batch is sent alone.
     /// </summary>
     public const int MaxSentBytes = 8 * 1024 * 1024;
 
-    /// <summary>
-    /// The most messages that a batch of several requests hands out or settles. An entry is applied
-    /// as a whole, and 100,000 messages take 60 ms of processor time. So this is 10 ms.
-    /// </summary>
+    /// <summary>The most messages that a batch of several requests delivers or settles, so that the batch is not cut.</summary>
     public const int MaxBatchMessages = 16_384;
 
     /// <summary>The longest time between two attempts, as a multiple of the first one.</summary>
@@ -34,7 +33,6 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
 
     private readonly Queue<SentBatch<TRequest>> _sent = new();
     private readonly BatchWriter _writer = new() { MaxBytes = maxBatchBytes };
-    private Queue<TRequest> _waiting = new();
     private uint _run;
     private ulong _lastNumber;
     private long _sentBytes;
@@ -48,16 +46,13 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     /// <summary>Whether there is a request that was sent and is not applied yet.</summary>
     public bool HasSent => _sent.Count > 0;
 
-    /// <summary>Whether there is a request that is in no batch yet.</summary>
-    public bool HasWaiting => _waiting.Count > 0;
-
-    /// <summary>The bytes of the requests that are in no batch yet.</summary>
-    public long WaitingBytes { get; private set; }
+    /// <summary>The requests that are in no batch yet.</summary>
+    public WaitingRequests<TRequest> Waiting { get; } = new();
 
     /// <summary>
     /// The requests that were sent and are not applied yet. Nobody knows whether they will be.
     /// </summary>
-    public IEnumerable<TRequest> Sent => _sent.SelectMany(batch => batch.Requests);
+    public IEnumerable<TRequest> Sent => _sent.SelectMany(batch => batch.Parts).Select(part => part.Request);
 
     /// <summary>The cluster has opened a run for this process. Its batches begin with 1.</summary>
     public void Begin(uint run)
@@ -72,28 +67,14 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     /// </summary>
     public void End()
     {
-        foreach (TRequest request in Sent)
-        {
-            request.IsSent = false;
-            WaitingBytes += request.Encoded.Length;
-        }
-
-        _waiting = new Queue<TRequest>([.. Sent, .. _waiting]);
-        _sent.Clear();
-        (_run, _sentBytes) = (0, 0);
-    }
-
-    /// <summary>Adds a request. <see cref="Send"/> puts it into a batch.</summary>
-    public void Add(TRequest request)
-    {
-        _waiting.Enqueue(request);
-        WaitingBytes += request.Encoded.Length;
+        Return([.. TakeUpTo(ulong.MaxValue)]);
+        _run = 0;
     }
 
     /// <summary>Sends the waiting requests in batches, as far as the limits allow.</summary>
     public void Send(long nowMs)
     {
-        while (_run != 0 && HasSpaceForNext() && TryPack(out SentBatch<TRequest>? batch))
+        while (_run != 0 && TryPack(nowMs, out SentBatch<TRequest>? batch))
         {
             if (_sent.Count == 0)
             {
@@ -117,19 +98,6 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         }
     }
 
-    /// <summary>
-    /// Forgets requests that have ended before they were sent, for example because there is no
-    /// leader.
-    /// </summary>
-    public void RemoveEnded()
-    {
-        if (_waiting.Any(request => request.HasEnded))
-        {
-            _waiting = new Queue<TRequest>(_waiting.Where(request => !request.HasEnded));
-            WaitingBytes = _waiting.Sum(request => (long)request.Encoded.Length);
-        }
-    }
-
     /// <summary>Sends everything again if nothing was applied for a while.</summary>
     /// <param name="nowMs">Monotonic milliseconds.</param>
     /// <param name="retryMs">How long to wait for the first result. The time doubles with each
@@ -148,21 +116,36 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     public bool IsNext(ReadOnlySpan<byte> payload) =>
         _sent.TryPeek(out SentBatch<TRequest>? oldest) && payload.SequenceEqual(oldest.Payload.Span);
 
-    /// <summary>This node has applied one of its batches.</summary>
-    /// <returns>The requests of the batch, in the order of their results.</returns>
-    public IReadOnlyList<TRequest> OnApplied(ulong number, long nowMs)
+    /// <summary>
+    /// This node has applied one of its batches. What was not executed waits again: the rest of a list, and after a cut the rest
+    /// of this batch and all later batches.
+    /// </summary>
+    /// <returns>What was executed, in the order of the results.</returns>
+    public IReadOnlyList<BatchPart<TRequest>> OnApplied(EngineResults results, long nowMs)
     {
         Invariant.Require(_sent.TryDequeue(out SentBatch<TRequest>? batch), "only batches that were sent are applied");
-        Invariant.Require(batch!.Number == number, "batches are applied in order, and each once");
+        Invariant.Require(batch!.Number == results.Batch, "batches are applied in order, and each once");
         _sentBytes -= batch.Payload.Length;
         BeginWait(nowMs);
-        return batch.Requests;
+        Waiting.OnLanded(batch.Parts);
+
+        List<TRequest>? unfinished = KeepExecuted(batch.Parts, results);
+        if (results.IsCut)
+        {
+            (unfinished ??= []).AddRange(TakeUpTo(batch.Number + MaxSent));
+        }
+
+        Waiting.OnExecuted(batch.Parts, batch.SentMs, nowMs);
+        if (unfinished is not null)
+        {
+            Return(unfinished);
+        }
+
+        return batch.Parts;
     }
 
-    /// <summary>
-    /// The state contains all batches up to this one, and their results are lost.
-    /// </summary>
-    /// <returns>Their requests.</returns>
+    /// <summary>The state has used up the batch numbers up to this one, and no results will come for them.</summary>
+    /// <returns>The requests of these batches.</returns>
     public IReadOnlyList<TRequest> TakeUpTo(ulong number)
     {
         _lastNumber = Math.Max(_lastNumber, number);
@@ -171,45 +154,87 @@ internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         {
             _sent.Dequeue();
             _sentBytes -= batch.Payload.Length;
-            requests.AddRange(batch.Requests);
+            Waiting.OnLanded(batch.Parts);
+            requests.AddRange(batch.Parts.Select(part => part.Request));
         }
 
         return requests;
     }
 
-    private bool HasSpaceForNext()
+    /// <summary>Reduces the parts of a batch to what was executed, and records their work.</summary>
+    /// <returns>The requests that are not completely executed; null if there are none.</returns>
+    private List<TRequest>? KeepExecuted(List<BatchPart<TRequest>> parts, EngineResults results)
     {
-        int nextBytes = _waiting.TryPeek(out TRequest? next) ? Math.Max(next.Encoded.Length, maxBatchBytes) : 0;
-        return _sent.Count == 0 || (_sent.Count < MaxSent && _sentBytes + nextBytes <= MaxSentBytes);
-    }
-
-    private void BeginWait(long nowMs) => (_retryFactor, _progressMs) = (1, nowMs);
-
-    private bool TryAdd(TRequest next, int messages) =>
-        (messages == 0 || messages + next.Messages <= MaxBatchMessages) && TryWrite(next);
-
-    private bool TryWrite(TRequest next) => next.ListCount == 0
-        ? _writer.TryAdd(next.Encoded.Span, next.User)
-        : _writer.TryAddList(next.Encoded.Span, next.ListCount, next.User);
-
-    private bool TryPack([NotNullWhen(true)] out SentBatch<TRequest>? batch)
-    {
-        var requests = new List<TRequest>();
-        int messages = 0;
-        while (_waiting.TryPeek(out TRequest? next) && (next.HasEnded || TryAdd(next, messages)))
+        List<TRequest>? unfinished = null;
+        for (int i = 0, place = 0; i < parts.Count; i++)
         {
-            _waiting.Dequeue();
-            WaitingBytes -= next.Encoded.Length;
-            if (!next.HasEnded)
+            TRequest request = parts[i].Request;
+            int count = Math.Min(parts[i].Count, results.Requests.Count - place);
+            long ordinary = (count * Waiting.OrdinaryWork) + (request.ListCount == 0 ? 3L * Work.Message * request.Messages : 0);
+            parts[i] = parts[i] with { Count = count, ExtraWork = Math.Max(0, results.WorkOf(place, count) - ordinary) };
+            place += count;
+            request.AppliedCount += count;
+            if (request.AppliedCount < Math.Max(1, request.ListCount))
             {
-                next.IsSent = true;
-                requests.Add(next);
-                messages += next.Messages;
+                (unfinished ??= []).Add(request);
+            }
+            else
+            {
+                request.AppliedCount = 0;
             }
         }
 
-        batch = requests.Count == 0 ? null
-            : new SentBatch<TRequest>(++_lastNumber, _writer.Complete(_run, _lastNumber), requests);
-        return batch is not null;
+        parts.RemoveAll(static part => part.Count == 0);
+        return unfinished;
+    }
+
+    private void Return(List<TRequest> requests)
+    {
+        requests.ForEach(request => request.IsSent = false);
+        Waiting.Return(requests);
+    }
+
+    private bool HasSpaceFor(TRequest next) =>
+        _sent.Count == 0 || (_sent.Count < MaxSent && _sentBytes + Math.Max(next.Encoded.Length, maxBatchBytes) <= MaxSentBytes);
+
+    private void BeginWait(long nowMs) => (_retryFactor, _progressMs) = (1, nowMs);
+
+    private bool TryWrite(in BatchPart<TRequest> part)
+    {
+        TRequest request = part.Request;
+        return request.ListCount == 0 ? _writer.TryAdd(request.Encoded.Span, request.User) : _writer.TryAddList(
+            part.Count == request.ListCount ? request.Encoded.Span
+                : RequestList.Slice(request.Encoded, request.AppliedCount, part.Count),
+            part.Count,
+            request.User);
+    }
+
+    private bool TryPack(long nowMs, [NotNullWhen(true)] out SentBatch<TRequest>? batch)
+    {
+        batch = null;
+        if (!Waiting.TryPeek(out BatchPart<TRequest> next) || !HasSpaceFor(next.Request))
+        {
+            return false;
+        }
+
+        var parts = new List<BatchPart<TRequest>>();
+        (int messages, long work) = (0, 0);
+        do
+        {
+            messages += next.Request.Messages;
+            work += next.ExpectedWork + (next.Count * Waiting.OrdinaryWork);
+            if ((parts.Count > 0 && (messages > MaxBatchMessages || work > Waiting.MaxWorkPerEntry)) || !TryWrite(next))
+            {
+                break;
+            }
+
+            Waiting.Take(next, nowMs);
+            next.Request.IsSent = true;
+            parts.Add(next);
+        }
+        while (Waiting.TryPeek(out next));
+
+        batch = new SentBatch<TRequest>(++_lastNumber, _writer.Complete(_run, _lastNumber), parts, nowMs);
+        return true;
     }
 }

@@ -6,7 +6,7 @@ namespace RaftMQ.Replica.Batches;
 
 /// <summary>
 /// Everything that brings entries for the queues into the log: the batches of this node's clients,
-/// and on the leader the batches of all nodes, the time, and the ends of runs.
+/// and on the leader the batches of all nodes, the time, the memory limit, and the ends of runs.
 /// </summary>
 internal sealed class EntrySources
 {
@@ -18,6 +18,7 @@ internal sealed class EntrySources
         _intake = new BatchIntake(context, capacity);
         _timer = new LogTimer(context);
         LostRuns = new LostRuns(context, peers);
+        MemoryLimit = new MemoryLimit(context);
         Own = new BatchClient(context, _intake);
     }
 
@@ -26,12 +27,15 @@ internal sealed class EntrySources
 
     public LostRuns LostRuns { get; }
 
+    public MemoryLimit MemoryLimit { get; }
+
     /// <inheritdoc cref="BatchIntake.Receive"/>
     public string? Receive(BatchMessage batch) => _intake.Receive(batch.From, batch.Entry);
 
     public void Update()
     {
         // First, because requests may leave no room for others in the log.
+        MemoryLimit.Update();
         _timer.Update();
         Own.Update();
         _intake.Update();

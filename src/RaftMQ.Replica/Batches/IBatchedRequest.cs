@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Batches;
 
@@ -20,6 +21,12 @@ internal interface IBatchedRequest
     /// to apply.
     /// </summary>
     int Messages { get; }
+
+    /// <inheritdoc cref="QueueRequest.Client"/>
+    RequestClient Client { get; }
+
+    /// <summary>How many requests of its list are applied, while others are not. Otherwise 0.</summary>
+    int AppliedCount { get; set; }
 
     /// <summary>Whether it has ended already. Then it is left out of the next batch.</summary>
     bool HasEnded { get; }

@@ -1,8 +1,21 @@
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>A batch that this node has sent and not applied yet.</summary>
-/// <typeparam name="TRequest">The type of its requests.</typeparam>
 /// <param name="Number">Its number in the run.</param>
 /// <param name="Payload">The log entry.</param>
-/// <param name="Requests">Its requests in order.</param>
-internal sealed record SentBatch<TRequest>(ulong Number, ReadOnlyMemory<byte> Payload, IReadOnlyList<TRequest> Requests);
+/// <param name="Parts">Its requests in order.</param>
+/// <param name="SentMs">When it was sent first, in monotonic milliseconds.</param>
+internal sealed record SentBatch<TRequest>(
+    ulong Number, ReadOnlyMemory<byte> Payload, List<BatchPart<TRequest>> Parts, long SentMs);
+
+/// <summary>A request in a batch. The requests of a list may be spread over several batches.</summary>
+/// <param name="Request">The request or list.</param>
+/// <param name="Count">How many requests of the list are in this batch; 1 for a single request.</param>
+internal readonly record struct BatchPart<TRequest>(TRequest Request, int Count)
+{
+    /// <summary>The steps above those of ordinary requests that it was expected to take.</summary>
+    public long ExpectedWork { get; init; }
+
+    /// <summary>The steps above those of ordinary requests that it took.</summary>
+    public long ExtraWork { get; init; }
+}

@@ -13,7 +13,7 @@ namespace RaftMQ.Replica.Capacity;
 /// consuming and for snapshots, which free space again. A leader with a full disk transfers its
 /// leadership.
 /// </summary>
-internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
+internal sealed class DiskCapacity(ReplicaContext context)
 {
     /// <summary>
     /// The shortest time between two transfers because of a full disk. Otherwise two nodes that are
@@ -25,9 +25,6 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
     private DiskSpaceInput _space = new(WalSpace.Ample, long.MaxValue);
     private long _snapshotBytes;
     private long _noTransferBeforeMs;
-
-    /// <summary>The memory in use, which also limits publishes.</summary>
-    public MemoryBudget Memory => memory;
 
     /// <summary>The disks of the followers, while this node leads.</summary>
     public FullFollowerCheck Followers { get; } = new(context);
@@ -61,7 +58,7 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
     public void OnTick()
     {
         ReportSnapshotSize();
-        context.Core.AcceptsPublishes = !IsFull && !memory.IsExceeded;
+        context.Core.AcceptsPublishes = !IsFull;
         TransferIfFull();
         Followers.OnTick();
     }
@@ -76,11 +73,6 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
         if (context.Core.Role != Role.Leader)
         {
             return _leaderRefusal is var (leader, outcome, reason) && leader == context.Core.Leader ? (outcome, reason) : null;
-        }
-
-        if (memory.IsExceeded)
-        {
-            return (RequestOutcome.MemoryFull, memory.Limit);
         }
 
         // Accepted entries that are not on the disk yet need space, too.
@@ -121,12 +113,11 @@ internal sealed class DiskCapacity(ReplicaContext context, MemoryBudget memory)
 
     private void TransferIfFull()
     {
-        bool isFull = IsFull || memory.IsExceededByQueue;
-        bool mayTransfer = isFull && context.Core.Role == Role.Leader && context.NowMs >= _noTransferBeforeMs;
+        bool mayTransfer = IsFull && context.Core.Role == Role.Leader && context.NowMs >= _noTransferBeforeMs;
         if (mayTransfer && FindTargetWithSpace() is { } target && context.Core.TransferLeadership(target))
         {
             _noTransferBeforeMs = context.NowMs + BetweenTransfersMs;
-            context.Ports.Report(new LeaderFull(target, IsDisk: IsFull));
+            context.Ports.Report(new LeaderFull(target));
         }
     }
 

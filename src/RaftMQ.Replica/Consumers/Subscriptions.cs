@@ -3,6 +3,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Batches;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Consumers;
@@ -26,10 +27,10 @@ internal sealed class Subscriptions(ReplicaContext context)
     /// <param name="run">The run of this process.</param>
     /// <param name="own">The requests of this node in the entry.</param>
     /// <param name="results">The results of the entry.</param>
-    public void OnApplied(uint run, IReadOnlyList<PendingOperation> own, EngineResults results)
+    public void OnApplied(uint run, IReadOnlyList<BatchPart<PendingOperation>> own, EngineResults results)
     {
         int place = 0;
-        foreach (PendingOperation operation in own)
+        foreach ((PendingOperation operation, int count) in own)
         {
             if (operation is { Request.Kind: not OperationKind.Cancel, Consumer: { } consumer }
                 && results.Requests[place].Refusal == Refusal.None)
@@ -38,19 +39,20 @@ internal sealed class Subscriptions(ReplicaContext context)
                 consumer.OnSubscribed();
             }
 
-            place += Math.Max(1, operation.Request.ListCount);
+            place += count;
         }
 
         Deliver(results);
         for (int i = 0; i < own.Count; i++)
         {
-            if (own[i] is { Request.Kind: OperationKind.Cancel, Consumer: { } cancelled })
+            PendingOperation operation = own[i].Request;
+            if (operation is { Request.Kind: OperationKind.Cancel, Consumer: { } cancelled })
             {
                 _targets.Remove(Holder.Of(run, cancelled.Number));
             }
-            else if (own[i].Request.Kind == OperationKind.EndSession)
+            else if (operation.Request.Kind == OperationKind.EndSession)
             {
-                RemoveSession(((EndSession)Request.Decode(own[i].Request.Encoded)).Session);
+                RemoveSession(((EndSession)Request.Decode(operation.Request.Encoded)).Session);
             }
         }
     }

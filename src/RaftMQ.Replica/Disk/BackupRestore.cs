@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Bodies;
 using RaftMQ.Storage.Files;
@@ -24,6 +25,7 @@ public static class BackupRestore
     /// <param name="drawId">Returns a new random number with each call, never zero.</param>
     /// <param name="understands">The supported cluster versions; null for those of this
     /// program.</param>
+    /// <param name="heap">The memory of the process; null for no limit. A larger state is refused.</param>
     /// <returns>The restored state and the new identity of the folder.</returns>
     /// <exception cref="StorageRefusedException">This program does not support the cluster version
     /// of the backup. The folder is empty again.</exception>
@@ -34,12 +36,12 @@ public static class BackupRestore
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static (RestoredState State, ServerIdentity Identity) Fill(
         IFileSystem files, IEnumerable<ReadOnlyMemory<byte>> pieces, Member member, WalOptions options, Func<ulong> drawId,
-        ClusterVersions? understands = null)
+        ClusterVersions? understands = null, Heap? heap = null)
     {
         try
         {
             member = member with { Incarnation = drawId() };
-            return FillEmpty(files, pieces, member, options, drawId, understands ?? ClusterVersions.OfThisProgram);
+            return FillEmpty(files, pieces, member, options, drawId, understands ?? ClusterVersions.OfThisProgram, heap);
         }
         catch
         {
@@ -50,7 +52,7 @@ public static class BackupRestore
 
     private static (RestoredState State, ServerIdentity Identity) FillEmpty(
         IFileSystem files, IEnumerable<ReadOnlyMemory<byte>> pieces, Member member, WalOptions options, Func<ulong> drawId,
-        ClusterVersions understands)
+        ClusterVersions understands, Heap? heap)
     {
         var identity = new ServerIdentity(new ClusterId(new UInt128(drawId(), drawId())), member.Server);
         using WriteAheadLog log = WriteAheadLog.Open(files, options, drawId, null, out _);
@@ -63,7 +65,7 @@ public static class BackupRestore
             sink.Take(piece.Span);
         }
 
-        RestoredState state = RestoredState.From(sink, understands);
+        RestoredState state = RestoredState.From(sink, understands, heap);
         log.Append(new WalBatch(new HardState(state.Metadata.Last.Term, null), null, []));
         log.Sync();
         SnapshotInstallation.Run(sink, log, snapshots, BodyStore.Open(files, options));

@@ -93,6 +93,8 @@ public sealed record MinorityRecovery(
                 {
                     cuts.OnAppliedAfterGap?.Invoke(requests, results);
                 }
+
+                folder.Heap.Require(machine.MemoryBytes, machine.Limits);
             }
 
             applied = entries[^1].Index;

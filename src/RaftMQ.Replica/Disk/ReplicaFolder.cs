@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Bodies;
 using RaftMQ.Storage.Files;
@@ -40,6 +41,9 @@ public sealed record ReplicaFolder(
     ClusterVersions Understands,
     IReadOnlyList<string> Damage) : IDisposable
 {
+    /// <summary>The memory of the process. A larger state is not restored.</summary>
+    public Heap Heap { get; private init; }
+
     /// <summary>Opens a folder that the caller has locked, and recovers its content.</summary>
     /// <param name="files">The folder.</param>
     /// <param name="node">The node that should own it.</param>
@@ -51,14 +55,15 @@ public sealed record ReplicaFolder(
     /// join any.</param>
     /// <param name="understands">The supported cluster versions; null for those of this
     /// program.</param>
-    /// <exception cref="StorageRefusedException">The folder belongs to another node, or has a newer
-    /// format or cluster version.</exception>
+    /// <param name="heap">The memory of the process; null for no limit.</param>
+    /// <exception cref="StorageRefusedException">The folder belongs to another node, has a newer
+    /// format or cluster version, or a state that is too large.</exception>
     /// <exception cref="StorageDamagedException">The files do not fit together.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     /// <exception cref="DiskFullException">There is not enough space.</exception>
     public static ReplicaFolder Open(
         IFileSystem files, NodeId node, WalOptions options, Func<ulong> drawId, Action<RecoveryProgress>? progress,
-        ClusterId joins = default, ClusterVersions? understands = null)
+        ClusterId joins = default, ClusterVersions? understands = null, Heap? heap = null)
     {
         DataFolder.FinishInterrupted(files);
         SnapshotInstallation.FinishInterrupted(files);
@@ -92,7 +97,7 @@ public sealed record ReplicaFolder(
         {
             var damage = new List<string>();
             RestoredState? restored = snapshots.Load(
-                (metadata, chunks, bytes) => RestoredState.From(metadata, chunks, bytes, versions), damage.Add);
+                (metadata, chunks, bytes) => RestoredState.From(metadata, chunks, bytes, versions, heap), damage.Add);
             LogIndex committed = restored?.Metadata.Last.Index ?? LogIndex.Zero;
             recovered = log.StartAfter(snapshots.Oldest, recovered) with { CommittedIndex = committed };
             VersionCheck.Require(recovered.Configurations, versions, $"the data folder {files.Description}");
@@ -110,7 +115,10 @@ public sealed record ReplicaFolder(
             var compaction = new LogCompaction(files, log, bodies, options, drawId);
             return new ReplicaFolder(
                 identity, found is null, log, recovered, snapshots, restored, bodies, compaction, options, drawId, versions,
-                damage);
+                damage)
+            {
+                Heap = heap ?? Heap.Unlimited,
+            };
         }
         catch
         {

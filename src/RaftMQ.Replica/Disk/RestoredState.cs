@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Bodies;
@@ -25,8 +26,8 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     /// <summary>Restores the state from a snapshot that was received completely.</summary>
     /// <exception cref="FormatException">The snapshot is damaged or incomplete.</exception>
     /// <exception cref="StorageRefusedException">This program does not support its cluster
-    /// version.</exception>
-    internal static RestoredState From(SnapshotSink sink, ClusterVersions understands)
+    /// version, or the state is too large for the heap.</exception>
+    internal static RestoredState From(SnapshotSink sink, ClusterVersions understands, Heap? heap = null)
     {
         if (!sink.IsComplete)
         {
@@ -36,7 +37,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
         RestoredState state;
         try
         {
-            state = sink.ReadState((metadata, chunks, bytes) => From(metadata, chunks, bytes, understands));
+            state = sink.ReadState((metadata, chunks, bytes) => From(metadata, chunks, bytes, understands, heap));
         }
         catch (StorageDamagedException e)
         {
@@ -53,13 +54,14 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     /// <summary>Restores the state from the parts of a snapshot.</summary>
     /// <exception cref="FormatException">The state is not the one that was written.</exception>
     /// <exception cref="StorageRefusedException">This program does not support its cluster
-    /// version.</exception>
+    /// version, or the state is too large for the heap.</exception>
     internal static RestoredState From(
-        SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, long bytes, ClusterVersions understands)
+        SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, long bytes, ClusterVersions understands,
+        Heap? heap = null)
     {
         VersionCheck.Require(metadata.Configurations, understands, $"the snapshot up to entry {metadata.Last}");
         RequireConfigurations(metadata);
-        QueueEngine machine = QueueEngine.Restore(chunks, metadata.StateHash);
+        QueueEngine machine = QueueEngine.Restore(chunks, metadata.StateHash, (heap ?? Heap.Unlimited).Require);
         using EngineSnapshot state = machine.Capture();
         bool matchesMetadata = state.LastIndex <= metadata.Last.Index.Value && state.LastTimeMs <= metadata.Time.Milliseconds;
         return matchesMetadata

@@ -126,7 +126,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             throw new FormatException("the snapshot ends at another entry than announced");
         }
 
-        RestoredState state = RestoredState.From(sink, folder.Understands);
+        RestoredState state = RestoredState.From(sink, folder.Understands, folder.Heap);
         if (IdentityFile.Read(files) is { Cluster.IsSet: true } identity
             && identity.Cluster != BootstrapEntry.Decode(state.Metadata.Configurations[0].Payload).Cluster)
         {

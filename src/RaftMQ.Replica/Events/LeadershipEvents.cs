@@ -22,9 +22,6 @@ public sealed record LeaderStopping : ReplicaEvent;
 /// <param name="StalledMs">For how long the disk has not completed a write.</param>
 public sealed record LeaderDiskStalled(long StalledMs) : ReplicaEvent;
 
-/// <summary>
-/// This leader hands leadership over, because its disk or its memory budget is full.
-/// </summary>
+/// <summary>This leader hands leadership over, because its disk is full.</summary>
 /// <param name="Target">The node that is to lead.</param>
-/// <param name="IsDisk">Whether it is the disk, and not the memory budget.</param>
-public sealed record LeaderFull(NodeId Target, bool IsDisk) : ReplicaEvent;
+public sealed record LeaderFull(NodeId Target) : ReplicaEvent;

@@ -49,6 +49,9 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     /// </summary>
     public RequestOutcome Refusal { get; init; }
 
+    /// <summary>The sender's <see cref="ReplicaOptions.MemoryBudgetBytes"/>; not negative.</summary>
+    public long MemoryBudgetBytes { get; init; } = long.MaxValue;
+
     /// <summary>The limit for which they are refused.</summary>
     public LimitReached Limit { get; init; }
 

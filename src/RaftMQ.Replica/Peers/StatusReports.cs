@@ -12,14 +12,15 @@ namespace RaftMQ.Replica.Peers;
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
 /// <param name="capacity">Whether publishes are refused.</param>
+/// <param name="memory">Gets the memory budgets of the others.</param>
 /// <param name="operations">Whether clients wait for messages.</param>
 /// <param name="idle">Whether this node and the others are idle.</param>
 /// <param name="cutOff">Gets the confirmations of the leader.</param>
 /// <param name="lostRuns">What this node confirms and asks while it leads.</param>
 /// <param name="peers">Which processes seem to have ended.</param>
 internal sealed class StatusReports(
-    ReplicaContext context, DiskCapacity capacity, OperationTracker operations, IdleDetector idle, CutOffDetector cutOff,
-    LostRuns lostRuns, PeerDirectory peers)
+    ReplicaContext context, DiskCapacity capacity, MemoryLimit memory, OperationTracker operations, IdleDetector idle,
+    CutOffDetector cutOff, LostRuns lostRuns, PeerDirectory peers)
 {
     /// <summary>Workers wait again and again. A shorter pause between two waits does not count.</summary>
     private const int WaitPauseMs = 1_000;
@@ -93,6 +94,7 @@ internal sealed class StatusReports(
         {
             _received[report.From.Node] = (report, context.NowMs);
             lostRuns.Contacts.OnReport(report);
+            memory.OnBudget(report.From, report.MemoryBudgetBytes);
         }
         else if (report.From == context.Core.Leader)
         {
@@ -111,6 +113,7 @@ internal sealed class StatusReports(
             {
                 context.Ports.Send(new StatusReport(self, peer.Server, context.WallMs)
                 {
+                    MemoryBudgetBytes = context.Options.MemoryBudgetBytes,
                     Refusal = status.Refusal.Outcome,
                     Limit = status.Refusal.Limit,
                     IsIdle = status.IsIdle,
@@ -123,6 +126,7 @@ internal sealed class StatusReports(
         {
             context.Ports.Send(new StatusReport(self, leader, context.WallMs)
             {
+                MemoryBudgetBytes = context.Options.MemoryBudgetBytes,
                 AwaitsMessages = status.AwaitsMessages,
                 IsIdle = status.IsIdle,
                 Stamp = cutOff.Stamp,

@@ -24,11 +24,7 @@ public enum NodeLimit : byte
     /// request.</summary>
     DiskBudget = 8,
 
-    /// <summary>The memory of the leader.</summary>
-    MemoryBudget = 9,
-
-    /// <summary>The number of nodes that must have free space: a majority. The leader does not know
-    /// which of their limits was reached.</summary>
+    /// <summary>The number of nodes that must have free space: a majority.</summary>
     NodesWithSpace = 10,
 
     /// <summary>

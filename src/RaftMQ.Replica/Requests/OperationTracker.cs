@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -74,23 +75,23 @@ internal sealed class OperationTracker(
     public void OnApplied(in LogEntry entry, EngineResults results)
     {
         (LogIndex index, uint run) = (entry.Index, batches.Run);
-        IReadOnlyList<PendingOperation> own = batches.OnApplied(entry, results);
+        IReadOnlyList<BatchPart<PendingOperation>> own = batches.OnApplied(entry, results);
 
         // A client gets the messages of a consumer before it learns that the consumer is cancelled.
         _subscriptions.OnApplied(run, own, results);
         int place = 0;
-        foreach (PendingOperation operation in own)
+        foreach ((PendingOperation operation, int count) in own)
         {
             if (operation.Request.ListCount > 0)
             {
-                EndList(operation, results, place, index);
+                OnListApplied(operation, results, place..(place + count), index);
             }
             else
             {
                 OnApplied(operation, results, results.Requests[place], index);
             }
 
-            place += Math.Max(1, operation.Request.ListCount);
+            place += count;
         }
 
         foreach (uint queue in results.ReadyQueues)
@@ -174,6 +175,9 @@ internal sealed class OperationTracker(
             case OperationStage.Reading:
                 Refuse(operation, reads.HasIndex(operation) ? RequestOutcome.NotReady : RequestOutcome.NoLeader);
                 break;
+            case OperationStage.Waiting when batches.IsSlowedDown(operation):
+                operation.BeginWait(context, deadlines);
+                break;
             case OperationStage.Waiting:
                 GiveUp(operation, context.Core.Leader is null ? RequestOutcome.NoLeader : RequestOutcome.Overloaded);
                 break;
@@ -193,7 +197,8 @@ internal sealed class OperationTracker(
         Refuse(operation, MayHappen(operation) ? RequestOutcome.OutcomeUnknown : ifNotDone);
 
     private static bool MayHappen(PendingOperation operation) =>
-        operation.MayBeInSnapshot || operation.Stage is OperationStage.Sent or OperationStage.Loading;
+        operation is { MayBeInSnapshot: true } or { PartResults: not null }
+            or { Stage: OperationStage.Sent or OperationStage.Loading };
 
     private (RequestOutcome Outcome, LimitReached Limit)? RefusalOf(PendingOperation operation)
     {
@@ -264,24 +269,36 @@ internal sealed class OperationTracker(
         }
     }
 
-    /// <summary>A list of publishes was applied.</summary>
-    /// <param name="list">The list.</param>
-    /// <param name="results">The results of the entry.</param>
-    /// <param name="first">The place of the first publish.</param>
-    /// <param name="index">The entry.</param>
-    private void EndList(PendingOperation list, EngineResults results, int first, LogIndex index)
+    /// <summary>A list of publishes was applied, or the next part of it.</summary>
+    private void OnListApplied(PendingOperation list, EngineResults results, Range places, LogIndex index)
     {
-        int end = first + list.Request.ListCount;
-        bool isRefused = false;
-        for (int i = first; i < end && !isRefused; i++)
+        ReadOnlySpan<RequestResult> replies = results.RepliesAt(places);
+        if (replies.Length < list.Request.ListCount)
         {
-            isRefused = results.Requests[i].Refusal != Refusal.None;
+            (list.PartResults ??= []).AddRange(replies);
+            replies = CollectionsMarshal.AsSpan(list.PartResults);
+        }
+
+        if (replies.Length < list.Request.ListCount)
+        {
+            if (!list.HasEnded)
+            {
+                list.BeginWait(context, deadlines);
+            }
+
+            return;
+        }
+
+        bool isRefused = false;
+        foreach (ref readonly RequestResult reply in replies)
+        {
+            isRefused |= reply.Refusal != Refusal.None;
         }
 
         End(list, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
         {
             Index = index.Value,
-            Published = isRefused ? [.. results.Requests.Take(first..end)] : [],
+            Published = isRefused ? replies.ToArray() : [],
         });
     }
 

@@ -83,6 +83,9 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// <summary>The reply that belongs to <see cref="Taken"/>, and its log index.</summary>
     internal (RequestResult Reply, LogIndex Index) Applied { get; set; }
 
+    /// <summary>The results of a list that is applied in several entries; null until the first of them.</summary>
+    internal List<RequestResult>? PartResults { get; set; }
+
     Delivery[] IContentRequest.Taken => Taken;
 
     LogIndex IContentRequest.AppliedIndex => Applied.Index;
@@ -90,6 +93,10 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     ReadOnlyMemory<byte> IBatchedRequest.Encoded => request.Encoded;
 
     string IBatchedRequest.User => request.User ?? "";
+
+    RequestClient IBatchedRequest.Client => request.Client;
+
+    int IBatchedRequest.AppliedCount { get; set; }
 
     int IBatchedRequest.ListCount => request.ListCount;
 

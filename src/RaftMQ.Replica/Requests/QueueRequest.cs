@@ -23,6 +23,9 @@ public readonly record struct QueueRequest
             : throw new ArgumentException($"the name of a user has at most {BatchWriter.MaxUserBytes} bytes", nameof(value));
     }
 
+    /// <summary>Who sends it. By default this is the virtual host that the operation names, without a connection.</summary>
+    public RequestClient Client { get; init; }
+
     /// <summary>How many publishes it has, if it is a list of them; otherwise 0.</summary>
     public int ListCount { get; private init; }
 
@@ -45,7 +48,7 @@ public readonly record struct QueueRequest
 
     /// <summary>
     /// Whether it needs space for a long time, as a publish does. Such a request is refused when
-    /// disk or memory is full.
+    /// the disk is full.
     /// </summary>
     public bool AddsToQueues { get; init; }
 
@@ -74,6 +77,7 @@ public readonly record struct QueueRequest
         {
             Encoded = Request.Encode(operation, key.Span),
             Kind = operation.Kind,
+        Client = new RequestClient(VirtualHostOf(operation), null),
             Messages = operation switch
             {
                 Take { MaxMessages: var messages } => messages,
@@ -86,5 +90,24 @@ public readonly record struct QueueRequest
                 is Publish or DeclareQueue or DeclareExchange or CreateVirtualHost or SetPolicy
                     or Bind { Removes: false }
                     or Transaction { Publishes.Count: > 0 },
+        };
+
+    /// <summary>0 for operations that name no virtual host.</summary>
+    private static uint VirtualHostOf<T>(in T operation)
+        where T : IOperation => operation switch
+        {
+            Publish { VirtualHost: var host } => host,
+            Take { Queue.VirtualHost: var host } => host,
+            DeclareQueue { Queue.VirtualHost: var host } => host,
+            ChangeQueue { Queue.VirtualHost: var host } => host,
+            DeleteQueue { Queue.VirtualHost: var host } => host,
+            PurgeQueue { Queue.VirtualHost: var host } => host,
+            RedriveQueue { Queue.VirtualHost: var host } => host,
+            DeclareExchange { VirtualHost: var host } => host,
+            DeleteExchange { VirtualHost: var host } => host,
+            Bind { VirtualHost: var host } => host,
+            SetPolicy { Policy.VirtualHost: var host } => host,
+            DeletePolicy { VirtualHost: var host } => host,
+            _ => 0,
         };
 }

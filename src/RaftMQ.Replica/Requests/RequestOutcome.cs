@@ -36,7 +36,4 @@ public enum RequestOutcome : byte
 
     /// <summary>Not done: the client has gone.</summary>
     Cancelled = 8,
-
-    /// <summary>Not done: the leader uses as much memory as it may.</summary>
-    MemoryFull = 9,
 }

@@ -110,7 +110,8 @@ internal static class ClassroomCommand
                 IdleAfterMilliseconds = null,
                 MaxRequestBytes = budgets.MaxRequestBytes,
                 MaxUncommittedBytes = budgets.MaxUncommittedBytes,
-                MemoryBudgetBytes = budgets.MemoryBytesHere(new WalOptions()),
+                MemoryBudgetBytes = budgets.MemoryBytesHere,
+                Heap = MemoryShares.Heap,
             },
             Clients = clients,
             Peers = new PeerNetworkOptions

@@ -5,6 +5,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Disk;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Inspection;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Files;
@@ -92,7 +93,8 @@ internal static class RecoverCommand
                 : new ProgressLine(Console.Error, TimeProvider.System);
             using ReplicaFolder folder = ReplicaFolder.Open(
                 new ShadowFileSystem(files), old.Server.Node, new WalOptions(), RestoreCommand.DrawId, progress is null ? null
-                : progress.Report);
+                : progress.Report,
+                heap: MemoryShares.Heap);
             var dropped = new DroppedRequests(cuts.Skip);
             MinorityRecovery found = Read(path, folder, cuts, dropped, progress)
                 ?? throw Refused(

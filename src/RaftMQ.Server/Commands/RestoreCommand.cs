@@ -5,6 +5,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Server.Backups;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Inspection;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Identity;
@@ -129,7 +130,8 @@ internal static class RestoreCommand
         using ProgressLine? progress = Console.IsErrorRedirected || !file.CanSeek ? null
             : new ProgressLine(Console.Error, TimeProvider.System);
         (RestoredState State, ServerIdentity Identity) filled = BackupRestore.Fill(
-            folder.Files, Pieces(file, content, progress), member, new WalOptions(), DrawId);
+            folder.Files, Pieces(file, content, progress), member, new WalOptions(), DrawId,
+            heap: MemoryShares.Heap);
         folder.Keep();
         return filled;
     }

@@ -105,14 +105,13 @@ internal static class ConfigurationRules
 
     private static void CheckBudgets(Budgets budgets, WalOptions wal)
     {
-        long minMemoryBytes = budgets.MinMemoryBytes(wal);
+        const long MinMemoryBytes = 1024 * 1024;
+        long maxMemoryBytes = MemoryShares.Heap.MaxStateBytes;
         Require(
-            budgets.MemoryBytes == 0 || budgets.MemoryBytes >= minMemoryBytes,
+            budgets.MemoryBytes == 0 || (budgets.MemoryBytes >= MinMemoryBytes && budgets.MemoryBytes <= maxMemoryBytes),
             "budgets.memoryBytes",
-            $"{budgets.MemoryBytes} is less than what requests under way may take by themselves, {minMemoryBytes}: "
-            + $"budgets.maxRequestBytes ({budgets.MaxRequestBytes}), " +
-            $"budgets.maxUncommittedBytes ({budgets.MaxUncommittedBytes}) and wal.tailBytes; lower those, or leave this "
-            + "one out");
+            $"{budgets.MemoryBytes} is not between {MinMemoryBytes} and {maxMemoryBytes}, the most that the memory of this "
+            + "process allows; change it, or leave it out");
         long minDiskBytes = (wal.SpareSegments + SegmentsBesideTheSpares) * (long)wal.SegmentBytes;
         Require(
             budgets.DiskBytes == 0 || budgets.DiskBytes >= minDiskBytes,

@@ -1,5 +1,6 @@
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Server.Configuration;
 
@@ -15,9 +16,6 @@ internal static class MemoryShares
 
     private const long Megabyte = 1024 * 1024;
 
-    /// <summary>The memory of the idle program.</summary>
-    private const long ProgramBytes = 32 * Megabyte;
-
     private const int HighestMaxConnections = 4_096;
 
     /// <summary>
@@ -31,8 +29,8 @@ internal static class MemoryShares
     /// </summary>
     public static long AvailableBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>The memory for the state, the end of the log, and requests.</summary>
-    public static long StateBytes { get; } = StateBytesOf(AvailableBytes);
+    /// <summary>The same memory, and how large a state fits into it.</summary>
+    public static Heap Heap { get; } = new(AvailableBytes);
 
     /// <summary>
     /// Commands of this node's clients. The same amount is for commands that other nodes forward,
@@ -65,9 +63,6 @@ internal static class MemoryShares
     /// <summary>Messages that wait to be sent to other nodes.</summary>
     public static long QueuedBytes { get; } = RequestBytesOf(AvailableBytes);
 
-    /// <summary>Half of the memory without the program itself.</summary>
-    public static long StateBytesOf(long available) => Math.Max(0, (available / 2) - ProgramBytes);
-
     /// <summary>
     /// As many as fill an eighth of the memory with <see cref="MinConnectionBytes"/> each, but at
     /// most 4,096.
@@ -81,12 +76,8 @@ internal static class MemoryShares
     public static int BufferBytesOf(long available) =>
         (int)Math.Clamp(available / 8 / HighestMaxConnections / 2, MinConnectionBytes / 2, HttpLimits.MaxBufferBytes);
 
-    /// <summary>
-    /// A sixteenth, but at most a useful amount. Requests and uncommitted entries are part of
-    /// <see cref="StateBytes"/>. They must not fill it alone, because the queue would then count as
-    /// full.
-    /// </summary>
-    public static long RequestBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 64 * Megabyte);
+    /// <summary>A thirty-second, but at most a useful amount.</summary>
+    public static long RequestBytesOf(long available) => Math.Clamp(available / 32, MinShareBytes, 64 * Megabyte);
 
     /// <summary>
     /// A leader may need ten times the memory of a message, for its client, the log and the other

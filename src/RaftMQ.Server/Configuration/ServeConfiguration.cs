@@ -137,23 +137,17 @@ internal sealed record Budgets
 
     public long MaxUncommittedBytes { get; init; } = MemoryShares.RequestBytes;
 
-    /// <summary>The memory budget in bytes; 0 for <see cref="MemoryShares.StateBytes"/>.</summary>
+    /// <summary>How large the state may grow, in bytes; 0 for a share of <see cref="MemoryShares.Heap"/>.</summary>
     public long MemoryBytes { get; init; }
 
     /// <summary>The disk budget in bytes; 0 for the whole disk.</summary>
     public long DiskBytes { get; init; }
 
     /// <summary>
-    /// The smallest memory budget that leaves space for messages beside the requests.
-    /// </summary>
-    public long MinMemoryBytes(WalOptions wal) => MaxRequestBytes + MaxUncommittedBytes + wal.TailBytes;
-
-    /// <summary>
     /// The memory budget in force: the configured one, or a share of the memory of the machine or
     /// the container.
     /// </summary>
-    public long MemoryBytesHere(WalOptions wal) =>
-        MemoryBytes > 0 ? MemoryBytes : Math.Max(MemoryShares.StateBytes, MinMemoryBytes(wal));
+    public long MemoryBytesHere => MemoryBytes > 0 ? MemoryBytes : MemoryShares.Heap.DefaultBudgetBytes;
 }
 
 /// <summary>

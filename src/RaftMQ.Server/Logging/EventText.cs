@@ -26,12 +26,9 @@ internal static class EventText
         LeaderDiskStalled e => Warn(
             $"transferring leadership: the disk of this node has written nothing for {e.StalledMs} ms, "
             + "and the disks of other nodes work; check the disk"),
-        LeaderFull { IsDisk: true } e => Warn(
+        LeaderFull e => Warn(
             $"transferring leadership to node {e.Target}: the disk of this node is full, "
             + "and a majority of the nodes has space; free some space"),
-        LeaderFull e => Warn(
-            $"transferring leadership to node {e.Target}: the memory budget of this node is used up, "
-            + "and a majority of the nodes has space; consume messages or raise budgets.memoryBytes"),
 
         WaitingToJoin { Cluster.IsSet: true } e => Info(
             $"this node has no data yet: waiting for the leader of cluster {e.Cluster} to send it the log, "

@@ -24,10 +24,11 @@ internal static class HistoryText
             return "names";
         }
 
-        IOperation asked = RequestIdentity.Read(request.Encoded).ReadOperation();
+        IOperation asked = RequestIdentity.ReadAll(request).First().ReadOperation();
         string what = asked is Publish publish
             ? $"publish {Text(publish.Content.RoutingKey)} {Text(publish.Content.Body)}" : $"{asked}";
-        return request.Key.IsEmpty ? what : $"{what} key {Text(request.Key)}";
+        return request.ListCount > 0 ? $"a list of {request.ListCount}, from {what}"
+            : request.Key.IsEmpty ? what : $"{what} key {Text(request.Key)}";
     }
 
     private static string Result(Operation operation) => operation.Ending != Ending.Replied ? $"{operation.Ending}"

@@ -20,13 +20,14 @@ internal static class LogCheck
         var realTime = new RealTime(history.Operations);
         foreach (Operation operation in history.Operations.Where(operation => operation.Ending == Ending.Replied))
         {
-            if (CheckReply(replay, operation, realTime.HighestBefore(operation.InvokedAt)) is { } finding)
+            Operation? earlier = realTime.HighestBefore(operation.InvokedAt);
+            if (operation.Request is not { ListCount: > 0 } && CheckReply(replay, operation, earlier) is { } finding)
             {
                 return finding;
             }
         }
 
-        return CheckRequests(history, replay, realTime);
+        return PublishOrderCheck.Check(history, replay) ?? CheckRequests(history, replay, realTime);
     }
 
     private static Finding? CheckReply(Replay replay, Operation operation, Operation? earlier)
@@ -94,10 +95,13 @@ internal static class LogCheck
         var attempts = new Dictionary<RequestIdentity, (int Possible, long BeginsAt)>();
         foreach (Operation operation in history.Operations.Where(operation => operation.Request is not null))
         {
-            RequestIdentity identity = RequestIdentity.Of(RequestIdentity.Read(operation.Request!.Value.Encoded));
-            (int possible, long beginsAt) = attempts.GetValueOrDefault(identity, (0, operation.InvokedAt));
             bool wasRead = operation.Ending == Ending.Replied && !answeredFromLog.Contains(operation);
-            attempts[identity] = (possible + (MayBeInLog(operation) && !wasRead ? 1 : 0), beginsAt);
+            foreach (RequestIdentity identity in
+                RequestIdentity.ReadAll(operation.Request!.Value).Select(each => RequestIdentity.Of(each)))
+            {
+                (int possible, long beginsAt) = attempts.GetValueOrDefault(identity, (0, operation.InvokedAt));
+                attempts[identity] = (possible + (MayBeInLog(operation) && !wasRead ? 1 : 0), beginsAt);
+            }
         }
 
         foreach (AppliedRequest applied in replay.Requests.Where(applied => !applied.IsOfNode && IsOfClient(applied)))

@@ -17,6 +17,7 @@ internal sealed class Replay
     private readonly List<AppliedRequest> _requests = [];
     private readonly List<(ulong Index, string[] Names)> _names = [(0, [])];
     private readonly Dictionary<string, List<(ulong Index, long Messages)>> _forTakes = [];
+    private readonly List<(uint Run, ulong Batch)> _cuts = [];
     private readonly QueueEngine _engine = new();
     private readonly EngineResults _results = new();
 
@@ -72,7 +73,7 @@ internal sealed class Replay
     private void Apply(in CommittedEntry entry)
     {
         _engine.Apply(entry, _results);
-        ModelResults expected = Model.Apply(entry, _results.Requests);
+        ModelResults expected = Model.Apply(entry, _results);
         HasKeyCollision = _results.Requests.Zip(expected.Requests)
             .Any(pair => pair.First.Refusal != Refusal.KeyReused && pair.Second.Refusal == Refusal.KeyReused);
         if (HasKeyCollision)
@@ -85,7 +86,7 @@ internal sealed class Replay
         int place = 0;
         foreach (Request request in batch)
         {
-            if (expected.IsSkipped)
+            if (place == expected.Requests.Count)
             {
                 break;
             }
@@ -105,7 +106,13 @@ internal sealed class Replay
             && _results.Settled.SequenceEqual(expected.Settled)
             && _results.Published.SequenceEqual(expected.Published)
             && _results.EndedConsumers.SequenceEqual(expected.EndedConsumers);
-        bool isCopyOrGap = expected.IsSkipped && Model.Runs.Exists(run => run.Number == _results.Run && !run.HasEnded);
+        bool isCopyOrGap = expected.IsSkipped && Model.Runs.Exists(run => run.Number == _results.Run && !run.HasEnded)
+            && !_cuts.Exists(cut => cut.Run == _results.Run && _results.Batch - cut.Batch is > 0 and <= Batch.MaxInFlight);
+        if (_results.IsCut)
+        {
+            _cuts.Add((_results.Run, _results.Batch));
+        }
+
         return !isSame ? new Finding("I11", $"the engine and the model have different results for entry {index}")
             : isCopyOrGap ? new Finding("I18", $"entry {index} is a batch of a live run that is there twice, or after a gap")
             : null;

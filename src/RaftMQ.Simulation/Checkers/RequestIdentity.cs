@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.State;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Simulation.Checkers;
 
@@ -18,6 +19,10 @@ internal readonly record struct RequestIdentity(ulong First, ulong Second)
         Consensus.Invariant.Require(isRequest, "clients send requests that can be read");
         return request;
     }
+
+    /// <summary>The requests of a list, or the single request.</summary>
+    public static IEnumerable<Request> ReadAll(in QueueRequest request) =>
+        request.ListCount > 0 ? RequestList.Read(request.Encoded) : [Read(request.Encoded)];
 
     private static ulong Hash(in Request request, long seed) =>
         RecordHash.OfBytes((long)RecordHash.OfBytes(seed, request.Key.Span), request.OperationBytes);

@@ -26,7 +26,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
         {
             if (operation.Request is { } request)
             {
-                Add(operation, RequestIdentity.Read(request.Encoded).ReadOperation());
+                Add(operation, RequestIdentity.ReadAll(request).First().ReadOperation());
             }
         }
 

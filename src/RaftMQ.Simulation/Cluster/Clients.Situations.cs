@@ -1,4 +1,5 @@
 using System.Text;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
@@ -31,7 +32,7 @@ internal sealed partial class Clients
             _cluster.Situations.Count(Situation.MemoryFullRefusedAndRecovered);
         }
 
-        _memoryWasFull |= result.Outcome == RequestOutcome.MemoryFull && isPublish;
+        _memoryWasFull |= result.Reply.Resource == Resource.MemoryBytes && isPublish;
         _diskWasFull |= result.Outcome == RequestOutcome.DiskFull && isPublish;
         if (isDone)
         {

@@ -100,18 +100,19 @@ internal sealed partial class Clients
         }
     }
 
-    public Operation Begin(SimulatedClient client, ClientRequest request, int node)
+    public Operation Begin(SimulatedClient client, ClientRequest request, SimulatedNode node)
     {
         var operation = new Operation
         {
             Number = _operations.Count + 1,
             Client = client.Number,
             Request = request.Request,
+            Process = (node.Id, node.ProcessNumber),
             InvokedAt = ++_moment,
         };
         _operations.Add(operation);
         _cluster.Trace.Record(
-            _cluster.Now, node, TraceKind.Ask, operation.Number, (long)(request.Request?.Kind ?? default), client.Number);
+            _cluster.Now, node.Id, TraceKind.Ask, operation.Number, (long)(request.Request?.Kind ?? default), client.Number);
         _cluster.Trace.Add(request.Request?.Encoded ?? default);
         return operation;
     }

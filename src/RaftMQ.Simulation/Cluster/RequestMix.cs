@@ -31,6 +31,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
     private readonly string[] _queues = _allQueues[..plan.Queues];
     private readonly List<ClientRequest> _keyed = [];
+    private readonly HostileTopology? _hostile = DrawHostile(plan.Random.Fork(Purpose.Clients).Fork(1));
+    private int _declarations;
     private int _lastBody;
     private int _lastKey;
 
@@ -56,6 +58,11 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     /// <param name="keyed">Whether it gets a request key.</param>
     public ClientRequest Draw(RandomSource random, bool keyed)
     {
+        if (_hostile is not null && random.Percent(25))
+        {
+            return DrawHostileRequest(random, _hostile);
+        }
+
         QueueName queue = random.Below(_queues.Length) == 0 ? _topic : DrawWorkQueue(random);
         int kind = random.Below(100);
         bool nothingIsThere = (Reference?.QueueCount ?? 0) < 1;
@@ -64,6 +71,11 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         {
             return kind < 94 ? Create(DrawName(random, queue), random)
                 : queue == _topic ? ClientRequest.Names : TopologyMix.DrawChange(random, queue, key);
+        }
+
+        if (kind < 10 && queue != _topic)
+        {
+            return ListOf(random, () => DrawPublish(random, queue, NewBody()));
         }
 
         ClientRequest request = kind < 45 ? ClientRequest.Of(DrawPublish(random, DrawName(random, queue), DrawBody(random)), key)
@@ -111,7 +123,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         QueueInfo[] full =
         [
             .. (Reference?.Queues() ?? [])
-                .Where(queue => queue.Owner == 0 && queue.Ready + queue.Isolated + queue.Parked + queue.Held > 0),
+                .Where(queue => queue.Owner == 0
+                    && (queue.Ready + queue.Isolated + queue.Parked + queue.Held > 0 || HasDeadLetters(queue))),
         ];
         if (full.Length == 0)
         {
@@ -131,6 +144,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Number, ofConsumers)
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
+            : HasDeadLetters(queue) ? ClientRequest.Of(new PurgeQueue(queue.Name))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
             : parksAgain ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
             : queue.Parked > 0 ? ClientRequest.Of(new RedriveQueue(queue.Name))
@@ -147,6 +161,35 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         _keyed.AddRange(keyed ? [request] : []);
         return request;
     }
+
+    private static HostileTopology? DrawHostile(RandomSource random) => random.Percent(25)
+        ? new HostileTopology(
+            random, random.OneOf<HostileShape>(Enum.GetValues<HostileShape>()), (int)random.Between(4, 6), host: 0)
+        : null;
+
+    /// <summary>Publishes that are sent and confirmed together, as those of an AMQP channel.</summary>
+    private static ClientRequest ListOf(RandomSource random, Func<Publish> next)
+    {
+        var list = new RequestList();
+        for (long count = random.Between(1, 5); count > 0; count--)
+        {
+            list.Add(next());
+        }
+
+        return new ClientRequest(QueueRequest.Of(list));
+    }
+
+    /// <summary>First the declarations, then mostly messages. A declaration may fail, so all are repeated.</summary>
+    private ClientRequest DrawHostileRequest(RandomSource random, HostileTopology hostile) => random.Below(100) switch
+    {
+        var kind when kind < 30 || _declarations < hostile.Declarations.Count =>
+            ClientRequest.Of(hostile.Declarations[_declarations++ % hostile.Declarations.Count]),
+        < 50 => ListOf(random, () => hostile.NextPublish(Encoding.UTF8.GetBytes(NewBody()))),
+        _ => ClientRequest.Of(new PurgeQueue(random.OneOf<QueueName>([.. hostile.Queues]))),
+    };
+
+    /// <summary>Dead letters may wait for memory that only they occupy.</summary>
+    private bool HasDeadLetters(QueueInfo queue) => Reference!.State.Queues.Find(queue.Number)!.Messages.DeadLetters > 0;
 
     private ClientRequest Create(QueueName name, RandomSource random) => ClientRequest.Of(
         name == _topic ? new DeclareQueue(name, QueueSettings.Default) { MustBeNew = true } : Topology.DrawQueue(random, name));

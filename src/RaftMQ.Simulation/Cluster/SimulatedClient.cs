@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica;
+using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Checkers;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Runs;
@@ -16,6 +17,7 @@ namespace RaftMQ.Simulation.Cluster;
 internal sealed class SimulatedClient
 {
     private const long LastPatienceUs = 60_000_000;
+    private const int Connections = 2;
 
     private readonly SimulatedCluster _cluster;
     private readonly Plan _plan;
@@ -255,7 +257,9 @@ internal sealed class SimulatedClient
 
     private void Ask(SimulatedNode node, ClientRequest request)
     {
-        Operation operation = _cluster.Clients.Begin(this, request, node.Id);
+        // Several clients share a connection, so that the connection has several requests in flight.
+        request = request with { Request = request.Request is { } own ? OnConnection(own) : null };
+        Operation operation = _cluster.Clients.Begin(this, request, node);
         Consensus.RaftCore core = node.Replica!.Core;
         var attempt = new Attempt(operation, this, node.Id)
         {
@@ -306,6 +310,9 @@ internal sealed class SimulatedClient
             _answered ??= request;
         }
     }
+
+    private QueueRequest OnConnection(in QueueRequest request) =>
+        request with { Client = request.Client with { Connection = _id % Connections } };
 
     private void Rename() => Number = _cluster.Clients.NextNumber();
 

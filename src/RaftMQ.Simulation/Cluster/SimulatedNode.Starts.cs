@@ -82,6 +82,7 @@ internal sealed partial class SimulatedNode
         ReplicaOptions options = _plan.Replica with
         {
             Understands = Program.Understands,
+            MemoryBudgetBytes = _plan.Settings.HasLittleMemory ? _random.Between(20_000, 80_000) : long.MaxValue,
             Seed = Folder.DrawId(),
             FreshCluster = new ClusterId(new UInt128(Folder.DrawId(), Folder.DrawId())),
         };

@@ -43,7 +43,6 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         LinkStalls.Plan(cluster, plan, events);
         SlowDisks.Plan(cluster, plan);
         FullDisks.Plan(cluster, plan, events);
-        FullMemory.Plan(cluster, plan, events);
         DiskDamage.Plan(cluster, plan, events);
         LostDisks.Plan(cluster, plan, events);
         ClockSteps.Plan(cluster, plan, events);

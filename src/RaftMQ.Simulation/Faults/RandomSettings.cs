@@ -39,7 +39,6 @@ internal sealed class RandomSettings
             FreshCluster = ClusterId.None,
             Limits = limits,
             Raft = raft,
-            MemoryBudgetBytes = FullMemory.BudgetBytes,
             TickMilliseconds = TickMs,
             HeartbeatTicks = heartbeat,
             ElectionTimeoutTicks = election,
@@ -49,7 +48,7 @@ internal sealed class RandomSettings
             MajorityWaitMilliseconds = Vary(1_000, 0, 50, 3_000),
             LeaderWaitMilliseconds = leaderWait,
             RequestTimeoutMilliseconds = DrawRequestTimeout(leaderWait, LongestWaitInTimeouts * election * TickMs),
-            MaxWorkPerTurn = Vary(16_384, 1, 2, 7),
+            MaxWorkPerTurn = Vary(200_000, 1, 100, 400),
             ApplyLoadBytes = Vary(1024 * 1024, 1, 300),
             MaxBatchBytes = Math.Min(Wal.MaxPayloadBytes, Vary(256 * 1024, 1, 200, 1_000)),
             LostNodeMilliseconds = Vary(_random.Fork(5).Percent(30) ? 1_000 : 10_000, 500, 2_000),
@@ -123,6 +122,9 @@ internal sealed class RandomSettings
     /// </summary>
     public bool AutomaticRepair { get; }
 
+    /// <summary>Whether each start of a node has another small memory budget, so that the limit of the cluster changes.</summary>
+    public bool HasLittleMemory => _random.Fork(11).Percent(20);
+
     /// <summary>Whether request keys expire during a run.</summary>
     public bool HasShortKeyWindow { get; }
 
@@ -186,6 +188,14 @@ internal sealed class RandomSettings
             WorkPerAdvance = Vary(standard.WorkPerAdvance, 2, 10),
             WorkPerTurn = Vary(standard.WorkPerTurn, 1, 3),
             MaxMessagesPerPurge = Vary(standard.MaxMessagesPerPurge, 1, 5),
+        };
+
+        // Entries are cut and clients are slowed down. These limits are drawn apart, because they matter without other settings.
+        RandomSource work = _random.Fork(12);
+        limits = limits with
+        {
+            MaxWorkPerEntry = work.Percent(35) ? work.OneOf<int>([100, 1_000, 4_000]) : standard.MaxWorkPerEntry,
+            MaxWorkPerRequest = work.Percent(10) ? 250 : standard.MaxWorkPerRequest,
         };
 
         // Work is left over for long only if all budgets are small together.

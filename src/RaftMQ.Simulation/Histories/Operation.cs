@@ -35,6 +35,9 @@ public sealed class Operation
     /// <summary>The client. It has one operation at a time.</summary>
     public required int Client { get; init; }
 
+    /// <summary>The node that was asked, and which of its processes; the default if that is not known.</summary>
+    public (int Node, ulong Number) Process { get; init; }
+
     /// <summary>What was asked; null for a read of the names of all queues.</summary>
     public QueueRequest? Request { get; init; }
 

@@ -17,7 +17,8 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
     private long _moved;
 
     /// <summary>Whether a request has left work that its budget did not allow.</summary>
-    public static bool HasWorkLeft(QueueEngine queues) => queues.State.Queues.NextWithWork(0) is not null;
+    public static bool HasWorkLeft(QueueEngine queues) =>
+        queues.State.VirtualHosts.States.Any(host => queues.State.Queues.NextWithWork(host) is not null);
 
     public void BeforeEntry(in CommittedEntry entry)
     {

@@ -131,6 +131,8 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         Situations.BeforeEntry(entry);
         Machine.Apply(entry, _results);
         RequireAllMessages(entry.Index);
+        situations.CountIf(_results.IsCut, Situation.EntryCut);
+        situations.CountIf(_results.DeadLetters.Contains(DeadLetterOutcome.NoSpace), Situation.DeadLetterWaitedForSpace);
         if (_results.IsSkipped)
         {
             return;
@@ -140,7 +142,10 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         Batch.TryRead(entry.Payload, out Batch batch);
         foreach (Request request in batch)
         {
-            _operations.Add(request.ReadOperation());
+            if (request.Place < _results.Requests.Count)
+            {
+                _operations.Add(request.ReadOperation());
+            }
         }
 
         Situations.AfterEntry(_operations, _results);

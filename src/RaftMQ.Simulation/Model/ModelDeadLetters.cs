@@ -6,23 +6,28 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>What becomes of messages that their queue gives up.</summary>
 internal sealed class ModelDeadLetters(ModelEngine engine)
 {
-    private const int MaxQueues = 16;
     private const int MaxDeaths = 32;
+    private const string NoSpace = "no space";
+
+    /// <summary>Whether a dead letter had to wait for its turn.</summary>
+    public bool HasPostponed { get; set; }
 
     /// <param name="queue">The queue that gives the message up.</param>
     /// <param name="message">The message.</param>
     /// <param name="reason">Why.</param>
     /// <param name="isDiscarded">Whether the message is removed if the queue has no target.</param>
-    public void Die(ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false)
+    /// <param name="isRetry">Whether it is the first of the dead letters that wait.</param>
+    public void Die(ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false, bool isRetry = false)
     {
-        if (queue.Settings.DeadLetters is { } target)
+        bool hasOthers = queue.HeldBy(Holder.DeadLetter).Any(other => !ReferenceEquals(other, message));
+        if (queue.Settings.DeadLetters is not null && hasOthers && !isRetry)
         {
-            string? obstacle = Send(queue, message, reason, target);
-            engine.Record(obstacle is null ? "sends a dead letter" : $"parks a dead letter: {obstacle}");
-            if (obstacle is not null)
-            {
-                queue.Park(message);
-            }
+            engine.Record("queues a dead letter");
+            queue.Postpone(message, reason);
+        }
+        else if (queue.Settings.DeadLetters is { } target)
+        {
+            Send(queue, message, reason, target, engine.NextDeadLetter());
         }
         else if (reason == DeathReason.Expired)
         {
@@ -48,13 +53,35 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         Death death = message.Origin!.Deaths[0];
         ModelQueue? source = engine.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost));
         ModelOrigin? origin = death.Exchange.IsEmpty ? null : new ModelOrigin(death.Exchange, death.RoutingKey);
-        return source is not null && source.HasSpaceFor(message) && TryMove(queue, message, [source], origin);
+        DeadLetterOutcome outcome = source is null ? default : engine.NextDeadLetter();
+        return source is not null && source.HasSpaceFor(message) && Move(queue, message, [source], origin, outcome) is null;
     }
 
-    /// <summary>
-    /// Sends a message to the dead-letter target. Returns null, or why it cannot go.
-    /// </summary>
-    private string? Send(ModelQueue queue, ModelMessage message, DeathReason reason, DeadLetterTarget target)
+    private void Send(
+        ModelQueue queue, ModelMessage message, DeathReason reason, DeadLetterTarget target, DeadLetterOutcome outcome)
+    {
+        string? obstacle = outcome == DeadLetterOutcome.NoWorkLeft ? "no work left"
+            : outcome == DeadLetterOutcome.TooMuchWork ? "too much work"
+            : TrySend(queue, message, reason, target, outcome);
+        if (obstacle == NoSpace || outcome == DeadLetterOutcome.NoWorkLeft)
+        {
+            engine.Record($"postpones a dead letter: {obstacle}");
+            HasPostponed |= obstacle != NoSpace;
+            queue.DeadLettersDueMs = obstacle == NoSpace ? ((engine.NowMs / 1_000) + 1) * 1_000 : engine.NowMs + 1;
+            queue.Postpone(message, reason);
+            return;
+        }
+
+        engine.Record(obstacle is null ? "sends a dead letter" : $"parks a dead letter: {obstacle}");
+        if (obstacle is not null)
+        {
+            queue.Park(message);
+        }
+    }
+
+    /// <summary>Sends a message to the dead-letter target. Returns null, or why it cannot go.</summary>
+    private string? TrySend(
+        ModelQueue queue, ModelMessage message, DeathReason reason, DeadLetterTarget target, DeadLetterOutcome outcome)
     {
         var name = new Utf8Text(queue.Name.Utf8);
         ModelOrigin origin = message.Origin ?? new ModelOrigin(default, name);
@@ -63,11 +90,10 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelQueue[] queues = engine.Exchanges.Route(queue.Name.VirtualHost, target.Exchange, routingKey, default);
         Death[] sinceRejected = [.. deaths.TakeWhile(death => death.Reason != DeathReason.Rejected)];
         return queues.Length == 0 ? "no queue"
-            : queues.Length > MaxQueues ? "too many queues"
             : deaths.Length > MaxDeaths ? "too many deaths"
             : queues.Any(to => sinceRejected.Any(death => death.Queue == new Utf8Text(to.Name.Utf8))) ? "a cycle"
-            : !TryMove(queue, message, queues, new ModelOrigin(target.Exchange, routingKey, deaths)) ? "no space"
-            : null;
+            : ObstacleOf(queue, message, queues)
+                ?? Move(queue, message, queues, new ModelOrigin(target.Exchange, routingKey, deaths), outcome);
     }
 
     /// <summary>The deaths of a message after one more.</summary>
@@ -79,14 +105,30 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         return [latest with { Count = latest.Count + 1 }, .. isSame[false]];
     }
 
-    /// <summary>Moves a message if there is space for it.</summary>
-    private bool TryMove(ModelQueue from, ModelMessage message, ModelQueue[] to, ModelOrigin? origin)
+    /// <summary>Why the limits of queues and of messages forbid a move, or null.</summary>
+    private string? ObstacleOf(ModelQueue from, ModelMessage message, ModelQueue[] to)
     {
         var leaves = new ModelChange(from.Waiting.Contains(message) ? from : null, -1, -message.Length, 0);
-        if (ModelPublishing.CheckQueues(to, message.Length, [leaves]).Refusal != Refusal.None
-            || engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, to.Length - 1).Refusal != Refusal.None)
+        return ModelPublishing.CheckQueues(to, message.Length, [leaves]).Refusal != Refusal.None ? "a full queue"
+            : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, to.Length - 1).Refusal switch
+            {
+                Refusal.None => null,
+                Refusal.LimitReached => NoSpace,
+                _ => "a deleted virtual host",
+            };
+    }
+
+    /// <summary>Moves a message, unless the engine found no memory for it. Returns null, or why it cannot go.</summary>
+    private string? Move(ModelQueue from, ModelMessage message, ModelQueue[] to, ModelOrigin? origin, DeadLetterOutcome outcome)
+    {
+        if (!engine.Exchanges.HasVirtualHost(from.Name.VirtualHost))
         {
-            return false;
+            return "a deleted virtual host";
+        }
+
+        if (outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit)
+        {
+            return NoSpace;
         }
 
         from.Messages.Remove(message);
@@ -103,6 +145,6 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             });
         }
 
-        return true;
+        return null;
     }
 }

@@ -17,7 +17,7 @@ internal sealed class ModelEngine
     private readonly ModelTime _time;
     private readonly ModelConsuming _consuming;
     private readonly ModelTransactions _transactions;
-    private IReadOnlyList<RequestResult> _answers = [];
+    private EngineResults _answers = new();
     private CommittedEntry _entry;
     private Request _request;
 
@@ -70,9 +70,9 @@ internal sealed class ModelEngine
     public int Work { get; set; }
 
     /// <param name="entry">The entry.</param>
-    /// <param name="answers">The results of the engine. Only refusals of keys are looked for; see
-    /// <see cref="ModelKeys"/>.</param>
-    public ModelResults Apply(in CommittedEntry entry, IReadOnlyList<RequestResult> answers)
+    /// <param name="answers">The results of the engine. The model counts neither steps of work nor bytes of memory, so it follows
+    /// the engine where those decide: in cuts, refusals and dead letters that wait. For keys see <see cref="ModelKeys"/>.</param>
+    public ModelResults Apply(in CommittedEntry entry, EngineResults answers)
     {
         bool isEntry = Batch.TryRead(entry.Payload, out Batch batch);
         Consensus.Invariant.Require(isEntry, "the engine could read the entry");
@@ -85,6 +85,13 @@ internal sealed class ModelEngine
 
         foreach (Request request in batch)
         {
+            if (answers.IsCut && request.Place == answers.Requests.Count)
+            {
+                Record("is followed by a cut");
+                _runs.Cut(Run);
+                break;
+            }
+
             Results.Requests.Add(Apply(request));
         }
 
@@ -113,9 +120,17 @@ internal sealed class ModelEngine
     /// <param name="resource">The resource.</param>
     /// <param name="place">Because of which operation of a transaction.</param>
     public RequestResult? RefusalOfEngine(Resource resource, int place) =>
-        _answers[Place] is { Refusal: Refusal.LimitReached } answer && (answer.Resource, answer.First) == (resource, place)
+        _answers.Requests[Place] is { Refusal: Refusal.LimitReached } answer
+        && (answer.Resource, answer.First) == (resource, place)
             ? answer with { RetryAfterMs = 0, First = 0 }
             : null;
+
+    /// <summary>What the engine made of the next attempt to send a dead letter.</summary>
+    public DeadLetterOutcome NextDeadLetter() => _answers.DeadLetters.ElementAtOrDefault(Results.DeadLetters++);
+
+    /// <summary>Whether a virtual host can run out of memory at all.</summary>
+    public bool HasMemoryLimit => Limits.MaxMemoryBytes < EngineLimits.Highest
+        || Exchanges.VirtualHosts.Exists(host => host.Limits[Resource.MemoryBytes] is not null);
 
     /// <summary>Records what the results do not show.</summary>
     public void Record(string what) => Results.Events.UnionWith([what, $"{_request.Kind} {what}"]);
@@ -163,6 +178,12 @@ internal sealed class ModelEngine
         Work = Limits.WorkPerRequest;
         IOperation operation = request.ReadOperation();
         Results.Operations.Add(operation);
+        RequestResult answer = _answers.Requests[Place];
+        if (answer.Refusal == Refusal.TooMuchWork || (answer.Resource == Resource.MemoryBytes && HasMemoryLimit))
+        {
+            return answer;
+        }
+
         RequestResult result = request.Key.IsEmpty ? Do(operation) : Keys.DoOnce(request, operation);
         int work = Work;
         while (_changed.MinBy(queue => queue.Number) is { } queue)

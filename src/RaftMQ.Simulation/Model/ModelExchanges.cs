@@ -215,7 +215,9 @@ internal sealed class ModelExchanges(ModelEngine engine)
             : queue is not null && !engine.MayUse(queue, bind.Session) ? Refusal.Locked
             : Refusal.None;
         RequestResult refused = refusal != Refusal.None ? new RequestResult { Refusal = refusal }
-            : engine.Shared.Check(bind.VirtualHost, Resource.Bindings, existing is null && !bind.Removes ? 1 : 0);
+            : existing is not null || bind.Removes ? default
+            : engine.Shared.Check(
+                bind.VirtualHost, Resource.Bindings, WeightOf(bind.VirtualHost, bind.Exchange, bind.RoutingKey));
         if (refused.Refusal != Refusal.None)
         {
             return refused;
@@ -235,6 +237,10 @@ internal sealed class ModelExchanges(ModelEngine engine)
 
         return new RequestResult { Number = existing?.Number ?? 0, Count = changes ? 1 : 0 };
     }
+
+    /// <summary>A binding of a topic exchange counts once for each 16 words or part of them.</summary>
+    public long WeightOf(uint virtualHost, Utf8Text exchange, Utf8Text routingKey) =>
+        Find(virtualHost, exchange)!.Settings.Type == ExchangeType.Topic ? (routingKey.Bytes.Span.Count((byte)'.') / 16) + 1 : 1;
 
     /// <summary>Removes the bindings of a queue that is deleted.</summary>
     public void RemoveBindingsTo(ModelQueue queue) => Remove(

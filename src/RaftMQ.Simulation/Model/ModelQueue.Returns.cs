@@ -8,6 +8,12 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>What ends the hold of a message: a receipt, a deadline, a purge or a redrive.</summary>
 internal sealed partial class ModelQueue
 {
+    /// <summary>Why the dead letters that wait have died, by position.</summary>
+    private readonly Dictionary<ulong, DeathReason> _reasons = [];
+
+    /// <summary>When the dead letters that wait are tried again.</summary>
+    public long DeadLettersDueMs { get; set; }
+
     /// <summary>What a settle with this receipt would lead to.</summary>
     public SettleResult CheckReceipt(Receipt receipt, SettleOutcome outcome)
     {
@@ -101,6 +107,13 @@ internal sealed partial class ModelQueue
 
     public void Park(ModelMessage message) => Hold(message, Holder.Parked, long.MaxValue);
 
+    /// <summary>Keeps a dead letter until it can be sent.</summary>
+    public void Postpone(ModelMessage message, DeathReason reason)
+    {
+        Hold(message, Holder.DeadLetter, long.MaxValue);
+        _reasons[message.Position] = reason;
+    }
+
     private static void Hold(ModelMessage message, ulong holder, long untilMs)
     {
         (message.Holder, message.UntilMs) = (holder, untilMs);
@@ -114,6 +127,7 @@ internal sealed partial class ModelQueue
     {
         Messages.Where(message => message.Holder != 0).Select(message => message.UntilMs).DefaultIfEmpty(long.MaxValue).Min(),
         Ready.FirstOrDefault() is { } first && ExpiryMs(first) < long.MaxValue ? ExpiryMs(first) + 1 : long.MaxValue,
+        HeldBy(Holder.DeadLetter).Any() ? DeadLettersDueMs : long.MaxValue,
         Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedMs + Settings.ExpiresUnusedMs : long.MaxValue,
     }.Min();
 
@@ -125,6 +139,11 @@ internal sealed partial class ModelQueue
         if (due is not null)
         {
             EndHold(due);
+        }
+        else if (DeadLettersDueMs <= engine.NowMs && HeldBy(Holder.DeadLetter).FirstOrDefault() is { } letter)
+        {
+            engine.Record("retries a dead letter");
+            engine.DeadLetters.Die(this, letter, _reasons[letter.Position], isRetry: true);
         }
         else if (Ready.FirstOrDefault() is { } first && IsExpired(first))
         {
@@ -179,7 +198,8 @@ internal sealed partial class ModelQueue
     /// </summary>
     public (int Count, bool IsMoreLeft) Purge(ulong below)
     {
-        (ModelMessage[] treated, bool isMoreLeft) = FirstOf(Waiting, below);
+        (ModelMessage[] treated, bool isMoreLeft) =
+            FirstOf(Messages.Where(message => Holder.IsNobody(message.Holder) && message.Holder != Holder.Parked), below);
         Messages.RemoveAll(treated.Contains);
         Counters = Counters with { Purged = Counters.Purged + treated.Length };
         return (treated.Length, isMoreLeft);

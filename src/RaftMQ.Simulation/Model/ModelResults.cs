@@ -23,6 +23,9 @@ internal sealed class ModelResults
     /// <summary>The results of the publishes of transactions.</summary>
     public List<RequestResult> Published { get; } = [];
 
+    /// <summary>How many attempts to send a dead letter were made.</summary>
+    public int DeadLetters { get; set; }
+
     public List<ConsumerEnd> EndedConsumers { get; } = [];
 
     /// <summary>

@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -22,6 +23,13 @@ internal sealed class ModelRuns(ModelEngine engine)
         }
 
         return run >= 0;
+    }
+
+    /// <summary>Uses up the numbers of the batches that may be in flight.</summary>
+    public void Cut(uint number)
+    {
+        int run = All.FindIndex(run => run.Number == number);
+        All[run] = All[run] with { LastBatch = All[run].LastBatch + Batch.MaxInFlight };
     }
 
     public RequestResult Do(OpenRun open)

@@ -5,25 +5,42 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>What time leads to, and work that earlier requests have left.</summary>
 internal sealed class ModelTime(ModelEngine engine)
 {
-    private uint _lastServed;
-
-    private ModelQueue? NextDue => engine.Queues.Where(queue => queue.WakeMs <= engine.NowMs)
-        .OrderBy(queue => queue.WakeMs).ThenBy(queue => queue.Number).FirstOrDefault();
-
-    /// <summary>The next queue with work after the one that was served last, round and
-    /// round.</summary>
-    private ModelQueue? NextWithWork => engine.Queues.Where(queue => queue.HasWork)
-        .OrderBy(queue => queue.Number <= _lastServed).ThenBy(queue => queue.Number).FirstOrDefault();
+    private readonly Dictionary<uint, uint> _lastServed = [];
 
     public RequestResult Advance()
     {
         CleanUp();
         engine.Keys.DropForgotten();
         engine.Publishing.Ids.DropForgotten(engine.NowMs);
-        int work = engine.Limits.WorkPerAdvance / 2;
-        while (work > 0 && NextDue is { } queue)
+        Share(host => NextDue(host) is not null, DoDue);
+        Share(host => NextWithWork(host) is not null, Serve);
+        return default;
+    }
+
+    private ModelQueue? NextDue(uint host) => engine.Queues
+        .Where(queue => queue.Name.VirtualHost == host && queue.WakeMs <= engine.NowMs)
+        .OrderBy(queue => queue.WakeMs).ThenBy(queue => queue.Number).FirstOrDefault();
+
+    /// <summary>The next queue with work after the one that was served last, round and round.</summary>
+    private ModelQueue? NextWithWork(uint host) => engine.Queues.Where(queue => queue.Name.VirtualHost == host && queue.HasWork)
+        .OrderBy(queue => queue.Number <= _lastServed.GetValueOrDefault(host)).ThenBy(queue => queue.Number).FirstOrDefault();
+
+    private void Share(Func<uint, bool> hasSomething, Action<uint, int> run)
+    {
+        int half = engine.Limits.WorkPerAdvance / 2;
+        uint[] hosts = [.. engine.Exchanges.VirtualHosts.Select(host => host.Number).Where(hasSomething)];
+        foreach (uint host in hosts.Take(half))
         {
-            for (; work > 0 && engine.Queues.Contains(queue) && queue.WakeMs <= engine.NowMs; work--)
+            run(host, Math.Max(1, half / hosts.Length));
+        }
+    }
+
+    private void DoDue(uint host, int work)
+    {
+        engine.DeadLetters.HasPostponed = false;
+        while (MayGoOn() && NextDue(host) is { } queue)
+        {
+            for (; MayGoOn() && engine.Queues.Contains(queue) && queue.WakeMs <= engine.NowMs; work--)
             {
                 queue.DoDue();
             }
@@ -31,18 +48,20 @@ internal sealed class ModelTime(ModelEngine engine)
             queue.DeleteIfAbandoned();
         }
 
-        work = engine.Limits.WorkPerAdvance / 2;
-        while (work > 0 && NextWithWork is { } next)
+        bool MayGoOn() => work > 0 && !engine.DeadLetters.HasPostponed;
+    }
+
+    private void Serve(uint host, int work)
+    {
+        while (work > 0 && NextWithWork(host) is { } next)
         {
-            _lastServed = next.Number;
+            _lastServed[host] = next.Number;
             for (int turn = engine.Limits.WorkPerTurn; turn > 0 && work > 0 && next.HasWork; turn--)
             {
                 next.Serve();
                 work--;
             }
         }
-
-        return default;
     }
 
     private void CleanUp()

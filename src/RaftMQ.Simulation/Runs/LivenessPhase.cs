@@ -200,7 +200,6 @@ internal sealed class LivenessPhase
     {
         node.SyncUs = Plan.HealthySyncUs;
         node.Disk.EndFaults();
-        node.Replica?.BufferBytes = 0;
         node.CrashAfterSteps(0);
         node.Process?.Resume();
         node.Process?.FinishStopping();

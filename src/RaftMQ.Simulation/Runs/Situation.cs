@@ -114,6 +114,12 @@ public enum Situation
     /// </summary>
     MemoryFullRefusedAndRecovered,
 
+    /// <summary>An entry took so much work that its last requests were not executed.</summary>
+    EntryCut,
+
+    /// <summary>A dead letter waited in its queue, because a limit of messages or memory was reached.</summary>
+    DeadLetterWaitedForSpace,
+
     /// <summary>
     /// Log time was far behind and jumped to the time that the clocks of a majority showed.
     /// </summary>

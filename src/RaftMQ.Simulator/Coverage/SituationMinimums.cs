@@ -50,6 +50,8 @@ internal static class SituationMinimums
         new(Situation.LearnersPromotedTogether, "several learners became voters together", Usual),
         new(Situation.DisjointMajorities, "joint change with disjoint majorities", Usual),
         new(Situation.MemoryFullRefusedAndRecovered, "full memory refused publishes and recovered", Usual),
+        new(Situation.EntryCut, "entry cut after too much work", Usual),
+        new(Situation.DeadLetterWaitedForSpace, "dead letter waited for space", Usual),
         new(Situation.LogTimeJumped, "log time jumped to the clocks of a majority", Usual),
         new(Situation.LeaseEndedDuringSettle, "lease ended while a settle was on its way", 0.05),
         new(Situation.StaleReceiptRefused, "stale receipt refused", Usual),

@@ -7,7 +7,7 @@ namespace RaftMQ.Transport.Codec;
 /// <summary>Encodes <see cref="StatusReport"/>.</summary>
 internal static class StatusReportCodec
 {
-    public const int Bytes = sizeof(ulong) + 1 + 1 + sizeof(ulong) + 1 + 1 + sizeof(ulong) + sizeof(uint);
+    public const int Bytes = sizeof(ulong) + 1 + 1 + (2 * sizeof(ulong)) + 1 + 1 + sizeof(ulong) + sizeof(uint);
 
     public static void Write(ref WireWriter writer, StatusReport message)
     {
@@ -15,6 +15,7 @@ internal static class StatusReportCodec
         writer.Byte((byte)message.Refusal);
         writer.Byte((byte)message.Limit.Limit);
         writer.UInt64((ulong)message.Limit.Value);
+        writer.UInt64((ulong)message.MemoryBudgetBytes);
         writer.Bool(message.AwaitsMessages);
         writer.Bool(message.IsIdle);
         writer.UInt64(message.Stamp);
@@ -25,7 +26,7 @@ internal static class StatusReportCodec
     {
         long wallMs = (long)reader.UInt64();
         var refusal = (RequestOutcome)reader.Byte();
-        if (refusal is not (RequestOutcome.Replied or RequestOutcome.DiskFull or RequestOutcome.MemoryFull))
+        if (refusal is not (RequestOutcome.Replied or RequestOutcome.DiskFull))
         {
             throw new PeerProtocolException($"publishes are refused for the unknown reason {(byte)refusal}");
         }
@@ -34,6 +35,7 @@ internal static class StatusReportCodec
         {
             Refusal = refusal,
             Limit = new LimitReached((NodeLimit)reader.Byte(), (long)reader.UInt64()),
+            MemoryBudgetBytes = long.CreateSaturating(reader.UInt64()),
             AwaitsMessages = reader.Bool(),
             IsIdle = reader.Bool(),
             Stamp = reader.UInt64(),

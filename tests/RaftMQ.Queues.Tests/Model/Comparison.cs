@@ -56,7 +56,7 @@ internal sealed class Comparison
         _invariants.BeforeEntry(_engine);
         _engine.Apply(entry, _results);
         _invariants.AfterEntry(_engine, entry.Payload, _results, _engine);
-        ModelResults expected = Model.Apply(entry, _results.Requests);
+        ModelResults expected = Model.Apply(entry, _results);
         HasKeyCollision = _results.Requests.Zip(expected.Requests)
             .Any(pair => pair.First.Refusal != Refusal.KeyReused && pair.Second.Refusal == Refusal.KeyReused);
         if (HasKeyCollision)
@@ -65,6 +65,7 @@ internal sealed class Comparison
         }
 
         Same("batch", (_results.Run, _results.Batch), (step.Run, (ulong)number));
+        Same("attempts to send dead letters", _results.DeadLetters.Count, expected.DeadLetters);
         CompareResults(expected);
         CheckReadyQueues();
         CompareState(_engine, message => message);
@@ -160,7 +161,8 @@ internal sealed class Comparison
 
         Same("deleted queues", engine.DeletedQueues, Model.QueueChanges.Deleted);
         Same("limits", engine.Limits, Model.Limits);
-        foreach (Resource resource in ResourceRow.OfEngine.Where(row => row.ClusterLimit != EngineLimit.MaxKeys)
+        foreach (Resource resource in ResourceRow.OfEngine
+            .Where(row => row.ClusterLimit is not (EngineLimit.MaxKeys or EngineLimit.MaxMemoryBytes))
             .Select(row => row.Resource))
         {
             ILookup<uint, long> uses = Model.Shared.Uses(resource).ToLookup(use => use.VirtualHost, use => use.Amount);
@@ -192,7 +194,7 @@ internal sealed class Comparison
         var deliveries = new List<ModelDelivery>();
         var settled = new List<SettleResult>();
         var published = new List<RequestResult>();
-        foreach (byte[] request in step.Requests)
+        foreach (byte[] request in step.Requests.Take(expected.IsSkipped ? int.MaxValue : expected.Requests.Count))
         {
             ulong last = _unpacked.LastRunOf(Model.Runs.Find(run => run.Number == step.Run).Node)?.LastBatch ?? 0;
             ulong number = step.Run == 0 ? 0 : expected.IsSkipped ? last + 2 : last + 1;
@@ -251,7 +253,7 @@ internal sealed class Comparison
         {
             Ready = queue.HeldBy(0).Count(),
             Held = queue.Messages.Count(message => !Holder.IsNobody(message.Holder)),
-            Delayed = queue.HeldBy(Holder.Delayed).Count(),
+            Delayed = queue.Messages.Count(message => message.Holder is Holder.Delayed or Holder.DeadLetter),
             Isolated = queue.HeldBy(Holder.Isolated).Count(),
             Parked = queue.HeldBy(Holder.Parked).Count(),
             Bytes = queue.Messages.Sum(message => message.Length),

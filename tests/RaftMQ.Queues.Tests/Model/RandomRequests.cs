@@ -59,11 +59,14 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         WorkPerAdvance = random.Next(2, 11),
         WorkPerTurn = random.Next(1, 5),
         MaxMessagesPerPurge = random.Next(1, 5),
-        MaxMessages = random.OneIn(3) ? random.Next(1, 14) : 1_000,
+        MaxMessages = random.OneIn(3) ? random.Next(1, 8) : random.OneIn(3) ? 10 : 1_000,
         MaxBytes = random.OneIn(3) ? random.Next(10, 100) : 1_000_000,
         MaxExchanges = random.Next(1, 4),
         MaxBindings = random.Next(2, 9),
         MaxPolicies = random.Next(1, 4),
+        MaxMemoryBytes = random.OneIn(3) ? random.Next(14_000, 26_000) : EngineLimits.Highest,
+        MaxWorkPerRequest = random.OneIn(6) ? random.Next(50, 150) : 1_000_000,
+        MaxWorkPerEntry = random.OneIn(3) ? random.Next(1, 400) : 1_000_000,
     };
 
     private IOperation NextOperation()

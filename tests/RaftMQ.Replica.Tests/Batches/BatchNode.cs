@@ -37,14 +37,14 @@ internal sealed class BatchNode
     /// <summary>The names of the requests that nobody waits for any more.</summary>
     public HashSet<string> Unknown { get; } = [];
 
-    public bool IsIdle => !Sender.HasSent && !Sender.HasWaiting && _openRun != 0;
+    public bool IsIdle => !Sender.HasSent && Sender.Waiting.Count == 0 && _openRun != 0;
 
     public uint? LiveRunOf(uint node) => Engine.LastRunOf(node) is { HasEnded: false } run ? run.Number : null;
 
     public void Publish(int bytes)
     {
         string name = $"{Id}:{++_published}";
-        Sender.Add(new TestRequest(name, BatchCluster.PublishOf(name, bytes)));
+        Sender.Waiting.Add(new TestRequest(name, BatchCluster.PublishOf(name, bytes)));
     }
 
     public void EndTurn()
@@ -91,7 +91,7 @@ internal sealed class BatchNode
 
         if (batch.Run != 0 && batch.Run == _openRun && !_results.IsSkipped)
         {
-            Complete(Sender.OnApplied(batch.Number, _cluster.NowMs));
+            Complete(Sender.OnApplied(_results, _cluster.NowMs));
         }
 
         UpdateRun();
@@ -109,17 +109,17 @@ internal sealed class BatchNode
     private (ProcessRun Run, BatchSender<TestRequest> Sender) NewProcess()
     {
         var sender = new BatchSender<TestRequest>(_cluster.SendToLeader, BatchWriter.DefaultMaxBytes);
-        sender.Add(new TestRequest(string.Empty, BatchCluster.Declaration()));
+        sender.Waiting.Add(new TestRequest(string.Empty, BatchCluster.Declaration()));
         return (new ProcessRun(Id, _cluster.NextNonce()), sender);
     }
 
-    private void Complete(IReadOnlyList<TestRequest> requests)
+    private void Complete(IReadOnlyList<BatchPart<TestRequest>> requests)
     {
         _results.Requests.Count.ShouldBe(requests.Count);
         for (int i = 0; i < requests.Count; i++)
         {
             _results.Requests[i].Refusal.ShouldBe(Refusal.None);
-            Done.Add(requests[i].Name);
+            Done.Add(requests[i].Request.Name);
         }
     }
 

@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Batches;
 
 namespace RaftMQ.Replica.Tests.Batches;
@@ -32,8 +33,8 @@ public sealed class Sending
         _sender.Send(0);
 
         _sent.ShouldBe([(1, 3), (2, 2)]);
-        _sender.OnApplied(1, 0).Count.ShouldBe(3);
-        _sender.OnApplied(2, 0).Count.ShouldBe(2);
+        Apply(1, 0).Count.ShouldBe(3);
+        Apply(2, 0).Count.ShouldBe(2);
         _sender.HasSent.ShouldBeFalse();
     }
 
@@ -43,10 +44,10 @@ public sealed class Sending
         byte[] encoded = BatchCluster.PublishOf("a request", bytes: 10);
         for (int i = 0; i < 1_000; i++)
         {
-            _sender.Add(new TestRequest("", encoded) { Messages = 100 });
+            _sender.Waiting.Add(new TestRequest("", encoded) { Messages = 100 });
         }
 
-        _sender.Add(new TestRequest("", encoded) { Messages = 100_000 });
+        _sender.Waiting.Add(new TestRequest("", encoded) { Messages = 100_000 });
         _sender.Send(0);
 
         _sent.Select(batch => batch.Requests).ShouldBe([163, 163, 163, 163, 163, 163, 22, 1]);
@@ -58,7 +59,7 @@ public sealed class Sending
         Add(1).HasEnded = true;
         _sender.Send(0);
         _sent.ShouldBeEmpty();
-        (_sender.HasSent || _sender.HasWaiting).ShouldBeFalse();
+        (_sender.HasSent || _sender.Waiting.Count > 0).ShouldBeFalse();
     }
 
     [Fact]
@@ -68,10 +69,10 @@ public sealed class Sending
         Add(1, bytes: 1_000).HasEnded = true;
         long left = Add(1, bytes: 10).Encoded.Length;
 
-        _sender.RemoveEnded();
+        _sender.Waiting.RemoveEnded(0);
 
-        _sender.WaitingBytes.ShouldBe(left);
-        _sender.HasWaiting.ShouldBeTrue();
+        _sender.Waiting.Bytes.ShouldBe(left);
+        _sender.Waiting.Count.ShouldBe(1);
     }
 
     [Fact]
@@ -84,7 +85,7 @@ public sealed class Sending
         }
 
         _sent.Count.ShouldBe(64);
-        _sender.OnApplied(1, 0);
+        Apply(1, 0);
         _sender.Send(0);
         _sent.Skip(64).ShouldBe([(65, 6)]);
     }
@@ -99,7 +100,7 @@ public sealed class Sending
 
         _sender.Send(0);
         _sent.Count.ShouldBe(1);
-        _sender.OnApplied(1, 0);
+        Apply(1, 0);
         _sender.Send(0);
         _sent.Count.ShouldBe(2);
     }
@@ -113,7 +114,7 @@ public sealed class Sending
         _sender.Send(0);
         _sent.Count.ShouldBe(1);
 
-        _sender.OnApplied(1, 0);
+        Apply(1, 0);
         _sender.Send(0);
         _sent.Count.ShouldBe(2);
     }
@@ -127,8 +128,19 @@ public sealed class Sending
         _sender.Send(0);
         SentBetween(0, 1_000).ShouldBe([100, 100, 300, 300, 700, 700]);
 
-        _sender.OnApplied(1, 1_000);
+        Apply(1, 1_000);
         SentBetween(1_000, 1_350).ShouldBe([1_100, 1_300]);
+    }
+
+    private IReadOnlyList<BatchPart<TestRequest>> Apply(ulong number, long nowMs)
+    {
+        var results = new EngineResults { Batch = number };
+        for (int i = _sent.Find(batch => batch.Number == number).Requests; i > 0; i--)
+        {
+            results.Add(default, work: 1);
+        }
+
+        return _sender.OnApplied(results, nowMs);
     }
 
     private List<long> SentBetween(long fromMs, long toMs)
@@ -149,10 +161,10 @@ public sealed class Sending
         var last = new TestRequest("", BatchCluster.PublishOf("a message", bytes));
         for (int i = 1; i < count; i++)
         {
-            _sender.Add(new TestRequest("", BatchCluster.PublishOf("a message", bytes)));
+            _sender.Waiting.Add(new TestRequest("", BatchCluster.PublishOf("a message", bytes)));
         }
 
-        _sender.Add(last);
+        _sender.Waiting.Add(last);
         return last;
     }
 }

@@ -1,4 +1,5 @@
 using RaftMQ.Replica.Batches;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Batches;
 
@@ -11,7 +12,11 @@ internal sealed class TestRequest(string name, byte[] encoded) : IBatchedRequest
 
     public string User { get; init; } = "";
 
+    public RequestClient Client => default;
+
     public int ListCount => 0;
+
+    public int AppliedCount { get; set; }
 
     public int Messages { get; init; } = 1;
 

@@ -17,7 +17,7 @@ public sealed class BackupReaderTests
 
     public BackupReaderTests()
     {
-        var capacity = new DiskCapacity(_node.Context, new MemoryBudget(_node.Context));
+        var capacity = new DiskCapacity(_node.Context);
         _snapshots = new SnapshotScheduler(_node.Context, capacity, new ContentLoader(_node.Context));
         _backups = new BackupReader(_node.Context, _snapshots);
         _snapshots.OnApplied(_node.FirstEntry);

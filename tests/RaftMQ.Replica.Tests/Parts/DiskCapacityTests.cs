@@ -5,18 +5,13 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Tests.Parts;
 
-/// <summary>When a leader refuses publishes because its disk or its memory is full.</summary>
+/// <summary>When a leader refuses publishes because its disk is full.</summary>
 public sealed class DiskCapacityTests
 {
     private readonly SingleNode _node = new();
-    private readonly MemoryBudget _memory;
     private readonly DiskCapacity _capacity;
 
-    public DiskCapacityTests()
-    {
-        _memory = new MemoryBudget(_node.Context);
-        _capacity = new DiskCapacity(_node.Context, _memory);
-    }
+    public DiskCapacityTests() => _capacity = new DiskCapacity(_node.Context);
 
     [Theory]
     [InlineData(WalSpace.Ample, true, true)]

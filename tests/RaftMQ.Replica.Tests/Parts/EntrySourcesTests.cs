@@ -19,7 +19,7 @@ public sealed class EntrySourcesTests
         var delayed = new Publish(MessageContent.For(QueueName.Of("orders"), default)) { DelayMs = 1 };
         node.Apply(Ask.Create("orders"), QueueRequest.Of(delayed));
         var sources = new EntrySources(
-            node.Context, new DiskCapacity(node.Context, new MemoryBudget(node.Context)), new PeerDirectory(node.Context));
+            node.Context, new DiskCapacity(node.Context), new PeerDirectory(node.Context));
         sources.Update();
         LogIndex last = node.Context.Core.Log.Last.Index;
 

@@ -21,7 +21,7 @@ public sealed class MembershipControllerTests
     public MembershipControllerTests()
     {
         _peers = new PeerDirectory(_node.Context);
-        var capacity = new DiskCapacity(_node.Context, new MemoryBudget(_node.Context));
+        var capacity = new DiskCapacity(_node.Context);
         var snapshots = new SnapshotScheduler(_node.Context, capacity, new ContentLoader(_node.Context));
         _controller = new MembershipController(_node.Context, _peers, new VersionController(_node.Context, _peers, snapshots));
     }

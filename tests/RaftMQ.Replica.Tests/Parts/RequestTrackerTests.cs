@@ -17,7 +17,7 @@ public sealed class RequestTrackerTests
     {
         ReplicaContext context = _node.Replica;
         context.UpdateTime(new TickInput(1_000, 1_700_000_000_000));
-        var capacity = new DiskCapacity(context, new MemoryBudget(context));
+        var capacity = new DiskCapacity(context);
         var entries = new EntrySources(context, capacity, new PeerDirectory(context));
         _requests = new RequestTracker(context, entries.Own, new ContentLoader(context), capacity);
     }

@@ -20,7 +20,7 @@ public sealed class SnapshotSchedulerTests
 
     public SnapshotSchedulerTests()
     {
-        _capacity = new DiskCapacity(_node.Context, new MemoryBudget(_node.Context));
+        _capacity = new DiskCapacity(_node.Context);
         _contents = new ContentLoader(_node.Context);
         _snapshots = new SnapshotScheduler(_node.Context, _capacity, _contents);
         _snapshots.OnApplied(_node.FirstEntry);

@@ -19,7 +19,7 @@ public sealed class VersionControllerTests
 
     public VersionControllerTests()
     {
-        var capacity = new DiskCapacity(_node.Context, new MemoryBudget(_node.Context));
+        var capacity = new DiskCapacity(_node.Context);
         var snapshots = new SnapshotScheduler(_node.Context, capacity, new ContentLoader(_node.Context));
         _version = new VersionController(_node.Context, new PeerDirectory(_node.Context), snapshots);
     }

@@ -247,7 +247,7 @@ public sealed class ClusterTexts
                 },
             ],
         };
-        const string Full = "its disk or its memory budget is full: it accepts no publishes";
+        const string Full = "its disk is full: it accepts no publishes";
 
         ClusterText.Table(report).Split(Environment.NewLine)[3..].ShouldBe(
         [

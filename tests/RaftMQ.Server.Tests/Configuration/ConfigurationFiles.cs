@@ -89,22 +89,20 @@ public sealed class ConfigurationFiles
             node.MaxRequests, node.MaxRequestBytes, node.MaxUncommittedEntries, node.MaxUncommittedBytes));
         var raft = new Consensus.RaftOptions { Self = default, Seed = 0 };
         (node.MaxUncommittedEntries, node.MaxUncommittedBytes).ShouldBe((raft.MaxUncommittedEntries, raft.MaxUncommittedBytes));
-        (budgets.MinMemoryBytes(node.Wal) - budgets.MaxRequestBytes - budgets.MaxUncommittedBytes).ShouldBe(raft.TailBytes);
     }
 
     [Fact]
-    public void The_default_memory_budget_is_a_share_of_the_memory_and_covers_the_requests()
+    public void The_default_memory_budget_is_a_share_of_the_memory()
     {
         using var small = new ConfigurationFile($$"""
             { "nodeId": 1, "dataFolder": "d", {{Members}},
               "budgets": {"memoryBytes": 50331648, "maxRequestBytes": 16777216, "maxUncommittedBytes": 16777216} }
             """);
         using var without = new ConfigurationFile(Good);
-        long share = (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2) - (32 * 1024 * 1024);
+        long share = (GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2) - (48 * 1024 * 1024);
 
-        small.Load().Configuration.Budgets.MemoryBytesHere(new()).ShouldBe(50_331_648);
-        without.Load().Configuration.Budgets.MemoryBytesHere(new())
-            .ShouldBe(Math.Max(share, new Budgets().MinMemoryBytes(new())));
+        small.Load().Configuration.Budgets.MemoryBytesHere.ShouldBe(50_331_648);
+        without.Load().Configuration.Budgets.MemoryBytesHere.ShouldBe(share);
     }
 
     [Fact]
@@ -206,11 +204,11 @@ public sealed class ConfigurationFiles
     [InlineData(
         "\"nodeId\": 1, \"limits\": {\"maxBytes\": 10}", "limits.maxBytes: 10 is too small for one message")]
     [InlineData(
-        "\"nodeId\": 1, \"budgets\": {\"memoryBytes\": 50000000}",
-        "budgets.memoryBytes: 50000000 is less than what requests under way may take by themselves, 142606336")]
+        "\"nodeId\": 1, \"budgets\": {\"memoryBytes\": 50000}",
+        "budgets.memoryBytes: 50000 is not between 1048576 and")]
     [InlineData(
-        "\"nodeId\": 1, \"budgets\": {\"memoryBytes\": 150000000, \"maxUncommittedBytes\": 100000000}",
-        "budgets.memoryBytes: 150000000 is less")]
+        "\"nodeId\": 1, \"budgets\": {\"memoryBytes\": 1000000000000000}",
+        "budgets.memoryBytes: 1000000000000000 is not between")]
     [InlineData(
         "\"nodeId\": 1, \"budgets\": {\"diskBytes\": 106954751}",
         "budgets.diskBytes: 106954751 is less than 106954752: the log needs 2 spare segments")]
@@ -298,6 +296,6 @@ public sealed class ConfigurationFiles
         loaded.Warnings.Count.ShouldBe(2);
         loaded.Warnings[0]
             .ShouldContain("RAFTMQ_LIMITS_MAXQUEUES is not a variable of RaftMQ; the nearest one is RAFTMQ_LIMITS_MAX_QUEUES");
-        loaded.Configuration.Limits.MaxQueues.ShouldBe(10_000);
+        loaded.Configuration.Limits.MaxQueues.ShouldBe(30_000);
     }
 }

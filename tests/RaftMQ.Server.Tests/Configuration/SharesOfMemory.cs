@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Tests.Configuration;
@@ -18,20 +19,17 @@ public sealed class SharesOfMemory
     [MemberData(nameof(Machines))]
     public void The_memory_shares_leave_an_eighth_of_the_memory_free(long available)
     {
-        long state = MemoryShares.StateBytesOf(available);
+        long state = new Heap(available).DefaultBudgetBytes;
         long requests = MemoryShares.RequestBytesOf(available);
         long bodies = MemoryShares.BodyBytesOf(available);
         long connection = Math.Max(20 * 1024, 2 * MemoryShares.BufferBytesOf(available));
         long connections = connection * MemoryShares.ConnectionsOf(available);
         const long Program = 32 * Megabyte;
-
-        // The share of the state includes the node's own requests and the uncommitted entries.
-        state.ShouldBeGreaterThanOrEqualTo(3 * requests);
         long popped = MemoryShares.PoppedBytesOf(available);
 
-        // Requests forwarded by other nodes, and requests to forward, each have the same share as
-        // the node's own requests.
-        (state + bodies + popped + (2 * requests) + connections + Program).ShouldBeLessThanOrEqualTo(available - (available / 8));
+        // The node's own requests, those of other nodes, those on their way to other nodes, and the uncommitted end of the log
+        // each have the same share.
+        (state + bodies + popped + (4 * requests) + connections + Program).ShouldBeLessThanOrEqualTo(available - (available / 8));
     }
 
     [Theory]

@@ -28,7 +28,9 @@ public sealed partial class LimitRefusals
         { Refusal.LimitReached, Resource.Messages },
         { Refusal.LimitReached, Resource.Bytes },
         { Refusal.LimitReached, Resource.IdempotencyKeys },
+        { Refusal.LimitReached, Resource.MemoryBytes },
         { Refusal.MessageTooLarge, Resource.None },
+        { Refusal.TooMuchWork, Resource.None },
     };
 
     /// <summary>
@@ -40,7 +42,6 @@ public sealed partial class LimitRefusals
         { RequestOutcome.Overloaded, NodeLimit.Requests },
         { RequestOutcome.Overloaded, NodeLimit.RequestBytes },
         { RequestOutcome.DiskFull, NodeLimit.DiskBudget },
-        { RequestOutcome.MemoryFull, NodeLimit.MemoryBudget },
         { RequestOutcome.DiskFull, NodeLimit.NodesWithSpace },
     };
 

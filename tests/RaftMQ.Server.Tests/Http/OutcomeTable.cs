@@ -28,7 +28,6 @@ public sealed class OutcomeTable
     [InlineData(RequestOutcome.Overloaded, 429, "overloaded", "1")]
     [InlineData(RequestOutcome.NotReady, 503, "not-ready", "1")]
     [InlineData(RequestOutcome.DiskFull, 507, "disk-full", null)]
-    [InlineData(RequestOutcome.MemoryFull, 507, "memory-full", null)]
     [InlineData(RequestOutcome.Stopping, 503, "stopping", "1")]
     [InlineData(RequestOutcome.OutcomeUnknown, 504, "outcome-unknown", null)]
     public async Task An_outcome_without_a_reply_says_whether_the_request_may_have_been_done(
@@ -67,6 +66,7 @@ public sealed class OutcomeTable
     [InlineData(Refusal.QueueFull, QueueSetting.MaxBytes, 429, "queue-full", "1", "77 bytes, its limit (maxBytes)")]
     [InlineData(Refusal.MessageTooLarge, QueueSetting.None, 413, "message-too-large", null, "77 bytes")]
     [InlineData(Refusal.MessageTooLarge, QueueSetting.MaxBytes, 413, "message-too-large", null, "77 bytes fit into \"t\"")]
+    [InlineData(Refusal.TooMuchWork, QueueSetting.None, 413, "too-much-work", null, "77 steps")]
     [InlineData(Refusal.InvalidName, QueueSetting.None, 400, "bad-queue-name", null, "slashes")]
     [InlineData(Refusal.KeyReused, QueueSetting.None, 422, "idempotency-key-reused", null, "new key")]
     public async Task A_refusal_of_the_queue_names_the_limit_that_was_reached(

@@ -88,6 +88,7 @@ public sealed partial class ProtocolDocument
         {
             Refusal = RequestOutcome.DiskFull,
             Limit = new LimitReached(NodeLimit.DiskBudget, 4_096),
+            MemoryBudgetBytes = 48 * 1024 * 1024,
             Stamp = 0x3333,
             EndedNode = 3,
         };

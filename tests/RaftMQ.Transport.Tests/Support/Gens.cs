@@ -63,10 +63,11 @@ internal static class Gens
             Server, Server, Gen.ULong, Gen.Bool, Payload,
             (from, to, number, isAnswer, body) => (PeerMessage)new Inquiry(from, to, number, isAnswer, body)),
         Gen.Select(
-            Server, Server, Gen.Long, Gen.Int[0, 2], Gen.Byte, Gen.Long,
+            Server, Server, Gen.Long, Gen.Int[0, 1], Gen.Byte, Gen.Long,
             (from, to, wallMs, refusal, limit, value) => (PeerMessage)new StatusReport(from, to, wallMs)
             {
-                Refusal = new[] { RequestOutcome.Replied, RequestOutcome.DiskFull, RequestOutcome.MemoryFull }[refusal],
+                Refusal = new[] { RequestOutcome.Replied, RequestOutcome.DiskFull }[refusal],
+                MemoryBudgetBytes = wallMs & long.MaxValue,
                 Limit = new LimitReached((NodeLimit)limit, value),
                 AwaitsMessages = value % 2 == 0,
                 IsIdle = value % 3 == 0,

@@ -17,6 +17,7 @@ const MEANINGS = {
     maxExchanges: 'Exchanges',
     maxBindings: 'Bindings',
     maxConsumers: 'AMQP consumers',
+    maxWorkPerRequest: 'Steps of work of one request',
     'budgets.memoryBytes': 'Memory for queues',
     'budgets.diskBytes': 'Data folder',
     'budgets.maxRequests': 'Requests in progress',

@@ -1,0 +1,103 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Globalization;
+using RaftMQ.Bench.Clusters;
+using RaftMQ.Bench.Load;
+using RaftMQ.Bench.Reports;
+
+namespace RaftMQ.Bench.Commands;
+
+/// <summary><c>neighbours</c>: the latency of a publisher while another virtual host overloads the cluster.</summary>
+internal static class NeighboursCommand
+{
+    private const int AimMs = 250;
+    private static readonly TimeSpan PublishInterval = TimeSpan.FromMilliseconds(20);
+
+    public static Command Build()
+    {
+        Option<int> nodes = SharedOptions.OneOrThreeNodes(3);
+        Option<int> seconds = SharedOptions.Bounded("--seconds", "How long each load goes on after its setup.", 20, 1, 600);
+        Option<int> heap = SharedOptions.Bounded("--heap", "The heap limit of each node in MiB.", 192, 128, 65_536);
+        var only = new Option<string?>("--only") { Description = "Run only this load." };
+        only.AcceptOnlyFromAmong([.. NoisyTenant.Loads.Keys]);
+        Option<string> server = SharedOptions.Server();
+        Option<string> data = SharedOptions.Data();
+        Option<string?> json = SharedOptions.Json();
+        var command = new Command("neighbours", "Publish in one virtual host while another one overloads the cluster.")
+        {
+            nodes, seconds, heap, only, server, data, json,
+        };
+        command.SetAction(async arguments =>
+        {
+            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            var report = new Report($"neighbours --nodes {arguments.GetValue(nodes)} --heap {arguments.GetValue(heap)}");
+
+            // The nodes inherit the limit. This process has read its own already.
+            string limit = ((long)arguments.GetValue(heap) << 20).ToString("X", CultureInfo.InvariantCulture);
+            Environment.SetEnvironmentVariable("DOTNET_GCHeapHardLimit", limit);
+            foreach (string load in NoisyTenant.Loads.Keys.Where(name => name == (arguments.GetValue(only) ?? name)))
+            {
+                using var set = NodeSet.Start(
+                    arguments.GetRequiredValue(server), arguments.GetValue(nodes), Path.Combine(folder.Path, load),
+                    hasAmqp: true);
+                await MeasureAsync(report, set, load, TimeSpan.FromSeconds(arguments.GetValue(seconds)));
+            }
+
+            report.Save(arguments.GetValue(json));
+            return report.HasMissed ? 1 : 0;
+        });
+        return command;
+    }
+
+    private static async Task MeasureAsync(Report report, NodeSet nodes, string load, TimeSpan duration)
+    {
+        NodeView leader = nodes.Cluster.Leader();
+        foreach (int port in nodes.Cluster.Ports)
+        {
+            using var client = new QueueClient(port);
+            client.Send(HttpConnection.Request("PUT", "/v1/queues/neighbour", "{}"));
+            client.Publish("neighbour", 1);
+        }
+
+        using var end = new CancellationTokenSource();
+        Task<LatencyHistogram>[] publishers = [.. nodes.Cluster.Ports.Select(port => Task.Factory.StartNew(
+            () => Publish(port, end.Token), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
+        try
+        {
+            var tenant = new NoisyTenant(nodes.Cluster.Ports[0], nodes.Cluster.AmqpPorts[0], duration);
+            report.Add(load, load, await NoisyTenant.Loads[load](tenant));
+        }
+        finally
+        {
+            await end.CancelAsync();
+        }
+
+        var latency = new LatencyHistogram();
+        Array.ForEach(await Task.WhenAll(publishers), latency.Merge);
+        report.Add("  neighbour", $"{load}Latency", latency);
+        TimeSpan p99 = latency.Percentile(0.99);
+        report.Aim($"{load}Latency", $"p99 under {AimMs} ms", p99.TotalMilliseconds < AimMs, Report.Ms(p99));
+        ulong elections = nodes.Cluster.Leader().Term - leader.Term;
+        report.Aim($"{load}Elections", "no election", elections == 0 && !nodes.HasExited, $"{elections}");
+    }
+
+    /// <summary>A latency counts from when the publish was due, so a stall counts for each publish that it delays.</summary>
+    private static LatencyHistogram Publish(int port, CancellationToken end)
+    {
+        using var client = new QueueClient(port);
+        var latency = new LatencyHistogram();
+        long step = (long)(PublishInterval.TotalSeconds * Stopwatch.Frequency);
+        for (long due = Stopwatch.GetTimestamp(); !end.IsCancellationRequested; due += step)
+        {
+            while (Stopwatch.GetTimestamp() < due)
+            {
+                Thread.Sleep(1);
+            }
+
+            client.Publish("neighbour", 1);
+            latency.Record(due, Stopwatch.GetTimestamp());
+        }
+
+        return latency;
+    }
+}

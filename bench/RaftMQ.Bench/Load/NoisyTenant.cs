@@ -1,0 +1,153 @@
+using System.Diagnostics;
+using System.Text.Json;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
+
+namespace RaftMQ.Bench.Load;
+
+/// <summary>A program in a virtual host of its own that asks for far more work or memory than a cluster has.</summary>
+internal sealed class NoisyTenant
+{
+    private const string VirtualHost = "noisy";
+
+    private readonly int _httpPort;
+    private readonly TimeSpan _duration;
+    private readonly ConnectionFactory _factory;
+
+    /// <summary>Creates the virtual host.</summary>
+    /// <param name="httpPort">A node.</param>
+    /// <param name="amqpPort">The same node.</param>
+    /// <param name="duration">How long a load goes on after it has declared its topology.</param>
+    public NoisyTenant(int httpPort, int amqpPort, TimeSpan duration)
+    {
+        (_httpPort, _duration) = (httpPort, duration);
+        _factory = new ConnectionFactory
+        {
+            HostName = "127.0.0.1",
+            Port = amqpPort,
+            VirtualHost = VirtualHost,
+            AutomaticRecoveryEnabled = false,
+        };
+        using var client = new QueueClient(httpPort);
+        client.Send(HttpConnection.Request("PUT", $"/v1/vhosts/{VirtualHost}", "{}"));
+        client.Send(HttpConnection.Request(
+            "PUT", $"/v1/users/guest/permissions/{VirtualHost}", """{"configure":".*","write":".*","read":".*"}"""));
+    }
+
+    /// <summary>The loads by name. Each returns what it has achieved.</summary>
+    public static IReadOnlyDictionary<string, Func<NoisyTenant, Task<string>>> Loads { get; } =
+        new OrderedDictionary<string, Func<NoisyTenant, Task<string>>>
+        {
+            ["fan-out"] = tenant => tenant.FanOutAsync(),
+            ["dead-letters"] = tenant => tenant.MultiplyDeadLettersAsync(),
+            ["leak"] = tenant => tenant.LeakQueuesAsync(),
+            ["headers"] = tenant => tenant.CompareHeadersAsync(),
+        };
+
+    /// <summary>Requests of 1,000 messages to 4,000 queues.</summary>
+    private async Task<string> FanOutAsync()
+    {
+        await using IConnection connection = await _factory.CreateConnectionAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await DeclareFanoutAsync(channel, "broadcast", 4_000, []);
+        return PublishAgainAndAgain("broadcast", messages: 1_000);
+    }
+
+    /// <summary>One message, which becomes 16 in each of seven layers.</summary>
+    private async Task<string> MultiplyDeadLettersAsync()
+    {
+        const int Layers = 7;
+        await using IConnection connection = await _factory.CreateConnectionAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+        for (int layer = 1; layer <= Layers; layer++)
+        {
+            await DeclareFanoutAsync(channel, $"layer-{layer}", 16, layer == Layers ? []
+                : new() { ["x-message-ttl"] = 0, ["x-dead-letter-exchange"] = $"layer-{layer + 1}" });
+        }
+
+        await channel.BasicPublishAsync("layer-1", "", "x"u8.ToArray());
+        await Task.Delay(_duration);
+        using var client = new QueueClient(_httpPort);
+        using var node = JsonDocument.Parse(client.Send(HttpConnection.Request("GET", "/v1/node")));
+        return $"{node.RootElement.GetProperty("messages").GetInt64():N0} messages in the cluster";
+    }
+
+    /// <summary>Twenty connections declare queues until they are refused.</summary>
+    private async Task<string> LeakQueuesAsync()
+    {
+        int[] declared = await Task.WhenAll(Enumerable.Range(0, 20).Select(async part =>
+        {
+            await using IConnection connection = await _factory.CreateConnectionAsync();
+            await using IChannel channel = await connection.CreateChannelAsync();
+            var expires = new Dictionary<string, object?> { ["x-expires"] = 86_400_000 };
+            int count = 0;
+            try
+            {
+                for (; count < 2_500; count++)
+                {
+                    await channel.QueueDeclareAsync($"result-{part}-{count}", true, false, false, expires);
+                }
+            }
+            catch (OperationInterruptedException refusal) when (refusal.ShutdownReason?.ReplyCode == Constants.PreconditionFailed)
+            {
+                // The virtual host has used up its share.
+            }
+
+            return count;
+        }));
+        using var client = new QueueClient(_httpPort);
+        client.Send(HttpConnection.Request("PUT", "/v1/queues/reply", "{}"));
+        return $"{declared.Sum():N0} queues";
+    }
+
+    /// <summary>Requests of 200 messages to 200 bindings with 1,500 arguments each.</summary>
+    private async Task<string> CompareHeadersAsync()
+    {
+        await using IConnection connection = await _factory.CreateConnectionAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await channel.ExchangeDeclareAsync("picky", ExchangeType.Headers, durable: true);
+        await channel.QueueDeclareAsync("picky", durable: true, exclusive: false, autoDelete: false);
+        int bound = 0;
+        try
+        {
+            for (; bound < 200; bound++)
+            {
+                var arguments = Enumerable.Range(0, 1_500).ToDictionary(number => $"h{number}", _ => (object?)bound);
+                arguments["x-match"] = "any";
+                await channel.QueueBindAsync("picky", "picky", "", arguments);
+            }
+        }
+        catch (OperationInterruptedException refusal) when (refusal.ShutdownReason?.ReplyCode == Constants.PreconditionFailed)
+        {
+            // The virtual host has used up its share.
+        }
+
+        return $"{bound} bindings, {PublishAgainAndAgain("picky", messages: 200)}";
+    }
+
+    private static async Task DeclareFanoutAsync(
+        IChannel channel, string exchange, int queues, Dictionary<string, object?> arguments)
+    {
+        await channel.ExchangeDeclareAsync(exchange, ExchangeType.Fanout, durable: true);
+        for (int number = 0; number < queues; number++)
+        {
+            await channel.QueueDeclareAsync($"{exchange}-{number}", true, false, false, arguments);
+            await channel.QueueBindAsync($"{exchange}-{number}", exchange, "");
+        }
+    }
+
+    private string PublishAgainAndAgain(string exchange, int messages)
+    {
+        string list = string.Join(',', Enumerable.Repeat("""{"body":"x","headers":{"a":1}}""", messages));
+        byte[] request = HttpConnection.Request(
+            "POST", $"/v1/exchanges/{exchange}/messages?vhost={VirtualHost}", $$"""{"messages":[{{list}}]}""");
+        using var connection = new HttpConnection(_httpPort, AmqpClient.Patience);
+        var statuses = new List<int>();
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < _duration;)
+        {
+            statuses.Add(connection.Exchange(request).Status);
+        }
+
+        return string.Join(", ", statuses.CountBy(status => status).Select(pair => $"{pair.Value:N0} × status {pair.Key}"));
+    }
+}

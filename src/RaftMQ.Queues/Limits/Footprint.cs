@@ -1,0 +1,72 @@
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// What the parts of the state count towards <see cref="EngineLimits.MaxMemoryBytes"/>, in bytes (docs/decisions/0030). The sum
+/// depends only on what the state contains, not on its pages or on the heap, so it is the same on every node. The values are
+/// measured and rounded up. They are part of the log format.
+/// </summary>
+internal static class Footprint
+{
+    /// <summary>A message in one queue. It counts as if it were delivered, so that deliveries never grow the state.</summary>
+    public const int Message = 128;
+
+    /// <summary>The pages of a short queue are partly empty, so each of its first messages counts this much more.</summary>
+    public const int EarlyMessage = 256;
+
+    /// <summary>How many messages of a queue are early ones.</summary>
+    public const int EarlyMessages = 32;
+
+    /// <summary>The reference from a message to its <see cref="Origin"/>, which counts once for a run of messages.</summary>
+    public const int OriginReference = 32;
+
+    /// <summary>The count of the messages that share a body.</summary>
+    public const int SharedBody = 48;
+
+    /// <summary>A queue without its names.</summary>
+    public const int Queue = 2_600;
+
+    public const int Consumer = 400;
+
+    /// <summary>The indexes that a queue has while it has consumers.</summary>
+    public const int FirstConsumer = 700;
+
+    /// <summary>An idempotency key or a deduplication id.</summary>
+    public const int Key = 64;
+
+    /// <summary>A generation of keys, for each virtual host that has keys in it.</summary>
+    public const int KeyGeneration = 768;
+
+    public const int Exchange = 1_200;
+
+    public const int Binding = 640;
+
+    /// <summary>A word of the routing key of a binding, or one of its arguments.</summary>
+    public const int BindingPart = 130;
+
+    /// <summary>Exchanges and bindings count their encoded size so many times besides.</summary>
+    public const int PerEncodedByte = 4;
+
+    public const int Policy = 2_048;
+
+    /// <summary>A virtual host with its predefined exchanges.</summary>
+    public const int VirtualHost = 8_192;
+}
+
+/// <summary>
+/// What memory is needed for. The value says how many 64ths of its memory the virtual host must have left afterwards. So when
+/// publishes are refused, dead letters still move, and consumers can still declare their queues and subscribe.
+/// </summary>
+internal enum Growth
+{
+    /// <summary>A consumer, or the key of a request that publishes nothing.</summary>
+    Consuming = 0,
+
+    /// <summary>A queue, an exchange, a binding or a policy.</summary>
+    Definition = 1,
+
+    /// <summary>A dead letter, or a transaction that replaces messages by others.</summary>
+    Move = 2,
+
+    /// <summary>A published message with its key.</summary>
+    Publish = 3,
+}

@@ -1,0 +1,35 @@
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// What applying costs, in steps (docs/decisions/0030). A step takes about 50 ns when the data is not in the processor's cache.
+/// Every node counts the same steps for the same entry, so rules may depend on them. The values are part of the log format.
+/// </summary>
+public static class Work
+{
+    /// <summary>Reading a request and recording its result.</summary>
+    public const int Request = 8;
+
+    /// <summary>Delivering, settling, returning or removing a message.</summary>
+    public const int Message = 8;
+
+    /// <summary>Adding a message to one queue.</summary>
+    public const int Copy = 16;
+
+    /// <summary>Serving a queue that has changed, and updating the indexes that list the queue.</summary>
+    public const int Queue = 32;
+
+    /// <summary>Ending or removing a consumer.</summary>
+    public const int Consumer = 16;
+
+    /// <summary>Adding or removing a queue, an exchange or a binding, or computing the settings of a queue.</summary>
+    public const int Definition = 40;
+
+    /// <summary>Visiting an exchange, or a word of a topic pattern.</summary>
+    public const int Visit = 4;
+
+    /// <summary>Comparing a header, following a binding, or removing a word of a topic pattern.</summary>
+    public const int Comparison = 2;
+
+    /// <summary>How many bytes of a header's name and value are compared in one further step.</summary>
+    public const int BytesPerStep = 128;
+}

@@ -1,0 +1,51 @@
+using RaftMQ.Queues;
+using RaftMQ.Storage;
+
+namespace RaftMQ.Replica.Capacity;
+
+/// <summary>The memory that a process may use, and how large a state fits into it (docs/decisions/0030).</summary>
+/// <param name="Bytes">The limit of the .NET heap.</param>
+public readonly record struct Heap(long Bytes)
+{
+    private const long Mebibyte = 1024 * 1024;
+
+    /// <summary>The program itself, the end of the log, and the first requests.</summary>
+    private const long FixedBytes = 48 * Mebibyte;
+
+    private const long SmallestBudgetBytes = 8 * Mebibyte;
+
+    /// <summary>Large enough for any state.</summary>
+    public static Heap Unlimited { get; } = new(4 * EngineLimits.Highest);
+
+    /// <summary>The default budget for the state. The other half is for requests, snapshots and the garbage collector.</summary>
+    public long DefaultBudgetBytes => Math.Max((Bytes / 2) - FixedBytes, SmallestBudgetBytes);
+
+    /// <summary>The largest state that the process accepts, for example after a restart with less memory.</summary>
+    public long MaxStateBytes => Math.Max((Bytes / 4 * 3) - FixedBytes, SmallestBudgetBytes);
+
+    /// <summary>Requires that a state fits.</summary>
+    /// <param name="stateBytes">See <see cref="QueueEngine.MemoryBytes"/>.</param>
+    /// <param name="limits">The limits of that state.</param>
+    /// <exception cref="StorageRefusedException">It does not fit. The message says how much memory the process needs.</exception>
+    public void Require(long stateBytes, EngineLimits limits)
+    {
+        if (stateBytes <= MaxStateBytes)
+        {
+            return;
+        }
+
+        string largest = limits.MaxMemoryBytes > stateBytes && limits.MaxMemoryBytes < EngineLimits.Highest
+            ? $". Later entries may grow them to {Needs(limits.MaxMemoryBytes)}"
+            : "";
+        throw new StorageRefusedException(
+            $"this process has too little memory, a heap of {Bytes / Mebibyte} MiB: the queues take {Needs(stateBytes)}"
+            + $"{largest}. Nothing is lost; give it more memory and start it again");
+    }
+
+    private static string Needs(long stateBytes)
+    {
+        // .NET gives the heap three quarters of the memory of a container.
+        long heap = (2 * (stateBytes + FixedBytes) / Mebibyte) + 1;
+        return $"{(stateBytes / Mebibyte) + 1} MiB, which needs a heap of {heap} MiB (a container of {(heap * 4 / 3) + 1} MiB)";
+    }
+}

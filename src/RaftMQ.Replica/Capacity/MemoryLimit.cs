@@ -1,0 +1,45 @@
+using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Replica.Capacity;
+
+/// <summary>
+/// The leader keeps <see cref="EngineLimits.MaxMemoryBytes"/> at the memory budget of the smallest voter. The limit goes through
+/// the log, so applying never depends on the memory of a node (docs/decisions/0030).
+/// </summary>
+internal sealed class MemoryLimit(ReplicaContext context)
+{
+    private readonly Dictionary<ServerId, long> _budgets = [];
+    private LogPosition _proposed;
+
+    /// <summary>Another server has reported its budget.</summary>
+    public void OnBudget(ServerId server, long bytes) => _budgets[server] = bytes;
+
+    /// <summary>Proposes a new limit if this node leads. Call it before requests are appended.</summary>
+    public void Update()
+    {
+        bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
+        if (!context.LeadsWithFullState || isUnderWay)
+        {
+            return;
+        }
+
+        long current = context.Machine.Limits.MaxMemoryBytes;
+        long smallest = Math.Min(context.Options.MemoryBudgetBytes, EngineLimits.Highest);
+        foreach (PeerProgress peer in context.Core.Peers)
+        {
+            // A voter that has not reported may be the reason for the current limit.
+            bool isVoter = context.Core.Membership!.Counts(peer.Server);
+            smallest = isVoter ? Math.Min(smallest, _budgets.GetValueOrDefault(peer.Server, current)) : smallest;
+        }
+
+        if (smallest != current)
+        {
+            byte[] entry = BatchWriter.Alone(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, smallest)));
+            ProposeResult result = context.Core.Propose(context.Clock.Now, entry);
+            _proposed = result.Outcome == ProposeOutcome.Proposed ? result.Position : _proposed;
+        }
+    }
+}

@@ -1,0 +1,157 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Queues.Tests.Limits;
+
+/// <summary>The replicated limit of the size of the state: what it stops, and what goes on at the limit.</summary>
+public sealed class MemoryLimitTests
+{
+    private const long LimitBytes = 60_000;
+
+    private readonly TestEngine _test = new();
+
+    public static TheoryData<string> Growths => ["queue", "exchange", "binding", "policy", "setting", "id", "transaction"];
+
+    [Fact]
+    public void Publishes_are_refused_at_the_limit_until_messages_are_accepted()
+    {
+        _test.Declare("jobs");
+        RequestResult refused = Fill("jobs");
+
+        (refused.Refusal, refused.Resource, refused.Limit).ShouldBe((Refusal.LimitReached, Resource.MemoryBytes, LimitBytes));
+        _test.Engine.MemoryBytes.ShouldBeInRange(LimitBytes * 8 / 10, LimitBytes * 9 / 10);
+        _test.Settle(_test.Take("jobs")[0], SettleOutcome.Accept);
+        _test.Publish("jobs", "one more").Refusal.ShouldBe(Refusal.None);
+    }
+
+    [Theory]
+    [MemberData(nameof(Growths))]
+    public void A_lower_limit_stops_all_growth(string growth)
+    {
+        _test.Declare("jobs", QueueSettings.Default with { DeduplicationWindowMs = 1_000 });
+        SetLimit(1_000);
+
+        RequestResult result = _test.Do<IOperation>(growth switch
+        {
+            "queue" => new DeclareQueue(QueueName.Of("more"), QueueSettings.Default),
+            "exchange" => new DeclareExchange(0, Utf8Text.Of("more"), new ExchangeSettings(ExchangeType.Fanout)),
+            "binding" => new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("jobs"), Utf8Text.Of("a.b")),
+            "policy" => new SetPolicy(new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, new SettingChanges())),
+            "setting" =>
+                new ChangeQueue(QueueName.Of("jobs"), new SettingChanges().SetDeadLetters(DeadLetterTarget.Queue("dead"))),
+            "id" => TestEngine.Message("jobs", "m") with { Id = "id"u8.ToArray() },
+            _ => new Transaction([], [TestEngine.Message("jobs", "m")]),
+        });
+
+        (result.Refusal, result.Resource).ShouldBe((Refusal.LimitReached, Resource.MemoryBytes));
+    }
+
+    [Fact]
+    public void Above_a_lowered_limit_consumers_subscribe_receive_and_free_memory()
+    {
+        _test.Declare("jobs");
+        Fill("jobs");
+        SetLimit(LimitBytes / 2);
+        long before = _test.Engine.MemoryBytes;
+
+        _test.Subscribe("jobs", consumer: 1, credit: 20);
+        Delivery[] delivered = [.. _test.Results.Deliveries];
+        delivered = [.. delivered, .. _test.Take("jobs", max: 20, key: "receive")];
+        Array.ForEach(delivered, delivery => _test.Settle(delivery, SettleOutcome.Accept).ShouldBe(SettleResult.Done));
+
+        delivered.Length.ShouldBe(40);
+        _test.Engine.MemoryBytes.ShouldBeLessThan(before);
+        _test.Do(new PurgeQueue(QueueName.Of("jobs"))).Count.ShouldBePositive();
+    }
+
+    [Fact]
+    public void Consumers_and_keys_cannot_grow_the_state_without_a_bound()
+    {
+        _test.Declare("jobs");
+        SetLimit(LimitBytes);
+        var jobs = QueueName.Of("jobs");
+
+        FirstRefusal(i => _test.Do(new Subscribe(jobs, (uint)i + 1, 1, 0))).Resource.ShouldBe(Resource.MemoryBytes);
+        FirstRefusal(i => _test.Do(new PurgeQueue(jobs), $"key {i}")).Resource.ShouldBe(Resource.MemoryBytes);
+        _test.Engine.MemoryBytes.ShouldBeLessThan(LimitBytes);
+    }
+
+    [Fact]
+    public void When_publishes_are_refused_a_dead_letter_still_moves_and_a_transaction_still_replaces_a_message()
+    {
+        _test.Declare("dead");
+        _test.Declare("jobs", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("dead") });
+        Fill("jobs");
+        Delivery[] two = _test.Take("jobs", max: 2);
+
+        _test.Settle(two[0], SettleOutcome.Reject);
+        var accept = new Settle(two[1].Queue, SettleOutcome.Accept, ReceiptList.Of(TestEngine.ReceiptOf(two[1])));
+
+        _test.Queue("dead").Ready.ShouldBe(1);
+        _test.Do(new Transaction([accept], [TestEngine.Message("jobs", "output")])).Refusal.ShouldBe(Refusal.None);
+    }
+
+    [Fact]
+    public void Dead_letters_that_do_not_fit_wait_in_their_queue_and_go_on_in_order()
+    {
+        _test.Declare("dead");
+        _test.Declare("jobs", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("dead"), TimeToLiveMs = 100 });
+        _test.Publish("jobs", "first");
+        _test.Publish("jobs", "second");
+        SetLimit(1_000);
+
+        _test.Wait(5_000);
+        (_test.Queue("jobs").Delayed, _test.Queue("jobs").Parked, _test.Queue("dead").Ready).ShouldBe((2, 0, 0));
+        SetLimit(LimitBytes);
+        _test.Wait(1_000);
+
+        Delivery[] letters = _test.Take("dead", max: 5);
+        letters.Select(letter => _test.BodyOf(letter.Message)).ShouldBe(["first", "second"]);
+        letters.ShouldAllBe(letter => letter.Origin!.Deaths[0].Reason == DeathReason.Expired);
+    }
+
+    [Fact]
+    public void A_full_virtual_host_leaves_memory_for_another_one()
+    {
+        _test.Declare("jobs");
+        uint other = _test.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Number;
+        Fill("jobs").Scope.ShouldBe(LimitScope.VirtualHostShare);
+
+        var replies = QueueName.Of("replies", other);
+        _test.Do(new DeclareQueue(replies, QueueSettings.Default)).Refusal.ShouldBe(Refusal.None);
+        _test.Do(new Publish(MessageContent.For(replies, "m"u8.ToArray())) { VirtualHost = other }).Count.ShouldBe(1);
+    }
+
+    [Fact]
+    public void An_origin_counts_until_the_last_message_of_its_run_has_left()
+    {
+        _test.Declare("jobs");
+        _test.Do(new Bind(0, Utf8Text.Of("amq.fanout"), Utf8Text.Of("jobs"), default));
+        long empty = _test.Engine.MemoryBytes;
+        var sizes = new List<long>();
+        for (int i = 0; i < 3; i++)
+        {
+            _test.Do(new Publish(new MessageContent("amq.fanout"u8.ToArray(), "key"u8.ToArray(), default)));
+            sizes.Add(_test.Engine.MemoryBytes);
+        }
+
+        (sizes[1] - sizes[0]).ShouldBeLessThan(sizes[0] - empty);
+        _test.Take("jobs", max: 3).Select(delivery =>
+        {
+            _test.Settle(delivery, SettleOutcome.Accept);
+            return _test.Engine.MemoryBytes;
+        }).ShouldBe([sizes[1], sizes[0], empty]);
+    }
+
+    private void SetLimit(long bytes) => _test.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, bytes)));
+
+    private RequestResult Fill(string queue)
+    {
+        SetLimit(LimitBytes);
+        return FirstRefusal(_ => _test.Publish(queue, "m"));
+    }
+
+    private static RequestResult FirstRefusal(Func<int, RequestResult> request) =>
+        Enumerable.Range(0, 1_000).Select(request).First(result => result.Refusal != Refusal.None);
+}
