@@ -43,7 +43,7 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
 
     private bool IsSingle => episode.PlannedFaults.Count == 1;
 
-    /// <summary>The exceeded bounds, as text.</summary>
+    /// <summary>What must not happen on any machine, as text.</summary>
     public IEnumerable<string> ViolationsIn(EpisodeReport report)
     {
         if (!report.IsAnotherTerm && episode.PlannedFaults.FirstOrDefault(HasToDepose) is { } plannedFault)
@@ -51,6 +51,15 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
             yield return $"{plannedFault}: the leader did not change";
         }
 
+        if (episode.IsPlannedChange && report.Failures.Length > 0)
+        {
+            yield return $"requests failed: {report.Failures}";
+        }
+    }
+
+    /// <summary>The exceeded time limits, as text. They hold only on a machine that has time for the nodes.</summary>
+    public IEnumerable<string> DelaysIn(EpisodeReport report)
+    {
         TimeSpan maxSilence = IsSingle ? UntilLed : MaxOfSeveral;
         if (!report.StopsTheMajority && report.Silence >= maxSilence)
         {
@@ -76,11 +85,6 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
             yield return
                 $"the episode ended only after {(report.To + report.Well - report.From).TotalSeconds:0.00} s, and "
                 + $"{UntilOver.TotalSeconds:0.00} s is the limit";
-        }
-
-        if (episode.IsPlannedChange && report.Failures.Length > 0)
-        {
-            yield return $"requests failed: {report.Failures}";
         }
     }
 

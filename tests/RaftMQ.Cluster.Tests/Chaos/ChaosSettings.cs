@@ -27,10 +27,13 @@ internal static class ChaosSettings
         ? TimeSpan.FromMinutes(double.Parse(minutes, CultureInfo.InvariantCulture)) : TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// The lowest accepted number of operations per second. It is halved when other tests share the
-    /// machine.
+    /// Whether the time limits and the rate of requests must hold. CI only prints these figures, because they measure its
+    /// machine, too. There the simulator checks the time of a fail-over (<c>PartialFailures</c>).
     /// </summary>
-    public static int MinOperationsPerSecond { get; } = IsLong ? 500 : 250;
+    public static bool JudgesSpeed => IsLong;
+
+    /// <summary>The lowest accepted number of operations per second.</summary>
+    public static int MinOperationsPerSecond => 500;
 
     /// <summary>If set, the plan is written to this file and not executed.</summary>
     public static string? PlanFile { get; } = Variable("PLAN");

@@ -45,7 +45,10 @@ public sealed class FaultsUnderLoad : IDisposable
         _episodes.Where(episode => episode.IsRepeated)
             .SelectMany(episode => episode.Violations.Select(violation => $"{violation}: {episode}"))
                 .ShouldBeEmpty(_testBed.Cluster.Outputs());
-        rate.ShouldBeGreaterThanOrEqualTo(ChaosSettings.MinOperationsPerSecond);
+        if (ChaosSettings.JudgesSpeed)
+        {
+            rate.ShouldBeGreaterThanOrEqualTo(ChaosSettings.MinOperationsPerSecond);
+        }
     }
 
     public void Dispose()
@@ -119,9 +122,10 @@ public sealed class FaultsUnderLoad : IDisposable
                 ", ", failed.CountBy(failure => failure)
                 .Select(same => $"{same.Value} {same.Key.Reason} of node {same.Key.Node}")))
         { IsRepeated = again };
+        var bounds = new Bounds(episode, Longer(before.ElectionTimeout, well.ElectionTimeout));
         report = report with
         {
-            Violations = [.. new Bounds(episode, Longer(before.ElectionTimeout, well.ElectionTimeout)).ViolationsIn(report)],
+            Violations = [.. bounds.ViolationsIn(report), .. ChaosSettings.JudgesSpeed ? bounds.DelaysIn(report) : []],
         };
         _episodes.Add(report);
         TestLength.Print($"{_episodes.Count,3}  {report}");
