@@ -84,7 +84,9 @@ public sealed class QueueEngine
     /// <see cref="Operations.AdvanceTime"/>, in milliseconds. 0 if it should do so at once;
     /// <see cref="long.MaxValue"/> if nothing is due.
     /// </summary>
-    public long NextAdvanceMs => _state.VirtualHosts.FirstDeleted is not null || _state.Queues.Remains.Count > 0 ? 0
+    public long NextAdvanceMs =>
+        _state.VirtualHosts.FirstDeleted is not null || _state.Topology.FirstDeleted is not null
+        || _state.Queues.Remains.Count > 0 ? 0
         : Math.Min(_state.Queues.NextDueMs, _state.RequestKeys.NextDropMs);
 
     internal EngineState State => _state;
@@ -335,7 +337,8 @@ public sealed class QueueEngine
     /// All exchanges but the default ones, in the order of their creation. Apply nothing while you
     /// read them.
     /// </summary>
-    public IEnumerable<ExchangeInfo> Exchanges() => _state.Topology.Exchanges.Select(exchange => exchange.ToInfo());
+    public IEnumerable<ExchangeInfo> Exchanges() =>
+        _state.Topology.Exchanges.Where(exchange => !exchange.IsDeleted).Select(exchange => exchange.ToInfo());
 
     /// <summary>An exchange, or null if there is none of this name.</summary>
     public ExchangeInfo? FindExchange(uint virtualHost, Utf8Text name) => _state.Topology.Find(virtualHost, name)?.ToInfo();
@@ -343,7 +346,8 @@ public sealed class QueueEngine
     /// <summary>
     /// All bindings, in the order of their creation. Apply nothing while you read them.
     /// </summary>
-    public IEnumerable<BindingInfo> Bindings() => _state.Topology.Bindings.Select(binding => binding.ToInfo());
+    public IEnumerable<BindingInfo> Bindings() =>
+        _state.Topology.Bindings.Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
 
     /// <summary>All policies, in the order in which they are tried.</summary>
     public IReadOnlyList<Policy> Policies() => _state.Policies.InOrder;

@@ -151,7 +151,7 @@ public sealed class TenantTests
 
         _engine.Do(ToAll(_shop)).Refusal.ShouldBe(Refusal.NoSuchVirtualHost);
         _engine.Do(new Bind(_shop, Fanout, Utf8Text.Of("c"), default)).Refusal.ShouldBe(Refusal.NoSuchVirtualHost);
-        _engine.Do(new CreateVirtualHost(Shop)).Refusal.ShouldBe(Refusal.InUse);
+        _engine.Do(new CreateVirtualHost(Shop)).Refusal.ShouldBe(Refusal.VirtualHostBeingDeleted);
 
         _engine.Wait(0);
         ResourceRow.OfEngine.ShouldAllBe(row => _engine.Engine.Used(row.Resource) == new QueueEngine().Used(row.Resource));

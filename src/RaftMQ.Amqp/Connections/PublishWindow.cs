@@ -15,6 +15,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
     private readonly LinkedList<Waiter> _waiting = new();
     private readonly Dictionary<RequestClient, Sender> _senders = [];
     private readonly Dictionary<uint, long> _reservedByHost = [];
+    private readonly Queue<Sender> _turnedAway = new();
     private int _count;
     private long _bytes;
     private long _reserved;
@@ -48,7 +49,8 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
         {
             Sender sender = _senders[client];
             sender.InFlight--;
-            if (sender.Overtaking == (count, bytes))
+            bool hasOvertaken = sender.Overtaking == (count, bytes);
+            if (hasOvertaken)
             {
                 sender.Overtaking = null;
                 Reserve(sender.VirtualHost, -bytes);
@@ -63,11 +65,15 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
                 WakeFirst(first.Sender);
             }
 
-            if (sender.Waiting.TryPeek(out LinkedListNode<Waiter>? own) && TryOvertake(sender, own.Value.Count, own.Value.Bytes))
+            // Those who found the reserve full come first. The others can overtake only when their own messages leave.
+            for (int i = hasOvertaken ? _turnedAway.Count : 0; i > 0; i--)
             {
-                WakeFirst(sender);
+                Sender other = _turnedAway.Dequeue();
+                other.IsTurnedAway = false;
+                OvertakeWithFirst(other);
             }
 
+            OvertakeWithFirst(sender);
             if (sender is { InFlight: 0, Waiting.Count: 0 })
             {
                 _senders.Remove(client);
@@ -89,16 +95,31 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
 
     private bool TryOvertake(Sender sender, int count, int bytes)
     {
+        // As in the window, a single list may be larger than the space.
+        long ofHost = _reservedByHost.GetValueOrDefault(sender.VirtualHost);
         bool fits = sender.InFlight == 0
-            && _reserved + bytes <= maxBytes / 2
-            && _reservedByHost.GetValueOrDefault(sender.VirtualHost) + bytes <= maxBytes / 8;
+            && (_reserved == 0 || _reserved + bytes <= maxBytes / 2)
+            && (ofHost == 0 || ofHost + bytes <= maxBytes / 8);
         if (fits)
         {
             (sender.InFlight, sender.Overtaking) = (1, (count, bytes));
             Reserve(sender.VirtualHost, bytes);
         }
+        else if (sender is { InFlight: 0, IsTurnedAway: false })
+        {
+            sender.IsTurnedAway = true;
+            _turnedAway.Enqueue(sender);
+        }
 
         return fits;
+    }
+
+    private void OvertakeWithFirst(Sender sender)
+    {
+        if (sender.Waiting.TryPeek(out LinkedListNode<Waiter>? own) && TryOvertake(sender, own.Value.Count, own.Value.Bytes))
+        {
+            WakeFirst(sender);
+        }
     }
 
     private void Reserve(uint virtualHost, int bytes)
@@ -124,6 +145,9 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
         public uint VirtualHost => virtualHost;
 
         public int InFlight { get; set; }
+
+        /// <summary>Whether it waits for the reserve, too.</summary>
+        public bool IsTurnedAway { get; set; }
 
         /// <summary>Its list in the reserve, if it has one.</summary>
         public (int Count, int Bytes)? Overtaking { get; set; }

@@ -87,6 +87,7 @@ internal sealed class Router(EngineState state)
                 return [];
             }
 
+            search.Found.RemoveAll(static binding => binding.IsDead);
             foreach (Binding binding in search.Found)
             {
                 if (binding.Queue is { } queue)

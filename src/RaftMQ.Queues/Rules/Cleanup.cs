@@ -2,7 +2,9 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Removes the contents of deleted virtual hosts and the remains of deleted queues, a bounded part at a time.</summary>
+/// <summary>
+/// Removes the contents of deleted virtual hosts and the remains of deleted queues and exchanges, a bounded part at a time.
+/// </summary>
 internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     /// <summary>The part of an <see cref="Operations.AdvanceTime"/>.</summary>
@@ -14,8 +16,16 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
             work = Remove(host, work);
         }
 
-        while (work > 0 && state.Queues.FirstRemains is { } queue)
+        Topology topology = state.Topology;
+        while (topology.MayRemove && topology.FirstDeleted is { } exchange)
         {
+            topology.RemoveDead(exchange.Bindings);
+            topology.Remove(exchange);
+        }
+
+        while (work > 0 && topology.MayRemove && state.Queues.FirstRemains is { } queue)
+        {
+            topology.RemoveDead(queue.Bindings);
             for (; work > 0 && queue.Messages.TryGetFrom(0, out StoredMessage stored); work--)
             {
                 scope.Work += Work.Message;

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Rules;
 
 /// <summary>
 /// Deletes queues. The messages go with their collections, so it takes no longer for a long queue. A queue with shared
-/// bodies keeps its messages for <see cref="Cleanup"/>.
+/// bodies keeps its messages, and one with very many bindings keeps those, for <see cref="Cleanup"/>.
 /// </summary>
 internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 {
@@ -33,11 +33,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 
         queue.Consumers.Clear();
         queue.Ids.Clear();
-        foreach (Binding binding in queue.Bindings.ToArray())
-        {
-            state.Topology.Remove(binding);
-        }
-
+        state.Topology.RemoveBindings(queue);
         queue.IsDeleted = true;
         state.Queues.Remove(queue);
     }

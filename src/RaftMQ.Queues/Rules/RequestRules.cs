@@ -59,7 +59,8 @@ internal sealed class RequestRules
     public RequestResult Apply(in Request request, out long work)
     {
         _scope.Begin(request.Place);
-        _scope.AllowDeadLetters(_state.Limits.DeadLetterWork);
+        _scope.AllowDeadLetters(Math.Max(1, _state.Limits.DeadLetterWork));
+        _state.Topology.BeginRequest();
         long topologyWork = _state.Topology.Work;
         RequestResult result = ApplyOnce(request);
         work = _scope.Work + _state.Topology.Work - topologyWork;

@@ -37,7 +37,7 @@ internal sealed class RequestScope
         _changed.Clear();
     }
 
-    public void AllowDeadLetters(long work) => (DeadLetterWork, HasPostponed) = (Math.Max(1, work), false);
+    public void AllowDeadLetters(long work) => (DeadLetterWork, HasPostponed) = (work, false);
 
     /// <summary>Counts the steps of a dead letter. Those of its copies are counted as they are made.</summary>
     public void SpendOnDeadLetter(long steps) => DeadLetterWork -= steps;

@@ -53,8 +53,7 @@ internal sealed class Space(EngineState state)
         CheckQueues(queues, message.Length, mayDisplace) is { Refusal: not Refusal.None } full ? full
             : queues[0].Host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
             : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1) is { Refusal: not Refusal.None } tooMany ? tooMany
-            : state.CheckMemory(
-                queues[0].Host, MemoryBytesOf(queues, origin) - Footprint.Message + _plannedMemory.Added, Growth.Move);
+            : CheckMemoryOfMove(queues, message, origin);
 
     /// <summary>Whether one more message of this length makes a queue give one up.</summary>
     public static bool WouldDisplace(Queue queue, long bytes) => queue.Settings.Overflow != QueueOverflow.Reject
@@ -86,6 +85,18 @@ internal sealed class Space(EngineState state)
 
     /// <summary>Forgets the planned memory.</summary>
     public void EndReservation() => _plannedMemory = default;
+
+    /// <summary>
+    /// An idle queue gets one message from the next reserve. Otherwise all messages of a retry cycle could wait for memory, and
+    /// no consumer could free any.
+    /// </summary>
+    private RequestResult CheckMemoryOfMove(List<Queue> queues, in Message message, Origin? origin)
+    {
+        long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
+        long bytes = MemoryBytesOf(queues, origin) - freed + _plannedMemory.Added;
+        bool isIdle = queues is [{ Messages: var target }] && target.Count == target.DeadLetters + target.Parked;
+        return state.CheckMemory(queues[0].Host, bytes, isIdle ? Growth.Definition : Growth.Move);
+    }
 
     private RequestResult CheckQueues(List<Queue> queues, long bytes, bool mayDisplace)
     {

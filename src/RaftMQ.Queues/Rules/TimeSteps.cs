@@ -23,10 +23,12 @@ internal sealed class TimeSteps(
     private void Share(VirtualHostState[] hosts, Action<VirtualHostState, int> run)
     {
         int half = state.Limits.WorkPerAdvance / 2;
-        foreach (VirtualHostState host in hosts.Take(half))
+        for (int i = 0; i < Math.Min(hosts.Length, half); i++)
         {
-            scope.AllowDeadLetters(state.Limits.DeadLetterWork / hosts.Length);
-            run(host, Math.Max(1, half / hosts.Length));
+            // One dead letter may exceed the part of its virtual host. Then the last ones get nothing, so the order rotates.
+            bool isSpent = i > 0 && scope.Work >= state.Limits.MaxWorkPerEntry;
+            scope.AllowDeadLetters(isSpent ? 0 : Math.Max(1, state.Limits.DeadLetterWork / hosts.Length));
+            run(hosts[(state.NowMs + i) % hosts.Length], Math.Max(1, half / hosts.Length));
         }
     }
 

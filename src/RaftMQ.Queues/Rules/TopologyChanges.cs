@@ -40,14 +40,14 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         Exchange? exchange = Topology.Find(delete.VirtualHost, delete.Exchange);
         Refusal refusal = exchange is null ? (delete.Exchange.IsEmpty ? Refusal.Reserved : Refusal.NoSuchExchange)
             : Topology.IsPredefined(delete.Exchange) ? Refusal.Reserved
-            : delete.IfUnused && exchange.Outgoing.Count > 0 ? Refusal.InUse
+            : delete.IfUnused && exchange.Outgoing.Any(binding => !binding.IsDead) ? Refusal.InUse
             : Refusal.None;
         if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };
         }
 
-        int bindings = exchange!.Outgoing.Union(exchange.Incoming).Count();
+        int bindings = exchange!.Bindings.Count(binding => !binding.IsDead);
         Topology.Remove(exchange);
         return new RequestResult { Count = bindings };
     }

@@ -43,7 +43,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
             Exchange exchange = Next((ref PayloadReader reader) => Exchange.Read(ref reader, _state.VirtualHosts));
             Require(
                 _state.Topology.Find(exchange.Number) is null
-                    && _state.Topology.Find(exchange.VirtualHost, exchange.Name) is null,
+                    && (exchange.IsDeleted || _state.Topology.Find(exchange.VirtualHost, exchange.Name) is null),
                 "an exchange is there twice");
             _state.Topology.Add(exchange);
         }

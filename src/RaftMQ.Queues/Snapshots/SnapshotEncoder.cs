@@ -99,9 +99,9 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        foreach (Exchange exchange in topology.Exchanges)
+        foreach ((Exchange exchange, bool isDeleted) in topology.Exchanges)
         {
-            exchange.Write(_writer);
+            exchange.Write(_writer, isDeleted);
             yield return default;
         }
 

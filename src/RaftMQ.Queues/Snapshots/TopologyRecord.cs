@@ -10,7 +10,8 @@ internal sealed class TopologyRecord(EngineState state)
     public (VirtualHostInfo Info, uint ServedLast)[] Hosts { get; } =
         [.. state.VirtualHosts.States.Select(host => (host.Info, host.ServedLast))];
 
-    public Exchange[] Exchanges { get; } = [.. state.Topology.Exchanges];
+    public (Exchange Exchange, bool IsDeleted)[] Exchanges { get; } =
+        [.. state.Topology.Exchanges.Select(exchange => (exchange, exchange.IsDeleted))];
 
     public Binding[] Bindings { get; } = [.. state.Topology.Bindings];
 
@@ -42,7 +43,7 @@ internal sealed class TopologyRecord(EngineState state)
         uint target = reader.SmallNumber();
         Utf8Text routingKey = reader.Text().Copy();
         var arguments = new FieldTable(reader.Bytes((int)reader.Number(int.MaxValue)).ToArray());
-        Queue? queue = toExchange ? null : state.Queues.Find(target);
+        Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindRemains(target);
         Exchange? exchange = toExchange ? state.Topology.Find(target) : null;
         bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null);
         return isValid ? new Binding(number, source!, routingKey, arguments) { Queue = queue, Exchange = exchange } : null;

@@ -22,6 +22,9 @@ internal sealed class Binding(uint number, Exchange source, Utf8Text routingKey,
 
     public FieldTable Arguments => arguments;
 
+    /// <summary>Whether one of its ends was deleted. Then it routes nothing, and waits to be removed.</summary>
+    public bool IsDead => source.IsDeleted || (Queue?.IsDeleted ?? Exchange!.IsDeleted);
+
     /// <summary>Its fields without the number. Equal bindings have the same ones.</summary>
     public Utf8Text Identity
     {

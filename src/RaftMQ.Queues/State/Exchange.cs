@@ -25,20 +25,32 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
     /// <summary>The bindings that lead to it; derived.</summary>
     public HashSet<Binding> Incoming { get; } = [];
 
+    /// <summary>The bindings from it and to it, each once.</summary>
+    public IEnumerable<Binding> Bindings => Outgoing.Concat(Incoming.Where(binding => binding.Source != this));
+
+    /// <summary>Whether it has lost its name, and only waits until its bindings are removed.</summary>
+    public bool IsDeleted { get; set; }
+
     /// <summary>Its <see cref="Footprint"/>.</summary>
     public int MemoryBytes =>
         Footprint.Exchange + (Footprint.PerEncodedByte * (name.Bytes.Length + settings.Alternate.Bytes.Length));
 
-    public void Write(PayloadWriter writer)
+    /// <param name="writer">Gets the fields.</param>
+    /// <param name="isDeleted"><see cref="IsDeleted"/> at the moment of the snapshot. Nothing else changes.</param>
+    public void Write(PayloadWriter writer, bool isDeleted)
     {
         writer.Number(number);
         writer.Number(VirtualHost);
         writer.Text(name);
         settings.Write(writer);
+        writer.Flag(isDeleted);
     }
 
     public static Exchange Read(ref PayloadReader reader, VirtualHostTable hosts) => new(
-        reader.SmallNumber(), hosts.FindOrDeleted(reader.SmallNumber()), reader.Text().Copy(), ExchangeSettings.Read(ref reader));
+        reader.SmallNumber(), hosts.FindOrDeleted(reader.SmallNumber()), reader.Text().Copy(), ExchangeSettings.Read(ref reader))
+    {
+        IsDeleted = reader.Flag(),
+    };
 
     public ExchangeInfo ToInfo() => new(VirtualHost, name, settings, Outgoing.Count);
 }

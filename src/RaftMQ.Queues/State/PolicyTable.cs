@@ -5,10 +5,10 @@ namespace RaftMQ.Queues.State;
 /// <summary>The policies, in the order in which they are tried.</summary>
 internal sealed class PolicyTable(VirtualHostTable hosts)
 {
-    /// <summary>How many policies of other virtual hosts are skipped in one step.</summary>
-    private const int SkippedPerStep = 8;
-
     private readonly List<Policy> _policies = [];
+
+    /// <summary>The same policies by virtual host, so that those of others cost a queue nothing; derived.</summary>
+    private ILookup<uint, Policy> _ofHosts = Array.Empty<Policy>().ToLookup(policy => policy.VirtualHost);
 
     /// <summary>The highest priority first, and equal ones by name.</summary>
     public IReadOnlyList<Policy> InOrder => _policies;
@@ -31,13 +31,12 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         Count(virtualHost, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost));
 
     /// <summary>The most steps of <see cref="Work"/> that <see cref="Apply"/> takes for a queue of a virtual host.</summary>
-    public int WorkToApply(uint virtualHost) => Work.Definition + (_policies.Count / SkippedPerStep)
-        + _policies.Sum(policy => policy.VirtualHost == virtualHost ? policy.WorkToMatch : 0);
+    public int WorkToApply(uint virtualHost) => Work.Definition + _ofHosts[virtualHost].Sum(policy => policy.WorkToMatch);
 
     /// <summary>Sets the settings in force for a queue.</summary>
     public void Apply(Queue queue)
     {
-        queue.Policy = _policies.Count == 0 ? null : _policies.Find(policy => policy.Fits(queue.Name));
+        queue.Policy = _ofHosts[queue.Name.VirtualHost].FirstOrDefault(policy => policy.Fits(queue.Name));
         queue.Settings = queue.Policy is null ? queue.Declared
             : SettingChanges.To(queue.Declared).ApplyTo(queue.Policy.Settings.ApplyTo(QueueSettings.Default));
     }
@@ -55,6 +54,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
 
     private void Count(uint virtualHost, int policies)
     {
+        _ofHosts = _policies.ToLookup(policy => policy.VirtualHost);
         VirtualHostState host = hosts.FindOrDeleted(virtualHost);
         host.Count(Resource.Policies, policies);
         host.Count(Resource.MemoryBytes, policies * Footprint.Policy);

@@ -104,7 +104,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     public bool IsLockedFor(uint run, uint session) => owner != 0 && owner != Holder.Of(run, session);
 
     /// <summary>The log time at which it is deleted if nobody uses it, in milliseconds.</summary>
-    public long UnusedAtMs => Settings.ExpiresUnusedMs > 0 && Consumers.Count == 0 && Messages.Held == 0
+    public long UnusedAtMs => Settings.ExpiresUnusedMs > 0 && Consumers.Count == 0 && Messages.Held + Messages.DeadLetters == 0
         ? UsedAtMs + Settings.ExpiresUnusedMs
         : long.MaxValue;
 

@@ -49,13 +49,15 @@ internal sealed class QueueTable(EngineMemory memory)
     public Queue? Find(uint number) => _byNumber.GetValueOrDefault(number);
 
     /// <summary>
-    /// Deleted queues that still have messages, in the order of their numbers. Messages with shared bodies must be released one
-    /// by one, and no request may take that long. They count for their virtual host until then.
+    /// Deleted queues that still have messages or bindings, in the order of their numbers. Shared bodies and bindings are
+    /// released one by one, and no request may take that long. They count for their virtual host until then.
     /// </summary>
     public IReadOnlyCollection<Queue> Remains => _remains.Values;
 
     /// <summary>The first of <see cref="Remains"/>, or null.</summary>
     public Queue? FirstRemains => _remains.Count == 0 ? null : _remains.Values.First();
+
+    public Queue? FindRemains(uint number) => _remains.GetValueOrDefault(number);
 
     /// <summary>The oldest queue of a virtual host, or null.</summary>
     public Queue? FirstOf(VirtualHostState host) =>
@@ -83,7 +85,7 @@ internal sealed class QueueTable(EngineMemory memory)
         }
     }
 
-    /// <summary>Removes a deleted queue. If it still has messages, it goes to the <see cref="Remains"/>.</summary>
+    /// <summary>Removes a deleted queue. If it still has messages or bindings, it goes to the <see cref="Remains"/>.</summary>
     public void Remove(Queue queue)
     {
         Reindex(queue, QueueIndexEntry.Nothing);
@@ -104,10 +106,10 @@ internal sealed class QueueTable(EngineMemory memory)
         UpdateRemains(queue);
     }
 
-    /// <summary>Call it after a deleted queue has changed. The queue is forgotten with its last message.</summary>
+    /// <summary>Call it after a deleted queue has changed. The queue is forgotten when nothing is left.</summary>
     public void UpdateRemains(Queue queue)
     {
-        if (queue.Messages.Count > 0)
+        if (queue.Messages.Count > 0 || queue.Bindings.Count > 0)
         {
             _remains[queue.Number] = queue;
             MarkChanged(queue);

@@ -4,7 +4,10 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>The exchanges of all virtual hosts, and their bindings.</summary>
+/// <summary>
+/// The exchanges of all virtual hosts, and their bindings. A request removes only a bounded number of bindings. A deleted queue
+/// or exchange with more of them stays without a name. Its bindings are <em>dead</em>, and later entries remove them.
+/// </summary>
 internal sealed class Topology(EngineMemory memory)
 {
     /// <summary>The exchanges that each virtual host has from the beginning.</summary>
@@ -20,12 +23,23 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>The most bytes of the number of a binding in a snapshot.</summary>
     private const int NumberBytes = 5;
 
+    /// <summary>The <see cref="Footprint"/> of the bindings that one request removes: about 5,000 ordinary ones.</summary>
+    private const int RemovalBudgetBytes = 4 * 1024 * 1024;
+
     private readonly SortedDictionary<uint, Exchange> _exchanges = [];
+    private readonly SortedDictionary<uint, Exchange> _deleted = [];
     private readonly Dictionary<(uint VirtualHost, Utf8Text Name), Exchange> _byName = [];
     private readonly SortedDictionary<uint, Binding> _bindings = [];
     private readonly Dictionary<Utf8Text, Binding> _byIdentity = [];
     private readonly PairSet _exchangesByHost = new(memory.Indexes);
     private readonly PairSet _bindingsByHost = new(memory.Indexes);
+    private long _removedBytes;
+
+    /// <summary>Whether this request may remove more bindings.</summary>
+    public bool MayRemove => _removedBytes < RemovalBudgetBytes;
+
+    /// <summary>The first deleted exchange that still has dead bindings, or null.</summary>
+    public Exchange? FirstDeleted => _deleted.Count == 0 ? null : _deleted.Values.First();
 
     /// <summary>In the order of their numbers.</summary>
     public IReadOnlyCollection<Exchange> Exchanges => _exchanges.Values;
@@ -89,7 +103,15 @@ internal sealed class Topology(EngineMemory memory)
     public void Add(Exchange exchange)
     {
         _exchanges.Add(exchange.Number, exchange);
-        _byName.Add((exchange.VirtualHost, exchange.Name), exchange);
+        if (exchange.IsDeleted)
+        {
+            _deleted.Add(exchange.Number, exchange);
+        }
+        else
+        {
+            _byName.Add((exchange.VirtualHost, exchange.Name), exchange);
+        }
+
         _exchangesByHost.Add(exchange.VirtualHost, exchange.Number);
         Count(exchange, 1);
     }
@@ -117,8 +139,29 @@ internal sealed class Topology(EngineMemory memory)
         }
     }
 
-    /// <summary>Removes an exchange with its bindings, and others that lose their last
-    /// one.</summary>
+    /// <summary>Gives the next request its budget for removing bindings.</summary>
+    public void BeginRequest() => _removedBytes = 0;
+
+    /// <summary>Removes the bindings of a deleted queue, unless they exceed the budget.</summary>
+    public void RemoveBindings(Queue queue)
+    {
+        foreach (Binding binding in AllOrNone(queue.Bindings) ?? [])
+        {
+            RemoveIfThere(binding);
+        }
+    }
+
+    /// <summary>Removes dead bindings, the oldest first, until the budget is spent.</summary>
+    public void RemoveDead(IEnumerable<Binding> bindings)
+    {
+        Binding[] oldest = [.. bindings.OrderBy(binding => binding.Number).Take(RemovalBudgetBytes / Footprint.Binding)];
+        foreach (Binding binding in oldest.TakeWhile(_ => MayRemove))
+        {
+            RemoveIfThere(binding);
+        }
+    }
+
+    /// <summary>Deletes an exchange with its bindings, and other exchanges that lose their last binding.</summary>
     public void Remove(Exchange exchange)
     {
         var waiting = new Queue<Exchange>([exchange]);
@@ -129,10 +172,21 @@ internal sealed class Topology(EngineMemory memory)
                 continue;
             }
 
-            _byName.RemoveAndShrink((next.VirtualHost, next.Name));
+            if (!_deleted.Remove(next.Number))
+            {
+                _byName.RemoveAndShrink((next.VirtualHost, next.Name));
+            }
+
             _exchangesByHost.Remove(next.VirtualHost, next.Number);
             Count(next, -1);
-            foreach (Binding binding in next.Outgoing.Union(next.Incoming).ToArray())
+            next.IsDeleted = true;
+            Binding[]? bindings = AllOrNone(next.Bindings);
+            if (bindings is null)
+            {
+                Add(next);
+            }
+
+            foreach (Binding binding in bindings ?? [])
             {
                 Unlink(binding);
                 if (IsUnused(binding.Source))
@@ -162,11 +216,35 @@ internal sealed class Topology(EngineMemory memory)
 
     private static bool IsUnused(Exchange exchange) => exchange.Settings.AutoDelete && exchange.Outgoing.Count == 0;
 
+    /// <summary>The bindings in the order of their numbers; null if they exceed the budget, and so stay as dead ones.</summary>
+    private Binding[]? AllOrNone(IEnumerable<Binding> bindings)
+    {
+        long bytes = _removedBytes;
+        if (bindings.Any(binding => (bytes += binding.MemoryBytes) > RemovalBudgetBytes))
+        {
+            // The cached routes may lead through them.
+            Version++;
+            return null;
+        }
+
+        return [.. bindings.OrderBy(binding => binding.Number)];
+    }
+
+    /// <summary>A binding may have gone with an exchange that lost another one.</summary>
+    private void RemoveIfThere(Binding binding)
+    {
+        if (_bindings.ContainsKey(binding.Number))
+        {
+            Remove(binding);
+        }
+    }
+
     private static HashSet<Binding> IncomingOf(Binding binding) => binding.Queue?.Bindings ?? binding.Exchange!.Incoming;
 
     /// <summary>Removes a binding and nothing else.</summary>
     public void Unlink(Binding binding)
     {
+        _removedBytes += binding.MemoryBytes;
         _bindings.Remove(binding.Number);
         _byIdentity.RemoveAndShrink(binding.Identity);
         binding.Source.Outgoing.RemoveAndShrink(binding);
@@ -202,7 +280,7 @@ internal sealed class Topology(EngineMemory memory)
     private static ulong HashOf(Exchange exchange, out int bytes)
     {
         var writer = new PayloadWriter();
-        exchange.Write(writer);
+        exchange.Write(writer, exchange.IsDeleted);
         bytes = writer.Count;
         return RecordHash.OfBytes(Identity.Of(Identity.Exchange, 0), writer.Written.Span);
     }

@@ -60,7 +60,7 @@ internal sealed class BatchClient
 
     /// <summary>Whether a request waits for its turn in a virtual host that is slowed down, and not for a fault.</summary>
     public bool IsSlowedDown(PendingOperation operation) =>
-        CanSend && _sender.Waiting.IsSlowedDown(operation, _context.NowMs - _context.Options.LeaderWaitMilliseconds);
+        _sender.Waiting.IsSlowedDown(operation, _context.NowMs - _context.Options.LeaderWaitMilliseconds);
 
     /// <summary>Sends the waiting requests to the leader.</summary>
     public void Update()

@@ -21,7 +21,10 @@ public readonly record struct Heap(long Bytes)
     public long DefaultBudgetBytes => Math.Max((Bytes / 2) - FixedBytes, SmallestBudgetBytes);
 
     /// <summary>The largest state that the process accepts, for example after a restart with less memory.</summary>
-    public long MaxStateBytes => Math.Max((Bytes / 4 * 3) - FixedBytes, SmallestBudgetBytes);
+    public long MaxStateBytes => Math.Max((Bytes / 4 * 3) - FixedBytes, SmallestBudgetBytes / 4 * 5);
+
+    /// <summary>The largest budget. Four kinds of small things may each exceed the limit of the state by a sixteenth.</summary>
+    public long MaxBudgetBytes => MaxStateBytes / 5 * 4;
 
     /// <summary>Requires that a state fits.</summary>
     /// <param name="stateBytes">See <see cref="QueueEngine.MemoryBytes"/>.</param>

@@ -106,7 +106,7 @@ internal static class ConfigurationRules
     private static void CheckBudgets(Budgets budgets, WalOptions wal)
     {
         const long MinMemoryBytes = 1024 * 1024;
-        long maxMemoryBytes = MemoryShares.Heap.MaxStateBytes;
+        long maxMemoryBytes = MemoryShares.Heap.MaxBudgetBytes;
         Require(
             budgets.MemoryBytes == 0 || (budgets.MemoryBytes >= MinMemoryBytes && budgets.MemoryBytes <= maxMemoryBytes),
             "budgets.memoryBytes",

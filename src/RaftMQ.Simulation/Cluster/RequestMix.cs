@@ -147,6 +147,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             : HasDeadLetters(queue) ? ClientRequest.Of(new PurgeQueue(queue.Name))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
             : parksAgain ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
+            : queue is { Parked: > 0, Settings.MaxMessages: 0 } ? ClientRequest.Of(
+                new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.MaxMessages, null)))
             : queue.Parked > 0 ? ClientRequest.Of(new RedriveQueue(queue.Name))
             : null;
     }

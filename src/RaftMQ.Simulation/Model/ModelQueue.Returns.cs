@@ -120,7 +120,8 @@ internal sealed partial class ModelQueue
         (message.IsAlone, message.IsRemovedAtDeadline) = (false, false);
     }
 
-    private bool IsInUse => Consumers.Count > 0 || Messages.Exists(message => Holder.IsTake(message.Holder));
+    private bool IsInUse =>
+        Consumers.Count > 0 || Messages.Exists(message => Holder.IsTake(message.Holder) || message.Holder == Holder.DeadLetter);
 
     /// <summary>The earliest time at which something is due.</summary>
     public long WakeMs => new[]

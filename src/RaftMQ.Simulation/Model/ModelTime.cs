@@ -29,7 +29,7 @@ internal sealed class ModelTime(ModelEngine engine)
     {
         int half = engine.Limits.WorkPerAdvance / 2;
         uint[] hosts = [.. engine.Exchanges.VirtualHosts.Select(host => host.Number).Where(hasSomething)];
-        foreach (uint host in hosts.Take(half))
+        foreach (uint host in hosts.Select((_, i) => hosts[(engine.NowMs + i) % hosts.Length]).Take(half))
         {
             run(host, Math.Max(1, half / hosts.Length));
         }

@@ -35,6 +35,19 @@ public sealed class PublishWindowTests
         Enter(new object(), 1, 1, 50).IsCompleted.ShouldBeTrue();
     }
 
+    [Fact]
+    public async Task A_connection_that_found_the_reserve_full_overtakes_when_it_is_free()
+    {
+        object first = new();
+        Enter(first, 1, 1, 200).IsCompleted.ShouldBeTrue();
+        Task second = Enter(new object(), 1, 1, 200);
+        second.IsCompleted.ShouldBeFalse();
+
+        _window.Leave(new(1, first), 1, 200);
+
+        await second.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
+    }
+
     private Task Enter(object connection, uint virtualHost, int count, int bytes) =>
         _window.EnterAsync(new(virtualHost, connection), count, bytes).AsTask();
 }

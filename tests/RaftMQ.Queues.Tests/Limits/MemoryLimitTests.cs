@@ -112,6 +112,40 @@ public sealed class MemoryLimitTests
     }
 
     [Fact]
+    public void A_queue_does_not_expire_while_a_dead_letter_waits_in_it()
+    {
+        _test.Declare("due");
+        _test.Declare("delay", new() { DeadLetters = DeadLetterTarget.Queue("due"), TimeToLiveMs = 100, ExpiresUnusedMs = 200 });
+        _test.Publish("delay", "later");
+        SetLimit(1_000);
+
+        _test.Wait(5_000);
+        SetLimit(LimitBytes);
+        _test.Wait(1_000);
+
+        _test.Queue("due").Ready.ShouldBe(1);
+        _test.Engine.FindQueue(QueueName.Of("delay")).ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_retry_cycle_that_has_filled_the_memory_drains_when_its_worker_accepts_again()
+    {
+        _test.Declare("work", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("retry") });
+        _test.Declare("retry", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("work"), TimeToLiveMs = 100 });
+        Fill("work");
+
+        Array.ForEach(_test.Take("work", max: 1_000), delivery => _test.Settle(delivery, SettleOutcome.Reject));
+        _test.Queue("work").Delayed.ShouldBePositive();
+        for (int second = 0; second < 100; second++)
+        {
+            _test.Wait(1_000);
+            Array.ForEach(_test.Take("work", max: 1_000), delivery => _test.Settle(delivery, SettleOutcome.Accept));
+        }
+
+        _test.Engine.MessageCount.ShouldBe(0);
+    }
+
+    [Fact]
     public void A_full_virtual_host_leaves_memory_for_another_one()
     {
         _test.Declare("jobs");

@@ -38,6 +38,76 @@ public sealed class WorkTests
     }
 
     [Theory]
+    [InlineData("queue")]
+    [InlineData("exchange")]
+    [InlineData("last queue of an auto-delete exchange")]
+    public void Very_many_bindings_stop_routing_at_once_and_are_removed_by_later_entries(string deleted)
+    {
+        const int Bindings = 100;
+        var (source, inner, queue) = (Utf8Text.Of("source"), Utf8Text.Of("inner"), Utf8Text.Of("q"));
+        FieldTable large = FieldTable.Of([KeyValuePair.Create("a", (object?)new string('x', 15_000))]);
+        var publish = new Publish(new MessageContent(source.Bytes, default, default));
+        Declare();
+        _test.Do(new Bind(0, inner, queue, default));
+        for (int i = 0; i < Bindings; i++)
+        {
+            bool isToQueue = deleted == "queue";
+            _test.Do(new Bind(0, source, isToQueue ? queue : inner, Utf8Text.Of($"{i}"))
+            {
+                Arguments = large,
+                ToExchange = !isToQueue,
+            });
+        }
+
+        _test.Do(publish).Count.ShouldBe(1);
+        _ = deleted == "exchange" ? _test.Do(new DeleteExchange(0, source)) : _test.Do(new DeleteQueue(QueueName.Of("q")));
+        Declare();
+
+        _test.Engine.Used(Resource.Bindings).ShouldBeGreaterThanOrEqualTo(Bindings);
+        _test.Engine.Bindings().ShouldNotContain(binding => binding.Exchange == source);
+        _test.Do(publish).Count.ShouldBe(0);
+        _test.Wait(1_000);
+        _test.Engine.Used(Resource.Bindings).ShouldBe(_test.Engine.Bindings().Count());
+
+        // The inner exchange goes with its last binding, also if that is a dead one.
+        _test.Engine.Used(Resource.Exchanges).ShouldBe(deleted == "queue" ? 1 : 2);
+
+        void Declare()
+        {
+            _test.Declare("q");
+            _test.Do(new DeclareExchange(0, source, new ExchangeSettings(ExchangeType.Fanout)));
+            _test.Do(new DeclareExchange(0, inner, new ExchangeSettings(ExchangeType.Fanout) { AutoDelete = true }));
+        }
+    }
+
+    [Fact]
+    public void Expensive_dead_letters_of_many_virtual_hosts_are_spread_over_several_entries()
+    {
+        var target = new DeadLetterTarget(Utf8Text.Of("amq.fanout"), null);
+        for (int i = 0; i < 10; i++)
+        {
+            uint host = _test.Do(new CreateVirtualHost(Utf8Text.Of($"host{i}"))).Number;
+            var (jobs, dead) = (QueueName.Of("jobs", host), QueueName.Of("dead", host));
+            _test.Do(new DeclareQueue(jobs, QueueSettings.Default with { DeadLetters = target, TimeToLiveMs = 100 }));
+            _test.Do(new DeclareQueue(dead, QueueSettings.Default));
+            _test.Do(new Bind(host, target.Exchange, Utf8Text.Of("dead"), default));
+            _test.Do(new Publish(MessageContent.For(jobs, default)) { VirtualHost = host });
+        }
+
+        Set(EngineLimit.MaxWorkPerEntry, 100);
+        _test.Now += 200;
+        _test.Apply(BatchWriter.Alone(default(AdvanceTime)));
+
+        _test.Engine.Totals().Counters.Moved.ShouldBeInRange(1, 4);
+        for (int tick = 0; tick < 20; tick++)
+        {
+            _test.Wait(1);
+        }
+
+        _test.Engine.Totals().Counters.Moved.ShouldBe(10);
+    }
+
+    [Theory]
     [InlineData("amq.fanout")]
     [InlineData("amq.headers")]
     [InlineData("amq.topic")]
