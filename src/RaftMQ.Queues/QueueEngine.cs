@@ -321,9 +321,9 @@ public sealed class QueueEngine
     /// <summary>How much of a resource a virtual host uses; 0 if there is no such virtual host.</summary>
     public long Used(uint virtualHost, Resource resource) => _state.VirtualHosts.Find(virtualHost)?.Used(resource) ?? 0;
 
-    /// <summary>How many consumers a user has in a virtual host.</summary>
-    public int ConsumersOfUser(uint virtualHost, string user) =>
-        _state.VirtualHosts.Find(virtualHost)?.ConsumersOf(User.TagOf(user)) ?? 0;
+    /// <summary>The consumers of each user in a virtual host, by <see cref="User.TagOf"/>. Apply nothing meanwhile.</summary>
+    public IReadOnlyDictionary<ulong, int> ConsumersByUser(uint virtualHost) =>
+        _state.VirtualHosts.FindOrDeleted(virtualHost).ConsumersByUser;
 
     /// <summary>The refusal that a request would get now if it needed more of a resource, or the default.</summary>
     /// <param name="virtualHost">The number of its virtual host.</param>

@@ -64,6 +64,8 @@ public sealed class EngineSpeed(ITestOutputHelper output)
     {
         const int Queues = 10_000;
         const int Consumers = 50_000;
+        Apply(BatchWriter.Alone(
+            new ChangeLimits(LimitChanges.To(new EngineLimits { MaxQueues = 2 * Queues, MaxConsumers = 2 * Consumers }))));
         Apply(BatchWriter.Alone(new OpenRun(1, 0, 1)));
         QueueName[] names = [.. Enumerable.Range(0, Queues).Select(i => QueueName.Of($"queue {i}"))];
         foreach (QueueName name in names)

@@ -85,7 +85,7 @@ public sealed class TenantTests
         Consume("greedy").Scope.ShouldBe(LimitScope.UserShare);
         Consume("modest").Refusal.ShouldBe(Refusal.None);
         _engine.Do(new DeleteQueue(Name(0, "q")));
-        _engine.Engine.ConsumersOfUser(0, "greedy").ShouldBe(0);
+        _engine.Engine.ConsumersByUser(0).ShouldBeEmpty();
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Overviews;
 
@@ -29,11 +30,14 @@ internal sealed record LimitUse(
     /// <summary>Whether it is an alarm. A limit that an operator has chosen for one virtual host is none.</summary>
     public bool IsAlarm => IsReached && !IsOwn;
 
-    /// <summary>The limits that the engine counts. It takes time in proportion to the virtual hosts.</summary>
-    public static LimitUse[] OfCluster(QueueEngine queues) =>
-    [
-        .. queues.VirtualHosts().SelectMany(_ => ResourceRow.OfEngine, (host, row) => Of(queues, host, row)).OfType<LimitUse>(),
-    ];
+    /// <summary>The limits that the engine counts. It takes time in proportion to the virtual hosts and the users.</summary>
+    public static LimitUse[] OfCluster(QueueEngine queues)
+    {
+        var users = new Lazy<ILookup<ulong, string>>(
+            () => queues.Accounts.Users.Select(user => user.Name).Append(Login.Guest.User).ToLookup(User.TagOf));
+        return [.. queues.VirtualHosts().SelectMany(_ => ResourceRow.OfEngine, (host, row) => Of(queues, host, row, users))
+            .OfType<LimitUse>()];
+    }
 
     /// <summary>The connections and channels of a node.</summary>
     public static LimitUse[] OfNode(ClientCounts counts, uint node) =>
@@ -76,7 +80,7 @@ internal sealed record LimitUse(
             $"use less{remedy}", Node, hostName);
     }
 
-    private static LimitUse? Of(QueueEngine queues, VirtualHostInfo host, ResourceRow row)
+    private static LimitUse? Of(QueueEngine queues, VirtualHostInfo host, ResourceRow row, Lazy<ILookup<ulong, string>> users)
     {
         long used = queues.Used(host.Number, row.Resource);
         long limit = queues.Limits[row.ClusterLimit];
@@ -92,14 +96,13 @@ internal sealed record LimitUse(
         long needed = row.IsSpace ? Math.Max(ofMeanMessage, most / SmallestFreePart) : 1;
         bool isReached = queues.Check(host.Number, row.Resource, needed).Refusal != Refusal.None;
         var use = new LimitUse(row.Resource, host.Number, used, isOwn ? most : limit, isOwn, isReached);
-        return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share) : use;
+        return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share, users.Value) : use;
     }
 
-    private LimitUse WithLargestUser(QueueEngine queues, long shareOfHost)
+    private LimitUse WithLargestUser(QueueEngine queues, long shareOfHost, ILookup<ulong, string> users)
     {
-        (string user, int consumers) = queues.Accounts.Users.Select(each => each.Name).Append(Login.Guest.User)
-            .Select(name => (name, Consumers: queues.ConsumersOfUser(VirtualHost, name))).MaxBy(each => each.Consumers);
-        return consumers == 0 ? this : this with
+        (ulong tag, int consumers) = queues.ConsumersByUser(VirtualHost).MaxBy(each => each.Value);
+        return users[tag].FirstOrDefault() is not { } user ? this : this with
         {
             Remark = $", {consumers:N0} of them for the user {user}",
             IsReached = IsReached || consumers >= SharedLimit.ShareOf(shareOfHost, Used - consumers),

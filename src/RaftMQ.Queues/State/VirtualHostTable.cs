@@ -106,6 +106,9 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
     /// <param name="user">See <see cref="Users.User.TagOf"/>.</param>
     public int ConsumersOf(ulong user) => _consumersByUser.GetValueOrDefault(user);
 
+    /// <summary>The consumers of each user who has some, by the tag of the user.</summary>
+    public IReadOnlyDictionary<ulong, int> ConsumersByUser => _consumersByUser;
+
     /// <summary>Counts something for this virtual host and for the cluster. A negative amount frees it.</summary>
     public void Count(Resource resource, long amount)
     {

@@ -1,6 +1,9 @@
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 
@@ -92,6 +95,23 @@ public sealed class TenantLimitTests
         (alarms.Status, alarms.Json.GetProperty("alarms").GetRawText())
             .ShouldBe((503, """[{"node":"raftmq@1","resource":"queues","vhost":"shop","used":18,"limit":20}]"""));
         (await service.Get("/api/health/checks/local-alarms")).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public async Task A_user_that_has_its_share_of_consumers_is_named()
+    {
+        await using Service service = await Service.StartAsync(Service.SmallLimits with { MaxConsumers = 20 });
+        service.Login = "guest:guest";
+        await service.Put("/v1/users/reader", "{}");
+        await service.Put("/v1/queues/q");
+        for (uint consumer = 1; consumer <= 17; consumer++)
+        {
+            var subscribe = new Subscribe(QueueName.Of("q"), consumer, 1, 0) { User = User.TagOf("reader") };
+            await service.Node.SubmitAsync(QueueRequest.Of(subscribe), TestContext.Current.CancellationToken);
+        }
+
+        (await service.Get("/api/health/checks/alarms")).Json.GetProperty("reason").GetString()!
+            .ShouldContain("20 consumers (limits.maxConsumers), 17 of them for the user reader, and gets no more");
     }
 
     [Fact]
