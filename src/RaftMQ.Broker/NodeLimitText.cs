@@ -15,6 +15,7 @@ public static class NodeLimitText
         NodeLimit.RequestBytes => $"{limit.Value} bytes of requests (budgets.maxRequestBytes)",
         NodeLimit.Backups => $"{limit.Value} backup is read at a time",
         NodeLimit.Disk => "the disk of this node, or of the leader, has only its reserve left",
+        NodeLimit.DiskShare => "the virtual host has its share of the disk; the last tenth is kept for other virtual hosts",
         NodeLimit.DiskBudget =>
             $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
         NodeLimit.NodesWithSpace =>

@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
@@ -154,6 +155,9 @@ public sealed record NodeStatus
     /// knows it a little later.
     /// </summary>
     public bool IsClusterFull { get; init; }
+
+    /// <summary>How the virtual hosts share the disk of this node.</summary>
+    public DiskShare DiskShare { get; init; }
 
     /// <summary>The limits of the cluster; null before the first entry is applied.</summary>
     public EngineLimits? Limits { get; init; }

@@ -70,6 +70,7 @@ public sealed partial class RaftNode
                 ElectionTimeoutMs = core.ElectionTimeoutTicks * _options.TickMilliseconds,
                 AcceptsPublishes = core.AcceptsPublishes,
                 IsClusterFull = replica.Space.IsFull,
+                DiskShare = replica.DiskShare,
                 Followers = followers,
                 WaitingFor = replica.WaitingFor,
                 LogSyncs = disk.Syncs,

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica;
@@ -45,6 +46,9 @@ public sealed partial class QueueReplica
 
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
     public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, _capacity.RefusalOfPublish(0) is not null);
+
+    /// <summary>How the virtual hosts share the disk of this node.</summary>
+    public DiskShare DiskShare => _capacity.Share;
 
     /// <summary>Whether this server is a voter as far as it knows. Its log may be behind.</summary>
     public bool IsMember => _context.IsMember;

@@ -148,7 +148,11 @@ public sealed record SnapshotInstalledInput(RestoredState State) : ReplicaInput;
 /// (<see cref="WriteAheadLog.FreeBytes"/>).</param>
 /// <param name="BudgetBytes">The budget of the folder, if it leaves less space than the disk has;
 /// otherwise null.</param>
-public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? BudgetBytes = null) : ReplicaInput;
+public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? BudgetBytes = null) : ReplicaInput
+{
+    /// <summary>What the virtual hosts divide (<see cref="WriteAheadLog.UnusedBytes"/>); null if it is not known.</summary>
+    public long? UnusedBytes { get; init; }
+}
 
 /// <summary>
 /// The answer to an <see cref="AsideRemoval"/>, if there was something to delete.

@@ -93,7 +93,7 @@ public sealed class Budgets
         long freeBytes = inputs.OfType<DiskSpaceInput>().Last().FreeBytes;
         disk.CapacityBytes = disk.UsedBytes + files.FreeBytes - 1;
         worker.WorkInBackground(isMoment: true, inputs);
-        inputs.OfType<DiskSpaceInput>().Last()
+        inputs.OfType<DiskSpaceInput>().Select(input => input with { UnusedBytes = null }).Last()
             .ShouldBe(new DiskSpaceInput(WalSpace.Ample, freeBytes, BudgetBytes: null), "free space is counted in segments");
     }
 

@@ -45,8 +45,9 @@ internal sealed class BlockedNotice(IConsumerService queues, Outbox outbox)
     {
         // Memory is asked for with a margin, because the message may go to several queues.
         long AmountOf(Resource resource) => resource == Resource.Messages ? 1 : resource == Resource.Bytes ? bytes : 16 * 1024;
-        bool HasSpace(QueueEngine state) => ResourceRow.OfEngine.Where(row => row.IsSpace).All(row =>
-            state.Check(virtualHost, row.Resource, AmountOf(row.Resource)).Refusal == Refusal.None);
+        bool HasSpace(QueueEngine state) => queues.Status.DiskShare.Allows(state, virtualHost, bytes)
+            && ResourceRow.OfEngine.Where(row => row.IsSpace).All(row =>
+                state.Check(virtualHost, row.Resource, AmountOf(row.Resource)).Refusal == Refusal.None);
 
         NodeStatus status;
         do

@@ -17,6 +17,9 @@ internal sealed class HostSurvey(VirtualHostInfo host)
 
     public VirtualHostInfo Host => host;
 
+    /// <inheritdoc cref="Replica.Capacity.DiskShare.UsedBy"/>
+    public long DiskBytes { get; init; }
+
     public MessageCounts Counts { get; private set; }
 
     public WorstQueues Full { get; } = new();

@@ -4,6 +4,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Http.Overviews;
 
@@ -52,6 +53,18 @@ internal sealed record LimitUse(
            select new LimitUse(resource, host.VirtualHost, host.Used, limit, IsOwn: false, host.Used >= share, node),
     ];
 
+    /// <summary>The disk of a node. Its limit is what all virtual hosts use, and what is unused.</summary>
+    public static IEnumerable<LimitUse> OfDisk(DiskShare disk, uint node, IReadOnlyCollection<HostSurvey> hosts)
+    {
+        long limit = hosts.Sum(host => host.DiskBytes) + (disk.UnusedBytes ?? 0);
+        return from host in hosts
+               let most = disk.MostFor(host.DiskBytes)
+               where host.DiskBytes >= most * Nearly
+               let messages = host.Counts.Ready + host.Counts.Held + host.Counts.Delayed + host.Counts.Parked
+               let isReached = host.DiskBytes + NeededSpace(host.DiskBytes, messages, most) > most
+               select new LimitUse(Resource.Bytes, host.Host.Number, host.DiskBytes, limit, IsOwn: false, isReached, node);
+    }
+
     /// <summary>The largest users of each limit.</summary>
     public static IEnumerable<LimitUse> Largest(IEnumerable<LimitUse> uses) => uses
         .GroupBy(use => (use.Resource, use.IsOwn, use.Node))
@@ -65,17 +78,19 @@ internal sealed record LimitUse(
             : Node is null ? ClusterLimits.SettingOf(row)
             : Resource == Resource.Connections ? "http.maxConnections"
             : null;
+        bool isDisk = Node is not null && Resource == Resource.Bytes;
         string whose = IsOwn ? "its" : Node is { } node ? $"node {node}'s" : "the cluster's";
         string end = !IsReached ? "" : IsOwn ? ", and gets no more" : ", and gets no more; what is left is kept for others";
         string remedy = IsOwn
                 ? $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {setting}=NUMBER"
+            : isDisk ? ", or give the node more disk (docs/guides/full-disks.md)"
             : Node is not null ? ", or connect to other nodes"
             : Resource == Resource.MemoryBytes ? ", or give the smallest node more memory"
             : setting is null ? ""
             : $", or raise the limit: raftmq cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER";
         return new OverviewProblem(
             IsAlarm ? OverviewProblem.Critical : OverviewProblem.Warning, "limit",
-            $"the virtual host {hostName} uses {Used:N0} of {whose} {Limit:N0} {row.Unit}"
+            $"the virtual host {hostName} uses {Used:N0} of {whose} {Limit:N0} {row.Unit}{(isDisk ? " of disk" : "")}"
                 + (setting is null ? "" : $" ({setting})") + Remark + end,
             $"use less{remedy}", Node, hostName);
     }
@@ -92,12 +107,17 @@ internal sealed record LimitUse(
             return null;
         }
 
-        long ofMeanMessage = row.Resource == Resource.Bytes ? used / Math.Max(1, queues.Used(host.Number, Resource.Messages)) : 1;
-        long needed = row.IsSpace ? Math.Max(ofMeanMessage, most / SmallestFreePart) : 1;
+        long needed = row.Resource == Resource.Bytes ? NeededSpace(used, queues.Used(host.Number, Resource.Messages), most)
+            : row.IsSpace ? Math.Max(1, most / SmallestFreePart)
+            : 1;
         bool isReached = queues.Check(host.Number, row.Resource, needed).Refusal != Refusal.None;
         var use = new LimitUse(row.Resource, host.Number, used, isOwn ? most : limit, isOwn, isReached);
         return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share, users.Value) : use;
     }
+
+    /// <summary>The space for one more message of the mean size.</summary>
+    private static long NeededSpace(long used, long messages, long most) =>
+        Math.Max(used / Math.Max(1, messages), most / SmallestFreePart);
 
     private LimitUse WithLargestUser(QueueEngine queues, long shareOfHost, ILookup<ulong, string> users)
     {

@@ -1,5 +1,6 @@
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Peers;
 using RaftMQ.Node;
 using RaftMQ.Queues.Users;
 
@@ -25,7 +26,7 @@ internal sealed class OverviewSample(
 
     /// <summary>The limits that virtual hosts have nearly reached, as far as a client may see these virtual hosts.</summary>
     public IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(Caller caller) => queues is null ? [] :
-        LimitUse.Largest(queues.Limits.Concat(cluster.Answers.Values.SelectMany(facts => facts.Limits ?? []))
+        LimitUse.Largest(queues.Limits.Concat(cluster.Answers.SelectMany(node => OfNode(node.Key, node.Value, queues)))
                 .Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && caller.MaySee(use.VirtualHost)))
             .Select(use => (use, use.ToProblem(queues.Hosts[use.VirtualHost].Host.Name.ToString())));
 
@@ -53,4 +54,7 @@ internal sealed class OverviewSample(
             Rates = IsStale ? null : now?.RatesSince(earlier?.Sum(maySee)),
         };
     }
+
+    private static IEnumerable<LimitUse> OfNode(uint node, NodeFacts facts, QueueSurvey queues) =>
+        LimitUse.OfDisk(facts.DiskShare ?? default, node, queues.Hosts.Values).Concat(facts.Limits ?? []);
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Http.Overviews;
 
@@ -20,7 +21,8 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCo
     public static QueueSurvey Of(QueueEngine queues, long? logTimeMs)
     {
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
-        var hosts = queues.VirtualHosts().ToDictionary(host => host.Number, host => new HostSurvey(host));
+        var hosts = queues.VirtualHosts().ToDictionary(
+            host => host.Number, host => new HostSurvey(host) { DiskBytes = DiskShare.UsedBy(queues, host.Number) });
         foreach ((QueueName name, MessageCounts counts) in queues.Counts())
         {
             hosts[name.VirtualHost].Add(name, counts, queues, idleMs);

@@ -2,6 +2,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Http.Overviews;
 using RaftMQ.Http.Reports;
 using RaftMQ.Node;
+using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Http.Peers;
 
@@ -17,9 +18,11 @@ namespace RaftMQ.Http.Peers;
 /// <param name="Version">The version of its program.</param>
 /// <param name="CertificateDaysLeft">Whole days until a certificate expires.</param>
 /// <param name="Limits">The limits of this node of which a virtual host has nearly all that it can get.</param>
+/// <param name="DiskShare">How the virtual hosts share its disk.</param>
 internal sealed record NodeFacts(
     ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
-    long ProcessBytes, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null)
+    long ProcessBytes, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null,
+    DiskShare? DiskShare = null)
 {
     public static NodeFacts Of(HttpService service)
     {
@@ -40,6 +43,7 @@ internal sealed record NodeFacts(
             service.Clients.Count,
             service.Version,
             service.CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null,
-            LimitUse.OfNode(service.Clients.Counts, service.Options.Node.Value));
+            LimitUse.OfNode(service.Clients.Counts, service.Options.Node.Value),
+            status.DiskShare);
     }
 }

@@ -42,6 +42,12 @@ internal sealed class DiskCapacity(ReplicaContext context)
     public LimitReached Limit =>
         _space.BudgetBytes is { } budget ? new LimitReached(NodeLimit.DiskBudget, budget) : new LimitReached(NodeLimit.Disk, 0);
 
+    /// <summary>
+    /// A single virtual host may fill the disk. A node whose own disk is full leaves the decision to the leader, because a
+    /// majority may still have space.
+    /// </summary>
+    public DiskShare Share => new(IsFull || context.Machine.VirtualHosts().Count == 1 ? null : _space.UnusedBytes);
+
     public void OnDiskSpace(DiskSpaceInput input)
     {
         bool isChanged = input.Space != _space.Space;
@@ -81,6 +87,13 @@ internal sealed class DiskCapacity(ReplicaContext context)
             : context.Core.MajorityAcceptsPublishes ? null
             : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.NodesWithSpace, context.Core.Membership!.Majority));
     }
+
+    /// <summary>Why a virtual host may not publish more on this node; null if it may.</summary>
+    /// <param name="virtualHost">The number of the virtual host.</param>
+    /// <param name="bytes">The size of the request and of those that wait before it.</param>
+    public (RequestOutcome Outcome, LimitReached Limit)? RefusalOfShare(uint virtualHost, long bytes) =>
+        Share.Allows(context.Machine, virtualHost, bytes) ? null
+            : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.DiskShare, 0));
 
     /// <summary>The leader has told whether it refuses publishes.</summary>
     public void OnLeaderReport(StatusReport report) =>

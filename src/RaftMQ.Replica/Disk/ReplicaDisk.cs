@@ -271,7 +271,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     private void ReportSpace(List<DiskAnswer> answers)
     {
         WalSpace space = _requiredSpares > 0 ? WalSpace.Exhausted : Log.Space;
-        var report = new DiskSpaceInput(space, Log.FreeBytes, _files.BudgetInForce);
+        var report = new DiskSpaceInput(space, Log.FreeBytes, _files.BudgetInForce) { UnusedBytes = Log.UnusedBytes };
         if (report != _reportedSpace)
         {
             _reportedSpace = report;

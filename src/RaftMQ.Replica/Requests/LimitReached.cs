@@ -32,6 +32,9 @@ public enum NodeLimit : byte
     /// got the request.
     /// </summary>
     PoppedBytes = 11,
+
+    /// <summary>The share that a virtual host has of the disk of the node that got the request.</summary>
+    DiskShare = 12,
 }
 
 /// <summary>The limit for which a request was refused.</summary>

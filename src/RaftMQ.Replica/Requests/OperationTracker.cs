@@ -215,7 +215,10 @@ internal sealed class OperationTracker(
 
         // A repeated request is answered from memory.
         bool isNew = operation.Request.AddsToQueues && !context.Machine.HasRequestKey(operation.Request.Key.Span);
-        return isNew ? capacity.RefusalOfPublish(batches.WaitingBytes + operation.Request.Encoded.Length) : null;
+        long bytes = batches.WaitingBytes + operation.Request.Encoded.Length;
+        bool addsMessages = operation.Request.Kind is OperationKind.Publish or OperationKind.Transaction;
+        return !isNew ? null : capacity.RefusalOfPublish(bytes)
+            ?? (addsMessages ? capacity.RefusalOfShare(operation.Request.Client.VirtualHost, bytes) : null);
     }
 
     /// <summary>

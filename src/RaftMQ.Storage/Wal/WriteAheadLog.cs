@@ -70,6 +70,13 @@ public sealed partial class WriteAheadLog : IDisposable
     public long FreeBytes => _spares.HasReserve ? (FreeSegments + 1) * (_options.SegmentBytes / 2) : 0;
 
     /// <summary>
+    /// About how much of the disk is not used yet, in bytes. The log grows by whole segments, so this counts whole segments, and
+    /// a sixteenth of one for what is left in the spare ones.
+    /// </summary>
+    /// <exception cref="IOException">The free space could not be determined.</exception>
+    public long UnusedBytes => (FreeSegments * _options.SegmentBytes) + (_options.SegmentBytes / 16);
+
+    /// <summary>
     /// Disk space that is kept free for the next snapshot, in bytes. Default 0.
     /// </summary>
     public long SnapshotBytes

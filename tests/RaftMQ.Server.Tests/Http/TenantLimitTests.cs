@@ -115,6 +115,19 @@ public sealed class TenantLimitTests
     }
 
     [Fact]
+    public async Task A_virtual_host_that_has_its_share_of_a_disk_is_named()
+    {
+        await using TwoNodes nodes = await TwoNodes.StartAsync();
+        nodes.Leader.Login = "guest:guest";
+        await nodes.Leader.Put("/v1/queues/a");
+        await nodes.Leader.Post("/v1/queues/a/messages", """{"body":"m"}""");
+        nodes.Follower.Node.Status = nodes.Follower.Node.Status with { DiskShare = new(UnusedBytes: 5) };
+
+        (await nodes.Leader.Get("/api/health/checks/alarms")).Json.GetProperty("reason").GetString()!
+            .ShouldMatch(@"the virtual host / uses \d+ of node 2's \d+ bytes of disk, and gets no more");
+    }
+
+    [Fact]
     public async Task The_own_limit_of_a_virtual_host_is_a_warning_and_no_alarm()
     {
         await using Service service = await StartAsync();

@@ -1,0 +1,42 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Replica.Tests.Capacity;
+
+/// <summary>One virtual host cannot fill the disks for the others.</summary>
+public sealed class DiskShareTests
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_virtual_host_that_has_its_share_of_the_disks_is_refused_and_another_one_publishes(int nodes)
+    {
+        var cluster = new TestCluster(seed: 3, nodes);
+        cluster.StartAndElect();
+        uint asked = nodes == 1 ? 1 : cluster.Follower.Id;
+        uint other = cluster.Do(asked, QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of("other")))).Reply.Number;
+        var queue = QueueName.Of("orders", other);
+        cluster.Do(asked, Ask.Create("orders"));
+        cluster.Do(asked, QueueRequest.Of(new DeclareQueue(queue, QueueSettings.Default)));
+        foreach (TestNode node in cluster.Running)
+        {
+            node.Disk.CapacityBytes = node.Disk.UsedBytes + (2 * 1024 * 1024);
+        }
+
+        OperationResult refused = Enumerable.Range(0, 1_000).Select(_ =>
+        {
+            cluster.Pass();
+            return cluster.Do(asked, Ask.Publish("orders", new byte[4_000]));
+        }).First(result => result.Outcome != RequestOutcome.Replied);
+
+        (refused.Outcome, refused.Limit.Limit).ShouldBe((RequestOutcome.DiskFull, NodeLimit.DiskShare));
+        cluster.Leader!.Replica.Machine.MessageBytes.ShouldBeGreaterThan(1024 * 1024);
+        var publish = new Publish(MessageContent.For(queue, new byte[4_000])) { VirtualHost = other };
+        for (int i = 0; i < 10; i++)
+        {
+            cluster.Do(asked, QueueRequest.Of(publish)).Reply.Count.ShouldBe(1);
+        }
+    }
+}
