@@ -141,6 +141,9 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
         // A redriven message could expire and be parked again before a client gets it.
         bool parksAgain = queue is { Parked: > 0, Settings: { TimeToLiveMs: not null, DeadLetters: not null } };
+
+        // A redrive leaves a message parked if the queue would drop it.
+        bool staysParked = queue is { Parked: > 0, Settings: { Overflow: not QueueOverflow.Reject, MaxMessages: 0 } };
         return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Number, ofConsumers)
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
@@ -149,6 +152,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             : parksAgain ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
             : queue is { Parked: > 0, Settings.MaxMessages: 0 } ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.MaxMessages, null)))
+            : staysParked ? ClientRequest.Of(
+                new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.Overflow, (long)QueueOverflow.Reject)))
             : queue.Parked > 0 ? ClientRequest.Of(new RedriveQueue(queue.Name))
             : null;
     }
