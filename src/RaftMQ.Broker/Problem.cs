@@ -8,6 +8,12 @@ namespace RaftMQ.Broker;
 /// if the title of the reason says everything.</param>
 public sealed record Problem(Reason Reason, string? What = null)
 {
+    private const int MaxWhatCharacters = 2_000;
+
+    /// <summary>What is special about this case. It is shortened, because it may repeat megabytes of a request.</summary>
+    public string? What { get; init; } = What is not { Length: > MaxWhatCharacters } ? What
+        : What[..(char.IsLowSurrogate(What[MaxWhatCharacters]) ? MaxWhatCharacters - 1 : MaxWhatCharacters)] + "…";
+
     /// <summary>What to do; null if <see cref="What"/> says that, too.</summary>
     public string? Advice { get; init; } = Reason.Advice;
 

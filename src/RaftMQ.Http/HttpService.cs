@@ -48,7 +48,13 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
 
     internal string Version => version;
 
-    internal RequestReader Bodies { get; } = new(connections.Options.MaxLargeBodyBytes);
+    internal RequestReader Bodies { get; } =
+        new(connections.Options.MaxLargeBodyBytes, connections.Options.SlowClientPatience);
+
+    internal ListGate Lists { get; } = new(queues, connections.Options);
+
+    /// <summary>The largest JSON body in bytes. A node with little memory accepts only two bytes for each of a message.</summary>
+    internal int MaxJsonBytes => HttpLimits.MaxJsonBytes(Limits, connections.Options);
 
     internal Deliveries Deliveries { get; } = new(queues);
 
@@ -71,7 +77,8 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     internal async ValueTask<JsonFields> ReadJsonAsync(HttpRequest request, string example, IReadOnlyList<string> known)
     {
         MediaType.RequireJson(request);
-        using RequestBody body = await Bodies.ReadAsync(request, HttpLimits.MaxBodyBytes(Limits));
-        return JsonFields.Read(body.Bytes, example, known);
+        using RequestBody body = await Bodies.ReadAsync(request, MaxJsonBytes);
+        return body.Bytes.IsEmpty ? JsonFields.Read([], example, known)
+            : JsonFields.Of(await Bodies.ParseAsync(request, body, example, Bodies.MaxJsonTokens), "the body", example, known);
     }
 }

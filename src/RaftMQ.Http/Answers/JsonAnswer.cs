@@ -130,6 +130,49 @@ internal static class JsonAnswer
         await SendAsync(context, index, Encode(writeFields));
     }
 
+    /// <summary>Sends an object with a list of objects. Each is encoded when the client has read the earlier ones.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="index">The log index at which the list was read; 0 for none.</param>
+    /// <param name="name">The name of the list.</param>
+    /// <param name="items">Its items.</param>
+    /// <param name="writeItem">Writes the fields of an item.</param>
+    /// <param name="writeRest">Writes the fields after the list.</param>
+    public static async Task SendListAsync<T>(
+        HttpContext context, ulong index, string name, IEnumerable<T> items, Action<Utf8JsonWriter, T> writeItem,
+        Action<Utf8JsonWriter>? writeRest = null)
+    {
+        SetIndex(context.Response, index);
+        context.Response.Headers.ContentType = MediaType.Json;
+        context.Response.Headers.CacheControl = "no-store";
+        var piece = new ArrayBufferWriter<byte>(256);
+        await using var writer = new Utf8JsonWriter(piece, Readable);
+        writer.WriteStartObject();
+        writer.WriteStartArray(name);
+        foreach (T item in items)
+        {
+            writer.WriteStartObject();
+            writeItem(writer, item);
+            writer.WriteEndObject();
+            writer.Flush();
+            if (piece.WrittenCount > PieceBytes)
+            {
+                await SendAsync(context, piece.WrittenMemory);
+                piece.ResetWrittenCount();
+            }
+        }
+
+        writer.WriteEndArray();
+        writeRest?.Invoke(writer);
+        writer.WriteEndObject();
+        writer.Flush();
+        if (!context.Response.HasStarted)
+        {
+            context.Response.ContentLength = piece.WrittenCount;
+        }
+
+        await SendAsync(context, piece.WrittenMemory);
+    }
+
     /// <summary>Sends JSON that may be large, as fast as the client reads it.</summary>
     public static async Task SendAsync(HttpContext context, ulong index, ReadOnlyMemory<byte> body)
     {

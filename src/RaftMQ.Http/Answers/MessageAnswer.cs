@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Text;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Fields;
+using RaftMQ.Http.Requests;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Replica.Requests;
@@ -14,6 +15,7 @@ namespace RaftMQ.Http.Answers;
 internal static class MessageAnswer
 {
     private const string UnknownType = "application/octet-stream";
+    private const int PieceBytes = 16 * 1024;
 
     private static readonly SearchValues<char> TokenCharacters = SearchValues.Create(
         "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
@@ -24,8 +26,9 @@ internal static class MessageAnswer
 
     /// <summary>Sends received messages with their receipts.</summary>
     /// <returns>Ends when the answer is sent.</returns>
-    public static Task SendReceivedAsync(HttpContext context, QueueName queue, OperationResult taken) => SendAsync(
+    public static Task SendReceivedAsync(HttpContext context, ListGate gate, QueueName queue, OperationResult taken) => SendAsync(
         context,
+        gate,
         taken.Index,
         [
             .. taken.Messages.Select(message => new MessageJson(
@@ -34,8 +37,14 @@ internal static class MessageAnswer
 
     /// <summary><c>{"messages":[…]}</c></summary>
     /// <returns>Ends when the answer is sent.</returns>
-    public static async Task SendAsync(HttpContext context, ulong index, IReadOnlyList<MessageJson> messages)
+    public static async Task SendAsync(HttpContext context, ListGate gate, ulong index, IReadOnlyList<MessageJson> messages)
     {
+        // Headers are encoded as a whole, and may take six times the memory that their message counts with.
+        if (messages.Any(message => message.HeadBytes > PieceBytes))
+        {
+            await gate.EnterAsync(context);
+        }
+
         PipeWriter body = context.Response.BodyWriter;
         JsonAnswer.SetIndex(context.Response, index);
         int commas = Math.Max(0, messages.Count - 1);
@@ -46,6 +55,10 @@ internal static class MessageAnswer
         {
             body.Write(i == 0 ? ""u8 : ","u8);
             await messages[i].WriteAsync(context);
+            if (body.CanGetUnflushedBytes && body.UnflushedBytes > PieceBytes)
+            {
+                await body.FlushAsync(context.RequestAborted);
+            }
         }
 
         body.Write(ListEnd);

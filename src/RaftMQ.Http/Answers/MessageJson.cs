@@ -15,9 +15,14 @@ namespace RaftMQ.Http.Answers;
 /// </summary>
 internal sealed class MessageJson
 {
+    /// <summary>A larger head is encoded again when it is sent, so that only one is in memory at a time.</summary>
+    private const int MaxKeptHeadBytes = 512;
+
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    private readonly byte[] _head;
+    private readonly TakenMessage _message;
+    private readonly Action<Utf8JsonWriter> _writeFirst;
+    private readonly byte[]? _head;
     private readonly ReadOnlyMemory<byte> _body;
     private readonly bool _isText;
 
@@ -27,31 +32,40 @@ internal sealed class MessageJson
     /// <param name="writeFirst">Writes the first fields.</param>
     public MessageJson(in TakenMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter> writeFirst)
     {
-        (_body, _isText) = (body, Utf8.IsValid(body.Span));
-        var head = new ArrayBufferWriter<byte>(256);
-        using (var writer = new Utf8JsonWriter(head, Readable))
-        {
-            writer.WriteStartObject();
-            writeFirst(writer);
-            WriteFields(writer, message);
-        }
-
-        head.Write(_isText ? ",\"body\":\""u8 : ",\"bodyBase64\":\""u8);
-        _head = head.WrittenSpan.ToArray();
+        (_message, _writeFirst, _body, _isText) = (message, writeFirst, body, Utf8.IsValid(body.Span));
+        ReadOnlySpan<byte> head = EncodeHead();
+        (HeadBytes, _head) = (head.Length, head.Length <= MaxKeptHeadBytes ? head.ToArray() : null);
     }
 
     private static ReadOnlySpan<byte> End => "\"}"u8;
 
+    /// <summary>The number of bytes before the body.</summary>
+    public int HeadBytes { get; }
+
     /// <summary>The number of bytes.</summary>
-    public int Length => _head.Length + End.Length
+    public int Length => HeadBytes + End.Length
         + (_isText ? JsonText.EscapedLength(_body.Span) : Base64.GetMaxEncodedToUtf8Length(_body.Length));
 
     /// <summary>Writes the message, as fast as the client reads it.</summary>
     public async ValueTask WriteAsync(HttpContext context)
     {
-        context.Response.BodyWriter.Write(_head);
+        context.Response.BodyWriter.Write(_head ?? EncodeHead());
         await (_isText ? JsonAnswer.WriteTextAsync(context, _body) : JsonAnswer.WriteBase64Async(context, _body));
         context.Response.BodyWriter.Write(End);
+    }
+
+    private ReadOnlySpan<byte> EncodeHead()
+    {
+        var head = new ArrayBufferWriter<byte>(256);
+        using (var writer = new Utf8JsonWriter(head, Readable))
+        {
+            writer.WriteStartObject();
+            _writeFirst(writer);
+            WriteFields(writer, _message);
+        }
+
+        head.Write(_isText ? ",\"body\":\""u8 : ",\"bodyBase64\":\""u8);
+        return head.WrittenSpan;
     }
 
     private static void WriteFields(Utf8JsonWriter writer, in TakenMessage message)

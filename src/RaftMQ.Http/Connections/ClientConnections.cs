@@ -39,6 +39,8 @@ public sealed class ClientConnections(HttpOptions options)
     /// <summary>Connections at the moment.</summary>
     public int Count => Volatile.Read(ref _count);
 
+    internal UserConnections Users { get; } = new(options.MaxConnections);
+
     /// <summary>The node is about to stop.</summary>
     public void BeginDraining() => _draining.Cancel();
 
@@ -58,6 +60,7 @@ public sealed class ClientConnections(HttpOptions options)
         }
         finally
         {
+            Users.Forget(connection);
             Interlocked.Decrement(ref _count);
         }
 

@@ -87,4 +87,11 @@ public static class HttpLimits
     /// </summary>
     public static int MaxBodyBytes(EngineLimits limits) => Math.Min(
         LargestBodyBytes, (LongestEscape * (limits.MaxMessageBytes + QueueName.MaxBytes)) + BodyOverheadBytes);
+
+    /// <summary>
+    /// As <see cref="MaxBodyBytes"/>, but at most the memory for large bodies, because a body is copied while it is parsed.
+    /// Twice the largest message is always allowed.
+    /// </summary>
+    public static int MaxJsonBytes(EngineLimits limits, HttpOptions options) => (int)Math.Min(
+        MaxBodyBytes(limits), Math.Max(options.MaxLargeBodyBytes, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));
 }

@@ -31,4 +31,13 @@ public sealed record HttpOptions
     /// all connections; beyond it a request is refused with 429.
     /// </summary>
     public long MaxLargeBodyBytes { get; init; } = 128 * 1024 * 1024;
+
+    /// <summary>
+    /// Lists and other large responses that are in memory at a time, at least 2. One user gets half of them, rounded up.
+    /// Further requests wait.
+    /// </summary>
+    public int MaxLists { get; init; } = 16;
+
+    /// <summary>How long a slow client may keep a list or a large body in memory that other requests need.</summary>
+    public TimeSpan SlowClientPatience { get; init; } = TimeSpan.FromSeconds(5);
 }

@@ -52,10 +52,10 @@ internal sealed class BindingEndpoints(HttpService service)
     {
         QueryFields.Read(context.Request);
         uint host = VirtualHost.NumberOf(context);
-        ReadResult<BindingInfo[]?> result = await service.Queues.ReadAsync<BindingInfo[]?>(
+        ReadResult<BindingInfo[]?> result = await service.Lists.ListAsync<BindingInfo[]?>(
+            context,
             queues => !exists(queues) ? null
-                : [.. queues.Bindings().Where(binding => binding.VirtualHost == host && isWanted(binding))],
-            context.RequestAborted);
+                : [.. queues.Bindings().Where(binding => binding.VirtualHost == host && isWanted(binding))]);
         if (!_results.TryAccept(context, result))
         {
             return;
@@ -67,18 +67,7 @@ internal sealed class BindingEndpoints(HttpService service)
             return;
         }
 
-        await JsonAnswer.SendAsync(context, result.Index, writer =>
-        {
-            writer.WriteStartArray("bindings");
-            foreach (BindingInfo binding in found)
-            {
-                writer.WriteStartObject();
-                BindingFields.Write(writer, binding);
-                writer.WriteEndObject();
-            }
-
-            writer.WriteEndArray();
-        });
+        await JsonAnswer.SendListAsync(context, result.Index, "bindings", found, BindingFields.Write);
     }
 
     private async Task AddAsync(HttpContext context)
@@ -109,12 +98,12 @@ internal sealed class BindingEndpoints(HttpService service)
         bool isNumber = uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number);
         byte[] clientKey = RequestKey.Read(context.Request);
         byte[] key = KeyOfRemoval(clientKey, host, number);
-        ReadResult<(BindingInfo? Binding, bool IsRepeated, bool IsReused)> found = await service.Queues.ReadAsync(
+        ReadResult<(BindingInfo? Binding, bool IsRepeated, bool IsReused)> found = await service.Lists.SearchAsync(
+            context,
             queues => (
                 queues.Bindings().FirstOrDefault(binding => isNumber && binding.Number == number && binding.VirtualHost == host),
                 queues.HasRequestKey(key),
-                queues.HasRequestKey(clientKey)),
-            context.RequestAborted);
+                queues.HasRequestKey(clientKey)));
         if (!_results.TryAccept(context, found))
         {
             return;

@@ -24,21 +24,11 @@ internal sealed class BindingListEndpoint(HttpService service)
         int offset = (int)(query.Number("offset", 0, int.MaxValue) ?? 0);
         int limit = (int)(query.Number("limit", 1, MaxLimit) ?? Usual);
         uint host = VirtualHost.NumberOf(context);
-        BindingInfo[] found = await _cluster.ReadAsync<BindingInfo[]>(
+        BindingInfo[] found = await _cluster.ListAsync<BindingInfo[]>(
             context, queues => [.. queues.Bindings().Where(binding => binding.VirtualHost == host && Has(binding, search))]);
-        await JsonAnswer.SendAsync(context, 0, writer =>
-        {
-            writer.WriteStartArray("bindings");
-            foreach (BindingInfo binding in found.OrderBy(binding => binding.Number).Skip(offset).Take(limit))
-            {
-                writer.WriteStartObject();
-                BindingFields.Write(writer, binding);
-                writer.WriteEndObject();
-            }
-
-            writer.WriteEndArray();
-            writer.WriteNumber("total", found.Length);
-        });
+        await JsonAnswer.SendListAsync(
+            context, 0, "bindings", found.OrderBy(binding => binding.Number).Skip(offset).Take(limit), BindingFields.Write,
+            writer => writer.WriteNumber("total", found.Length));
     }
 
     private static bool Has(BindingInfo binding, ReadOnlySpan<byte> text) => binding.Exchange.Bytes.Span.IndexOf(text) >= 0

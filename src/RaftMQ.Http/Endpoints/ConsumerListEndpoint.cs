@@ -24,7 +24,7 @@ internal sealed class ConsumerListEndpoint(HttpService service)
         string queue = ExactPaths.ExistingNameOf(context, "queue");
         int limit = (int)(QueryFields.Read(context.Request, "limit").Number("limit", 1, MaxLimit) ?? UsualLimit);
         QueueName name = VirtualHost.QueueOf(context, queue);
-        ReadResult<Found?> result = await service.Queues.ReadAsync(queues => Find(queues, name, limit), context.RequestAborted);
+        ReadResult<Found?> result = await service.Lists.ListAsync(context, queues => Find(queues, name, limit));
         if (!_results.TryAccept(context, result))
         {
             return;

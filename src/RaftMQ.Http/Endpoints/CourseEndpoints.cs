@@ -1,7 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
-using RaftMQ.Http.Connections;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
@@ -32,9 +31,8 @@ internal sealed class CourseEndpoints(HttpService service)
 
     private async Task GetTopicsAsync(HttpContext context)
     {
-        ReadResult<string[]> result = await service.Queues.ReadAsync(
-            queues => queues.QueueNames().Where(name => name.VirtualHost == 0).Select(name => name.ToString()).ToArray(),
-            context.RequestAborted);
+        ReadResult<string[]> result = await service.Lists.ListAsync(
+            context, queues => queues.QueueNames().Where(name => name.VirtualHost == 0).Select(name => $"{name}").ToArray());
         if (_results.TryAccept(context, result))
         {
             await CourseAnswer.TopicsAsync(context, result.Value!, result.Index);
@@ -95,7 +93,7 @@ internal sealed class CourseEndpoints(HttpService service)
         byte[] key = RequestKey.Read(context.Request);
         MediaType.RequireJson(context.Request);
         EngineLimits limits = service.Limits;
-        using RequestBody body = await service.Bodies.ReadAsync(context.Request, HttpLimits.MaxBodyBytes(limits));
+        using RequestBody body = await service.Bodies.ReadAsync(context.Request, service.MaxJsonBytes);
         return Parse(body.Bytes, kind, key, limits);
     }
 

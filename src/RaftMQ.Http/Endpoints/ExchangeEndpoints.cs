@@ -28,12 +28,12 @@ internal sealed class ExchangeEndpoints(HttpService service)
     {
         var page = NamePage.Read(context.Request);
         uint host = VirtualHost.NumberOf(context);
-        ReadResult<ExchangeInfo[]> result = await service.Queues.ReadAsync<ExchangeInfo[]>(
+        ReadResult<ExchangeInfo[]> result = await service.Lists.ListAsync<ExchangeInfo[]>(
+            context,
             queues =>
             [
                 .. page.Find(queues.Exchanges().Where(exchange => exchange.VirtualHost == host), exchange => exchange.Name.Bytes),
-            ],
-            context.RequestAborted);
+            ]);
         if (!_results.TryAccept(context, result))
         {
             return;

@@ -1,6 +1,5 @@
 using System.Text.Unicode;
 using RaftMQ.Broker;
-using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;
 using RaftMQ.Http.Routing;
@@ -24,13 +23,9 @@ internal sealed class PeekEndpoint(HttpService service)
     /// </summary>
     private const int MaxBytes = 1024 * 1024;
 
-    /// <summary>So many requests at a time may have messages in memory.</summary>
-    private const int MaxRequests = 8;
-
     private static readonly string[] _states = ["ready", "held", "delayed", "parked"];
 
     private readonly ResultWriter _results = new(service.Queues);
-    private int _requests;
 
     public void Map(IEndpointRouteBuilder routes) => routes.MapRead("/v1/queues/{queue}/messages", GetAsync);
 
@@ -41,26 +36,10 @@ internal sealed class PeekEndpoint(HttpService service)
         MessageState state = Enum.Parse<MessageState>(query.Word("state", _states) ?? _states[0], ignoreCase: true);
         int limit = (int)(query.Number("limit", 1, MaxMessages) ?? DefaultMessages);
         int maxBodyBytes = (int)(query.Number("maxBodyBytes", 0, MaxBytes) ?? DefaultBodyBytes);
-        try
-        {
-            if (Interlocked.Increment(ref _requests) > MaxRequests)
-            {
-                throw new ProblemException(new Problem(Reason.Overloaded, $"{MaxRequests} requests look at messages at a time"));
-            }
-
-            await SendAsync(context, queue, state, limit, maxBodyBytes);
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _requests);
-        }
-    }
-
-    private async Task SendAsync(HttpContext context, string queue, MessageState state, int limit, int maxBodyBytes)
-    {
         var name = VirtualHost.QueueOf(context, queue);
         StoredMessage[]? found = null;
-        ReadResult<IReadOnlyList<TakenMessage>> result = await service.Queues.ReadMessagesAsync(
+        ReadResult<IReadOnlyList<TakenMessage>> result = await service.Lists.PeekAsync(
+            context,
             queues =>
             {
                 QueueInfo? info = queues.FindQueue(name);
@@ -72,9 +51,7 @@ internal sealed class PeekEndpoint(HttpService service)
                         Origin = queues.OriginOf(name, stored),
                     }),
                 ];
-            },
-            isLocal: false,
-            context.RequestAborted);
+            });
         if (!_results.TryAccept(context, result))
         {
             return;
@@ -88,7 +65,7 @@ internal sealed class PeekEndpoint(HttpService service)
 
         IEnumerable<MessageJson> messages =
             result.Value!.Zip(found, (message, stored) => Show(message, stored, state, maxBodyBytes));
-        await MessageAnswer.SendAsync(context, result.Index, [.. messages]);
+        await MessageAnswer.SendAsync(context, service.Lists, result.Index, [.. messages]);
     }
 
     private static IEnumerable<StoredMessage> WithinBytes(IEnumerable<StoredMessage> messages)

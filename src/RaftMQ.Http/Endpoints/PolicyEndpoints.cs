@@ -36,8 +36,8 @@ internal sealed class PolicyEndpoints(HttpService service)
     {
         QueryFields.Read(context.Request);
         uint host = VirtualHost.NumberOf(context);
-        ReadResult<Policy[]> result = await service.Queues.ReadAsync<Policy[]>(
-            queues => [.. queues.Policies().Where(policy => policy.VirtualHost == host)], context.RequestAborted);
+        ReadResult<Policy[]> result = await service.Lists.ListAsync<Policy[]>(
+            context, queues => [.. queues.Policies().Where(policy => policy.VirtualHost == host)]);
         if (_results.TryAccept(context, result))
         {
             await JsonAnswer.SendAsync(context, result.Index, writer =>

@@ -18,8 +18,7 @@ internal sealed class QueueListEndpoint(HttpService service)
     {
         var page = QueuePage.Read(context.Request);
         uint host = VirtualHost.NumberOf(context);
-        ReadResult<(QueueInfo[], int)> result =
-            await service.Queues.ReadAsync<(QueueInfo[], int)>(queues => page.Find(queues, host), context.RequestAborted);
+        ReadResult<(QueueInfo[], int)> result = await service.Lists.ListAsync(context, queues => page.Find(queues, host));
         if (!_results.TryAccept(context, result))
         {
             return;

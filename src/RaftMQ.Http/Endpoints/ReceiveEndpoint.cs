@@ -65,7 +65,7 @@ internal sealed class ReceiveEndpoint(HttpService service)
             await service.Deliveries.SendAsync(
                 result, hasKey, accepts,
                 () => isRaw ? MessageAnswer.SendRawAsync(context, take.Queue, result)
-                    : MessageAnswer.SendReceivedAsync(context, take.Queue, result),
+                    : MessageAnswer.SendReceivedAsync(context, service.Lists, take.Queue, result),
                 context.RequestAborted);
         }
     }

@@ -28,9 +28,9 @@ internal sealed class VirtualHostEndpoints(HttpService service)
     private async Task ListAsync(HttpContext context)
     {
         QueryFields.Read(context.Request);
-        ReadResult<(VirtualHostInfo Host, int Queues)[]> result = await service.Queues.ReadAsync(
-            queues => queues.VirtualHosts().Select(host => (host, (int)queues.Used(host.Number, Resource.Queues))).ToArray(),
-            context.RequestAborted);
+        ReadResult<(VirtualHostInfo Host, int Queues)[]> result = await service.Lists.ListAsync(
+            context,
+            queues => queues.VirtualHosts().Select(host => (host, (int)queues.Used(host.Number, Resource.Queues))).ToArray());
         if (!_results.TryAccept(context, result))
         {
             return;

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Unicode;
 using RaftMQ.Broker;
@@ -12,23 +13,19 @@ namespace RaftMQ.Http.Fields;
 /// </summary>
 internal static class BoundedJson
 {
+    /// <summary>More than any name needs. Errors repeat names, and the parser decodes them in pooled buffers.</summary>
+    private const int MaxNameBytes = 4 * 1024;
+
     private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
-    /// <summary>Parses a body.</summary>
+    /// <summary>Parses a body that is small, or whose tokens are counted.</summary>
     /// <param name="body">The body.</param>
     /// <param name="example">A correct body.</param>
-    /// <param name="maxTokens">The most names, values and brackets.</param>
-    /// <exception cref="ProblemException">It is not JSON, or has too many tokens.</exception>
-    public static JsonElement Parse(ReadOnlySpan<byte> body, string example, int maxTokens)
+    /// <exception cref="ProblemException">It is not JSON.</exception>
+    public static JsonElement Parse(ReadOnlySpan<byte> body, string example)
     {
         try
         {
-            // A token has at least one byte.
-            if (body.Length > maxTokens)
-            {
-                RequireFewTokens(body, maxTokens);
-            }
-
             return JsonElement.Parse(body, _strict);
         }
         catch (JsonException wrong)
@@ -47,7 +44,7 @@ internal static class BoundedJson
         {
             while (isValid && reader.Read())
             {
-                _ = reader.ValueIsEscaped ? reader.GetString() : null;
+                _ = reader.ValueIsEscaped ? reader.CopyString(new byte[reader.ValueSpan.Length]) : 0;
             }
         }
         catch (InvalidOperationException)
@@ -61,18 +58,47 @@ internal static class BoundedJson
         }
     }
 
-    private static void RequireFewTokens(ReadOnlySpan<byte> body, int maxTokens)
+    /// <summary>A string in UTF-8. Unlike <see cref="JsonElement.GetString"/>, this leaves no large buffer in a pool.</summary>
+    /// <exception cref="InvalidOperationException">It is not valid Unicode.</exception>
+    public static byte[] Utf8Of(JsonElement text)
+    {
+        var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(text));
+        reader.Read();
+        byte[] utf8 = new byte[reader.ValueSpan.Length];
+        int length = reader.CopyString(utf8);
+        return length == utf8.Length ? utf8 : utf8[..length];
+    }
+
+    /// <summary>Counts the names, values and brackets of a body.</summary>
+    /// <exception cref="ProblemException">It is not JSON, or has too many tokens.</exception>
+    public static int CountTokens(ReadOnlySpan<byte> body, string example, int maxTokens)
     {
         var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });
-        for (int tokens = 1; reader.Read(); tokens++)
+        int tokens = 0;
+        try
         {
-            if (tokens > maxTokens)
+            while (reader.Read())
             {
-                Problem problem = Problem.Of(
-                    Reason.BodyTooLarge, $"the body has more than {maxTokens} JSON tokens (names, values and brackets)",
-                    "split it into several requests");
-                throw new ProblemException(problem with { Limit = maxTokens });
+                if (++tokens > maxTokens)
+                {
+                    Problem problem = Problem.Of(
+                        Reason.BodyTooLarge, $"the body has more than {maxTokens} JSON tokens (names, values and brackets)",
+                        "split it into several requests");
+                    throw new ProblemException(problem with { Limit = maxTokens });
+                }
+
+                if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueSpan.Length > MaxNameBytes)
+                {
+                    throw new ProblemException(
+                        Problem.Of(Reason.BadJson, $"a name has more than {MaxNameBytes} bytes", $"send {example}"));
+                }
             }
         }
+        catch (JsonException wrong)
+        {
+            throw JsonErrors.Refused(wrong, example);
+        }
+
+        return tokens;
     }
 }

@@ -1,9 +1,7 @@
-using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -23,7 +21,7 @@ internal sealed class JsonFields : IFields
 
     private JsonFields(string example) => _example = example;
 
-    /// <summary>Reads a body.</summary>
+    /// <summary>Reads a body of a few kilobytes.</summary>
     /// <param name="body">The body. An empty one has no fields.</param>
     /// <param name="example">A correct body.</param>
     /// <param name="known">The names that fields may have.</param>
@@ -31,7 +29,35 @@ internal sealed class JsonFields : IFields
     /// fields.</exception>
     public static JsonFields Read(ReadOnlySpan<byte> body, string example, params IReadOnlyList<string> known) =>
         body.IsEmpty ? new JsonFields(example)
-            : Of(BoundedJson.Parse(body, example, HttpLimits.MaxJsonTokens), "the body", example, known);
+            : Of(BoundedJson.Parse(body, example), "the body", example, known);
+
+    /// <summary>Reads a parsed object. <paramref name="place"/> names it in errors.</summary>
+    /// <exception cref="ProblemException">It is not an object with the known fields.</exception>
+    public static JsonFields Of(JsonElement value, string place, string example, IReadOnlyList<string> known)
+    {
+        if (value.ValueKind != JsonValueKind.Object)
+        {
+            throw Refused(null, Reason.WrongType, $"{place} is {JsonKind.Describe(value)}", $"it must be an object: {example}");
+        }
+
+        var fields = new JsonFields(example);
+        foreach (JsonProperty field in value.EnumerateObject())
+        {
+            string name = NameOf(field, example);
+            if (!known.Contains(name))
+            {
+                throw Refused(
+                    name, Reason.UnknownField, $"there is no field \"{name}\"", $"the fields are {string.Join(", ", known)}");
+            }
+
+            if (!fields._fields.TryAdd(name, field.Value))
+            {
+                throw Refused(name, Reason.BadJson, $"the field \"{name}\" is there twice", $"send it once: {example}");
+            }
+        }
+
+        return fields;
+    }
 
     /// <summary>Whether there is a field with this name.</summary>
     public bool Has(string name) => _fields.ContainsKey(name);
@@ -153,32 +179,6 @@ internal sealed class JsonFields : IFields
     public ProblemException Missing(string name) =>
         Refused(name, Reason.MissingField, $"the field \"{name}\" is missing", $"send {_example}");
 
-    private static JsonFields Of(JsonElement value, string place, string example, IReadOnlyList<string> known)
-    {
-        if (value.ValueKind != JsonValueKind.Object)
-        {
-            throw Refused(null, Reason.WrongType, $"{place} is {JsonKind.Describe(value)}", $"it must be an object: {example}");
-        }
-
-        var fields = new JsonFields(example);
-        foreach (JsonProperty field in value.EnumerateObject())
-        {
-            string name = NameOf(field, example);
-            if (!known.Contains(name))
-            {
-                throw Refused(
-                    name, Reason.UnknownField, $"there is no field \"{name}\"", $"the fields are {string.Join(", ", known)}");
-            }
-
-            if (!fields._fields.TryAdd(name, field.Value))
-            {
-                throw Refused(name, Reason.BadJson, $"the field \"{name}\" is there twice", $"send it once: {example}");
-            }
-        }
-
-        return fields;
-    }
-
     private static string NameOf(JsonProperty field, string example)
     {
         try
@@ -231,11 +231,7 @@ internal sealed class JsonFields : IFields
     {
         try
         {
-            var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(text));
-            reader.Read();
-            byte[] utf8 = new byte[reader.ValueSpan.Length];
-            int length = reader.CopyString(utf8);
-            return length == utf8.Length ? utf8 : utf8[..length];
+            return BoundedJson.Utf8Of(text);
         }
         catch (InvalidOperationException)
         {

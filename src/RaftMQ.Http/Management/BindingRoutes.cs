@@ -1,5 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Answers;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
@@ -79,7 +80,7 @@ internal sealed class BindingRoutes(ClusterState cluster)
     private async Task ListAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
         var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        BindingInfo[] found = await cluster.ReadAsync<BindingInfo[]>(
+        BindingInfo[] found = await cluster.ListAsync<BindingInfo[]>(
             context, state => [.. All(state).Where(binding => hosts.ContainsKey(binding.VirtualHost) && isWanted(binding))]);
         await ManagementAnswer.SendAsync(
             context, found, binding => binding.Target.ToString(), binding => QueueJson.Of(binding, hosts[binding.VirtualHost]));
@@ -108,7 +109,11 @@ internal sealed class BindingRoutes(ClusterState cluster)
     private async Task GetAsync(HttpContext context)
     {
         BindingInfo binding = await FindByKeyAsync(context);
-        ManagementAnswer.Write(context, QueueJson.Of(binding, ExactPaths.TextOf(context, "vhost")));
+
+        // The arguments may have 100 KB as JSON.
+        await cluster.Service.Lists.EnterAsync(context);
+        await JsonAnswer.SendAsync(
+            context, 0, ManagementAnswer.Encode(QueueJson.Of(binding, ExactPaths.TextOf(context, "vhost"))).ToArray());
     }
 
     private async Task DeleteAsync(HttpContext context)
@@ -136,7 +141,7 @@ internal sealed class BindingRoutes(ClusterState cluster)
     {
         uint host = (await cluster.HostAsync(context)).Number;
         Func<BindingInfo, bool> isBetween = FilterOf(context);
-        return await cluster.ReadAsync(context, state => All(state).FirstOrDefault(
+        return await cluster.SearchAsync(context, state => All(state).FirstOrDefault(
             binding => binding.VirtualHost == host && isBetween(binding) && isWanted(binding)))
             ?? throw ClusterState.NotFound("no such binding");
     }

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Http.Connections;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
@@ -31,7 +30,7 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
     {
         VirtualHostInfo[] visible = [.. (await cluster.HostsAsync(context)).Where(host => !host.IsDeleted)];
         var hosts = visible.ToDictionary(host => host.Number, host => host.Name.ToString());
-        (Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) = await cluster.ReadAsync(
+        (Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) = await cluster.ListAsync(
             context, state => (
                 state.Policies().ToArray(), state.Queues().ToArray(), state.Exchanges().ToArray(), state.Bindings().ToArray()));
         bool isWhole = !context.Request.RouteValues.ContainsKey("vhost");
@@ -112,7 +111,7 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
     private async Task ImportAsync(HttpContext context)
     {
         string? only = context.Request.RouteValues.ContainsKey("vhost") ? ExactPaths.TextOf(context, "vhost") : null;
-        ManagementFields all = await ManagementFields.ReadAsync(cluster.Service, context, HttpLimits.MaxDefinitionTokens);
+        ManagementFields all = await ManagementFields.ReadAsync(cluster.Service, context, isImport: true);
         await ForEachAsync(only is null ? all.List("vhosts") : [], host =>
             cluster.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(host.Required("name"))), host.Required("name")));
         var hosts = (await cluster.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))

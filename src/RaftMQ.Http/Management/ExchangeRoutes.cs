@@ -47,7 +47,7 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
     private async Task ListAsync(HttpContext context)
     {
         var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        ExchangeInfo[] all = await cluster.ReadAsync<ExchangeInfo[]>(
+        ExchangeInfo[] all = await cluster.ListAsync<ExchangeInfo[]>(
             context, state => [.. state.Exchanges().Where(exchange => hosts.ContainsKey(exchange.VirtualHost))]);
         await ManagementAnswer.SendAsync(
             context,

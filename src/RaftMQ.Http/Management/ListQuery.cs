@@ -17,6 +17,9 @@ internal sealed class ListQuery
     private const int MaxPageSize = 500;
     private const int MaxColumns = 64;
 
+    /// <summary>Enough for any name. All keys are in memory at once, and arguments may have 100 KB as text.</summary>
+    private const int MaxSortCharacters = 255;
+
     private readonly string _name;
     private readonly NamePattern? _pattern;
     private readonly string[] _sort;
@@ -122,7 +125,7 @@ internal sealed class ListQuery
     /// <summary>Made once for each item. It does not keep the JSON of the item in memory.</summary>
     private static SortKey KeyOf(JsonNode? node) => node?.GetValueKind() == JsonValueKind.Number
         ? new SortKey(double.Parse(node.ToJsonString(), CultureInfo.InvariantCulture), null)
-        : new SortKey(null, node?.ToString());
+        : new SortKey(null, node?.ToString() is { } text ? text[..Math.Min(text.Length, MaxSortCharacters)] : null);
 
     private static int Compare(SortKey left, SortKey right) =>
         left.Number == right.Number ? string.CompareOrdinal(left.Text, right.Text) : Nullable.Compare(left.Number, right.Number);

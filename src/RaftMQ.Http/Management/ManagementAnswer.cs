@@ -15,7 +15,11 @@ internal static class ManagementAnswer
     private static readonly JsonWriterOptions _readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes an object or a short list.</summary>
-    public static void Write(HttpContext context, JsonNode answer, int status = StatusCodes.Status200OK)
+    public static void Write(HttpContext context, JsonNode answer, int status = StatusCodes.Status200OK) =>
+        JsonAnswer.Write(context.Response, status, Encode(answer));
+
+    /// <summary>JSON in UTF-8.</summary>
+    public static ReadOnlySpan<byte> Encode(JsonNode answer)
     {
         var body = new ArrayBufferWriter<byte>(256);
         using (var writer = new Utf8JsonWriter(body, _readable))
@@ -23,7 +27,7 @@ internal static class ManagementAnswer
             answer.WriteTo(writer);
         }
 
-        JsonAnswer.Write(context.Response, status, body.WrittenSpan);
+        return body.WrittenSpan;
     }
 
     /// <summary>What RabbitMQ answers to a <c>PUT</c>.</summary>

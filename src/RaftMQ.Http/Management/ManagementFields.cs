@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -18,31 +19,42 @@ internal readonly struct ManagementFields(JsonElement json)
     private const string Example = "{}";
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
-    public static async Task<ManagementFields> ReadAsync(
-        HttpService service, HttpContext context, int maxTokens = HttpLimits.MaxJsonTokens)
+    /// <param name="service">The node.</param>
+    /// <param name="context">The request.</param>
+    /// <param name="isImport">Whether an administrator imports definitions, which may be as large as the state.</param>
+    public static async Task<ManagementFields> ReadAsync(HttpService service, HttpContext context, bool isImport = false)
     {
-        using RequestBody body = await service.Bodies.ReadAsync(context.Request, HttpLimits.MaxBodyBytes(service.Limits));
+        (int maxBytes, int maxTokens) = isImport ? (HttpLimits.MaxBodyBytes(service.Limits), HttpLimits.MaxDefinitionTokens)
+            : (service.MaxJsonBytes, service.Bodies.MaxJsonTokens);
+        using RequestBody body = await service.Bodies.ReadAsync(context.Request, maxBytes);
         if (body.Bytes.IsEmpty)
         {
             return default;
         }
 
-        var fields = new ManagementFields(BoundedJson.Parse(body.Bytes, Example, maxTokens));
+        var fields = new ManagementFields(await service.Bodies.ParseAsync(context.Request, body, Example, maxTokens));
         BoundedJson.RequireUnicode(body.Bytes, Example);
         return fields;
     }
 
     /// <summary>A text, or null if it is missing.</summary>
     /// <exception cref="ProblemException">It is something else.</exception>
-    public string? Text(string name) => Find(name) is not { } value ? null
-        : value.ValueKind is JsonValueKind.String ? value.GetString()
+    public string? Text(string name) => Utf8(name) is { } text ? Encoding.UTF8.GetString(text) : null;
+
+    /// <summary>As <see cref="Text"/>, in UTF-8.</summary>
+    /// <exception cref="ProblemException">It is something else.</exception>
+    public byte[]? Utf8(string name) => Find(name) is not { } value ? null
+        : value.ValueKind is JsonValueKind.String ? BoundedJson.Utf8Of(value)
         : value.ValueKind is JsonValueKind.Null ? null
         : throw Refused(name, "a string");
 
     /// <summary>A text that must be there.</summary>
     /// <exception cref="ProblemException">It is missing, or something else.</exception>
-    public string Required(string name) =>
-        Text(name) ?? throw new ProblemException(Problem.Of(Reason.MissingField, $"the field \"{name}\" is missing"));
+    public string Required(string name) => Text(name) ?? throw Missing(name);
+
+    /// <summary>The problem of a field that must be there.</summary>
+    public static ProblemException Missing(string name) =>
+        new(Problem.Of(Reason.MissingField, $"the field \"{name}\" is missing"));
 
     /// <summary>Whether a field is true. A missing one is false.</summary>
     public bool Flag(string name) => Find(name) is { } value
@@ -55,7 +67,7 @@ internal readonly struct ManagementFields(JsonElement json)
     /// <exception cref="ProblemException">It is something else.</exception>
     public long? Number(string name) => Find(name) is not { } value ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out long number) ? number
-        : value.ValueKind == JsonValueKind.String && long.TryParse(value.GetString(), out long written) ? written
+        : value.ValueKind == JsonValueKind.String && long.TryParse(BoundedJson.Utf8Of(value), out long written) ? written
         : throw Refused(name, "a whole number");
 
     /// <summary>An object as AMQP's clients would send it. A missing one is empty.</summary>
@@ -115,7 +127,7 @@ internal readonly struct ManagementFields(JsonElement json)
 
     private static object? ToValue(string name, JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.String => value.GetString(),
+        JsonValueKind.String => Encoding.UTF8.GetString(BoundedJson.Utf8Of(value)),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         JsonValueKind.Number when value.TryGetInt64(out long number) => number,

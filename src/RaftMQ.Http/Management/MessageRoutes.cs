@@ -1,8 +1,11 @@
+using System.Buffers;
+using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Answers;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
@@ -40,8 +43,8 @@ internal sealed class MessageRoutes(ClusterState cluster)
             throw new ProblemException(Problem.Of(Reason.BadValue, $"user_id is '{named}', but the user is '{user}'"));
         }
 
-        string payload = fields.Required("payload");
-        byte[] body = fields.Text("payload_encoding") == "base64" ? Decode(payload) : Encoding.UTF8.GetBytes(payload);
+        byte[] payload = fields.Utf8("payload") ?? throw ManagementFields.Missing("payload");
+        byte[] body = fields.Text("payload_encoding") == "base64" ? Decode(payload) : payload;
         var content = new MessageContent(exchange.Bytes, Utf8Text.Of(fields.Text("routing_key") ?? "").Bytes, body)
         {
             Properties = properties.Encode(),
@@ -69,13 +72,12 @@ internal sealed class MessageRoutes(ClusterState cluster)
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Text("encoding") == "base64";
         var take = new Take(name, count, LeaseMs) { MaxBytes = MaxAnswerBytes };
+        await cluster.Service.Lists.EnterAsync(context);
         OperationResult taken = await cluster.DoAsync(context, take, name.ToString());
-        JsonArray answer;
+        long left;
         try
         {
-            long left = await cluster.ReadAsync(context, state => state.FindQueue(name)?.Ready ?? 0);
-            left += taken.Messages.Count;
-            answer = [.. taken.Messages.Select(message => Describe(message, --left, isBase64, truncate))];
+            left = await cluster.ReadAsync(context, state => state.FindQueue(name)?.Ready ?? 0);
         }
         finally
         {
@@ -88,34 +90,53 @@ internal sealed class MessageRoutes(ClusterState cluster)
             await cluster.DoAsync(context, settle, name.ToString());
         }
 
-        ManagementAnswer.Write(context, answer);
+        context.Response.ContentType = MediaType.Json;
+        context.Response.Headers.CacheControl = "no-store";
+        PipeWriter output = context.Response.BodyWriter;
+        output.Write("["u8);
+        for (int i = 0; i < taken.Messages.Count; i++)
+        {
+            output.Write(i == 0 ? ""u8 : ","u8);
+            await SendAsync(context, taken.Messages[i], left + taken.Messages.Count - 1 - i, isBase64, truncate);
+        }
+
+        output.Write("]"u8);
+        await output.FlushAsync(context.RequestAborted);
     }
 
-    private static JsonObject Describe(TakenMessage message, long left, bool isBase64, int truncate)
+    /// <summary>Sends a message as fast as the client reads it. Its payload may need six times its size in JSON.</summary>
+    private static async Task SendAsync(HttpContext context, TakenMessage message, long left, bool isBase64, int truncate)
     {
-        ReadOnlySpan<byte> body = message.Content.Body.Span;
-        ReadOnlySpan<byte> shown = body[..Math.Min(body.Length, truncate)];
-        bool isText = !isBase64 && Utf8.IsValid(shown);
+        ReadOnlyMemory<byte> shown = message.Content.Body[..Math.Min(message.Content.Body.Length, truncate)];
+        bool isText = !isBase64 && Utf8.IsValid(shown.Span);
+        PipeWriter output = context.Response.BodyWriter;
+        output.Write(ManagementAnswer.Encode(Describe(message, left))[..^"}".Length]);
+        output.Write(",\"payload\":\""u8);
+        await (isText ? JsonAnswer.WriteTextAsync(context, shown) : JsonAnswer.WriteBase64Async(context, shown));
+        output.Write(isText ? "\",\"payload_encoding\":\"string\"}"u8 : "\",\"payload_encoding\":\"base64\"}"u8);
+        await output.FlushAsync(context.RequestAborted);
+    }
+
+    private static JsonObject Describe(TakenMessage message, long left)
+    {
         Origin? origin = message.Delivery.Origin;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
         return new JsonObject
         {
-            ["payload_bytes"] = body.Length,
+            ["payload_bytes"] = message.Content.Body.Length,
             ["redelivered"] = message.Delivery.Message.IsRedelivered,
             ["exchange"] = (origin is null ? new Utf8Text(message.Content.Exchange) : origin.Exchange).ToString(),
             ["routing_key"] = (origin is null ? new Utf8Text(message.Content.RoutingKey) : origin.RoutingKey).ToString(),
             ["message_count"] = left,
             ["properties"] = MessagePropertiesJson.Write(properties),
-            ["payload"] = isText ? Encoding.UTF8.GetString(shown) : Convert.ToBase64String(shown),
-            ["payload_encoding"] = isText ? "string" : "base64",
         };
     }
 
-    private static byte[] Decode(string base64)
+    private static byte[] Decode(byte[] base64)
     {
         try
         {
-            return Convert.FromBase64String(base64);
+            return Convert.FromBase64String(Encoding.UTF8.GetString(base64));
         }
         catch (FormatException)
         {

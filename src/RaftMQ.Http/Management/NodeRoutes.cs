@@ -141,7 +141,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
     private async Task OverviewAsync(HttpContext context)
     {
         HashSet<uint> hosts = [.. (await cluster.HostsAsync(context)).Select(host => host.Number)];
-        (QueueInfo[] all, int exchanges) = await cluster.ReadAsync(context, state => (
+        (QueueInfo[] all, int exchanges) = await cluster.ListAsync(context, state => (
             state.Queues().Where(queue => hosts.Contains(queue.Name.VirtualHost)).ToArray(),
             state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
         long ready = all.Sum(queue => queue.Ready + queue.Isolated);

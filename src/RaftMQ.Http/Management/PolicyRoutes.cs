@@ -62,7 +62,7 @@ internal sealed class PolicyRoutes(ClusterState cluster)
     private async Task ListAsync(HttpContext context)
     {
         var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        Policy[] found = await cluster.ReadAsync<Policy[]>(
+        Policy[] found = await cluster.ListAsync<Policy[]>(
             context, state => [.. state.Policies().Where(policy => hosts.ContainsKey(policy.VirtualHost))]);
         await ManagementAnswer.SendAsync(
             context, found, policy => policy.Name.ToString(), policy => QueueJson.Of(policy, hosts[policy.VirtualHost]));

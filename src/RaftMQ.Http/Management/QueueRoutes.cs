@@ -66,7 +66,7 @@ internal sealed class QueueRoutes(ClusterState cluster)
     private async Task ListAsync(HttpContext context)
     {
         var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        QueueInfo[] all = await cluster.ReadAsync<QueueInfo[]>(
+        QueueInfo[] all = await cluster.ListAsync<QueueInfo[]>(
             context, state => [.. state.Queues().Where(queue => hosts.ContainsKey(queue.Name.VirtualHost))]);
         await ManagementAnswer.SendAsync(
             context,

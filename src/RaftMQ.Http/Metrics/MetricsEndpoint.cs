@@ -11,15 +11,21 @@ internal sealed class MetricsEndpoint(HttpService service)
 {
     public void Map(IEndpointRouteBuilder routes) => routes.MapRead("/metrics", GetAsync);
 
-    private Task GetAsync(HttpContext context)
+    private async Task GetAsync(HttpContext context)
     {
         NodeMetrics metrics = service.Metrics ?? throw new ProblemException(
             Problem.Of(Reason.NotFound, "the metrics of this node are off", "set metrics.enabled to true"));
         var selection = QueueSelection.Read(context.Request.Query);
         context.Response.ContentType = PrometheusText.MediaType;
         context.Response.Headers.CacheControl = "no-store";
-        return selection is null ? SendTotalsAsync(context, metrics)
-            : metrics.WriteAsync(selection, context.Response.BodyWriter, context.RequestAborted);
+        if (selection is null)
+        {
+            await SendTotalsAsync(context, metrics);
+            return;
+        }
+
+        await service.Lists.EnterAsync(context);
+        await metrics.WriteAsync(selection, context.Response.BodyWriter, context.RequestAborted);
     }
 
     private static async Task SendTotalsAsync(HttpContext context, NodeMetrics metrics)

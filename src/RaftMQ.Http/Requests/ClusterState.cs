@@ -27,14 +27,17 @@ internal sealed class ClusterState(HttpService service)
     /// <summary>The problem of something that does not exist.</summary>
     public static ProblemException NotFound(string what) => new(Problem.Of(Reason.NotFound, what));
 
-    /// <summary>Reads the state.</summary>
-    public async Task<TValue> ReadAsync<TValue>(HttpContext context, Func<QueueEngine, TValue> read)
-    {
-        ReadResult<TValue> result = await service.Queues.ReadAsync(read, context.RequestAborted);
-        context.RequestAborted.ThrowIfCancellationRequested();
-        Require(new OperationResult(result.Outcome, result.Leader) { Limit = result.Limit }, "");
-        return result.Value!;
-    }
+    /// <summary>Reads a small part of the state, in a time that does not grow with it.</summary>
+    public async Task<TValue> ReadAsync<TValue>(HttpContext context, Func<QueueEngine, TValue> read) =>
+        ValueOf(context, await service.Queues.ReadAsync(read, context.RequestAborted));
+
+    /// <inheritdoc cref="ListGate.ListAsync"/>
+    public async Task<TValue> ListAsync<TValue>(HttpContext context, Func<QueueEngine, TValue> read) =>
+        ValueOf(context, await service.Lists.ListAsync(context, read));
+
+    /// <inheritdoc cref="ListGate.SearchAsync"/>
+    public async Task<TValue> SearchAsync<TValue>(HttpContext context, Func<QueueEngine, TValue> read) =>
+        ValueOf(context, await service.Lists.SearchAsync(context, read));
 
     /// <summary>Carries out an operation.</summary>
     /// <param name="context">The request.</param>
@@ -79,7 +82,7 @@ internal sealed class ClusterState(HttpService service)
     public async Task<(Accounts Accounts, Dictionary<uint, string> Hosts)> AccountsAsync(HttpContext context)
     {
         await service.Access.ReadAccountsAsync(context.RequestAborted);
-        return await ReadAsync(context, state =>
+        return await SearchAsync(context, state =>
             (state.Accounts, state.VirtualHosts().ToDictionary(host => host.Number, host => host.Name.ToString())));
     }
 
@@ -97,7 +100,7 @@ internal sealed class ClusterState(HttpService service)
     public async Task<VirtualHostInfo[]> HostsAsync(HttpContext context)
     {
         VirtualHostInfo[] hosts = context.Request.RouteValues.ContainsKey("vhost") ? [await HostAsync(context)]
-            : await ReadAsync<VirtualHostInfo[]>(context, queues => [.. queues.VirtualHosts()]);
+            : await ListAsync<VirtualHostInfo[]>(context, queues => [.. queues.VirtualHosts()]);
         return [.. hosts.Where(host => context.Caller().MaySee(host.Number))];
     }
 
@@ -123,6 +126,13 @@ internal sealed class ClusterState(HttpService service)
             throw new ProblemException(Problem.Of(
                 Reason.BadValue, "a field is outside its limits", "names, routing keys and patterns have at most 255 bytes"));
         }
+    }
+
+    private TValue ValueOf<TValue>(HttpContext context, in ReadResult<TValue> result)
+    {
+        context.RequestAborted.ThrowIfCancellationRequested();
+        Require(new OperationResult(result.Outcome, result.Leader) { Limit = result.Limit }, "");
+        return result.Value!;
     }
 
     private void Require(in OperationResult result, string queue)

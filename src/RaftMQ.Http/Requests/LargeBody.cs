@@ -6,13 +6,14 @@ namespace RaftMQ.Http.Requests;
 /// <summary>
 /// A large body while it is received and read, and what it has taken of the budget.
 /// </summary>
-/// <param name="budget">Where it takes its memory from.</param>
+/// <param name="share">Counts its memory.</param>
 /// <param name="contentLength">Its length, or null if the client has not said it.</param>
 /// <param name="maxBytes">The largest that it may be.</param>
-internal sealed class LargeBody(BodyBudget budget, long? contentLength, int maxBytes) : IDisposable
+internal sealed class LargeBody(BodyMemory.Share share, long? contentLength, int maxBytes) : IDisposable
 {
     private byte[] _bytes = [];
     private int _taken;
+    private bool _isShareKept;
 
     /// <summary>The number of received bytes.</summary>
     public int Length { get; private set; }
@@ -34,26 +35,32 @@ internal sealed class LargeBody(BodyBudget budget, long? contentLength, int maxB
         return true;
     }
 
+    /// <summary>Passes the share to the caller, who must dispose it.</summary>
+    public BodyMemory.Share KeepShare()
+    {
+        _isShareKept = true;
+        return share;
+    }
+
     public void Dispose()
     {
         ByteBuffers.Return(_bytes);
         _bytes = [];
-        budget.Release(_taken);
         _taken = 0;
+        if (!_isShareKept)
+        {
+            share.Dispose();
+        }
     }
 
     private bool TryGrow(int min)
     {
         // Memory is taken for what has come, not for what the client announces.
         int size = (int)Math.Min(contentLength ?? maxBytes, 2L * min);
-        lock (budget)
+        if (!share.TryRaise(size))
         {
-            if (!budget.TryRaise(_taken, size))
-            {
-                // Release inside the lock, so that the last remaining body is alone and fits.
-                Dispose();
-                return false;
-            }
+            Dispose();
+            return false;
         }
 
         _taken = size;

@@ -34,6 +34,9 @@ internal struct RequestBody : IDisposable
         : _rented is null ? _buffer.FirstSpan
         : _rented.AsSpan(0, (int)_buffer.Length);
 
+    /// <summary>The share of a large body, which the caller must then dispose; null for a small body.</summary>
+    public readonly BodyMemory.Share? KeepShare() => _large?.KeepShare();
+
     public void Dispose()
     {
         _large?.Dispose();

@@ -1,19 +1,35 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Node;
+using RaftMQ.Http.Fields;
 
 namespace RaftMQ.Http.Requests;
 
 /// <summary>Receives bodies, bounded one by one and all together.</summary>
 /// <param name="maxLargeBytes">What bodies over <see cref="HttpLimits.SmallBodyBytes"/> may take
 /// together; one that is alone always fits.</param>
-internal sealed class RequestReader(long maxLargeBytes)
+/// <param name="patience">How long a slow request keeps memory that another user needs.</param>
+internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
 {
-    private readonly BodyBudget _budget = new(maxLargeBytes);
+    /// <summary>A token takes 12 bytes in the parsed document, and more as an object.</summary>
+    private const int TokenBytes = 32;
+
+    /// <summary>Parsed JSON up to this size is not counted. The number of connections limits it.</summary>
+    private const int SmallJsonBytes = 16 * 1024;
+
+    /// <summary>From this size on, a node with little memory keeps the parser's buffers out of the shared pool.</summary>
+    private const int UnpooledJsonBytes = 512 * 1024;
+
+    private const long AmpleBytes = 64 * 1024 * 1024;
+
+    private readonly BodyMemory _budget = new(maxLargeBytes, patience);
+
+    /// <summary>The most tokens of a body: as many as fit into the memory for large bodies.</summary>
+    public int MaxJsonTokens { get; } = (int)Math.Min(HttpLimits.MaxJsonTokens, maxLargeBytes / TokenBytes);
 
     /// <summary>What large bodies take at the moment.</summary>
     public long LargeBytes => _budget.UsedBytes;
@@ -55,20 +71,54 @@ internal sealed class RequestReader(long maxLargeBytes)
 
             if ((request.ContentLength ?? buffer.Length) > HttpLimits.SmallBodyBytes)
             {
-                return await ReadLargeAsync(reader, read, request.ContentLength, maxBytes);
+                return await ReadLargeAsync(request, read, maxBytes);
             }
 
             reader.AdvanceTo(buffer.Start, buffer.End);
         }
     }
 
+    /// <summary>Parses a body. The result counts like a large body, until <see cref="Release"/>.</summary>
+    /// <exception cref="ProblemException">It is not JSON, has too many tokens, or does not fit at the moment.</exception>
+    public ValueTask<JsonElement> ParseAsync(HttpRequest request, RequestBody body, string example, int maxTokens)
+    {
+        // A token has at least one byte.
+        long bytes = body.Bytes.Length;
+        bytes += bytes * (1 + TokenBytes) <= SmallJsonBytes ? 0
+            : (long)TokenBytes * BoundedJson.CountTokens(body.Bytes, example, maxTokens);
+        if (bytes > SmallJsonBytes)
+        {
+            BodyMemory.Share share = body.KeepShare() ?? new BodyMemory.Share(_budget, request.HttpContext);
+            request.HttpContext.Features.Set(share);
+            if (!share.TryRaise(bytes))
+            {
+                throw TooMany();
+            }
+        }
+
+        return bytes < UnpooledJsonBytes || maxLargeBytes >= AmpleBytes ? new(BoundedJson.Parse(body.Bytes, example))
+            : new(ParseOnOwnThreadAsync(body, example));
+    }
+
+    /// <summary>The request has ended, so its parsed body counts no longer.</summary>
+    public static void Release(HttpContext context) => context.Features.Get<BodyMemory.Share>()?.Dispose();
+
+    /// <summary>
+    /// The parser rents buffers as large as the body, and the shared pool keeps one of each size for each thread. They are freed
+    /// when the thread ends.
+    /// </summary>
+    private static Task<JsonElement> ParseOnOwnThreadAsync(RequestBody body, string example) => Task.Factory.StartNew(
+        () => BoundedJson.Parse(body.Bytes, example), CancellationToken.None, TaskCreationOptions.LongRunning,
+        TaskScheduler.Default);
+
     /// <summary>
     /// Receives a large body into an array of its own. In the connection's buffers it would take as
     /// much memory again, which the web server keeps for later.
     /// </summary>
-    private async ValueTask<RequestBody> ReadLargeAsync(PipeReader reader, ReadResult read, long? contentLength, int maxBytes)
+    private async ValueTask<RequestBody> ReadLargeAsync(HttpRequest request, ReadResult read, int maxBytes)
     {
-        var body = new LargeBody(_budget, contentLength, maxBytes);
+        PipeReader reader = request.BodyReader;
+        var body = new LargeBody(new BodyMemory.Share(_budget, request.HttpContext), request.ContentLength, maxBytes);
         bool isWhole = false;
         try
         {

@@ -5,6 +5,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Management;
 using RaftMQ.Http.Requests;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Routing;
 
@@ -19,7 +20,12 @@ internal sealed class LoginCheck(HttpService service, RouteRequirements requirem
     {
         if (requirements.Of(context) is { Role: not null } requirement)
         {
-            context.Features.Set(await service.Access.LogInAsync(ReadCredentials(context, requirement), context.RequestAborted));
+            Caller caller = await service.Access.LogInAsync(ReadCredentials(context, requirement), context.RequestAborted);
+            context.Features.Set(caller);
+            if (caller.Role != UserRole.Admin)
+            {
+                service.Connections.Users.Count(context, caller.Login.User);
+            }
         }
 
         await next(context);

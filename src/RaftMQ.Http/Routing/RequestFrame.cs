@@ -67,6 +67,11 @@ internal sealed partial class RequestFrame(ClientConnections connections, ILogge
             LogDefect(logger, defect, context.Request.Method);
             RefuseLate(context, new Problem(Reason.Internal));
         }
+        finally
+        {
+            ListPlace.Release(context);
+            RequestReader.Release(context);
+        }
 
         LoginCheck.CloseIfStranger(context);
         await UnreadBody.DropAsync(context);

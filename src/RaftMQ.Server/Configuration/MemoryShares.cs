@@ -46,6 +46,7 @@ internal static class MemoryShares
     {
         MaxConnections = ConnectionsOf(AvailableBytes),
         MaxLargeBodyBytes = BodyBytesOf(AvailableBytes),
+        MaxLists = (int)Math.Clamp(AvailableBytes / (64 * Megabyte), 2, 16),
     };
 
     /// <summary>The largest message of a new cluster.</summary>

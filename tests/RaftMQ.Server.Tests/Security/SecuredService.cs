@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker.Security;
+using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Server.Tests.Http;
 
@@ -25,7 +26,8 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
     public ConcurrentQueue<string> Audit { get; } = [];
 
     /// <summary>Starts it. Requests are those of admin.</summary>
-    public static async Task<SecuredService> StartAsync(Func<AccessOptions, AccessOptions>? configure = null)
+    public static async Task<SecuredService> StartAsync(
+        Func<AccessOptions, AccessOptions>? configure = null, HttpOptions? http = null)
     {
         var options = new AccessOptions
         {
@@ -34,7 +36,7 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
             PasswordIterations = 1,
         };
         var secured = new SecuredService();
-        secured.Http = await Service.StartAsync(new EngineLimits(), null, node =>
+        secured.Http = await Service.StartAsync(new EngineLimits(), http, node =>
             secured.Access = new AccessControl(node, configure?.Invoke(options) ?? options, secured, secured.Clock));
         secured.Http.Node.Status = secured.Http.Node.Status with { IsCaughtUp = true };
         secured.As("admin");

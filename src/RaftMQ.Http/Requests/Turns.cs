@@ -1,0 +1,93 @@
+namespace RaftMQ.Http.Requests;
+
+/// <summary>A semaphore at which users take turns. The requests of one user enter in their order.</summary>
+/// <param name="places">How many requests may be inside.</param>
+/// <param name="placesOfUser">How many of them one user may have.</param>
+internal sealed class Turns(int places, int placesOfUser)
+{
+    private readonly Dictionary<string, User> _users = [];
+    private readonly Lock _gate = new();
+    private int _inside;
+    private long _lastTurn;
+
+    /// <summary>Waits for a place. Call <see cref="Leave"/> afterwards, unless the wait was cancelled.</summary>
+    public async Task EnterAsync(string name, CancellationToken cancellation)
+    {
+        var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        LinkedListNode<TaskCompletionSource> waiter;
+        lock (_gate)
+        {
+            if (!_users.TryGetValue(name, out User? user))
+            {
+                _users.Add(name, user = new User { Turn = ++_lastTurn });
+            }
+
+            waiter = user.Waiting.AddLast(entered);
+            Admit();
+        }
+
+        await using CancellationTokenRegistration registration = cancellation.Register(() =>
+        {
+            lock (_gate)
+            {
+                if (waiter.List is { } waiting)
+                {
+                    waiting.Remove(waiter);
+                    ForgetIfIdle(name);
+                    entered.SetCanceled(cancellation);
+                }
+            }
+        });
+        await entered.Task;
+    }
+
+    /// <summary>Frees a place of a user, and sends the user to the end of the line.</summary>
+    public void Leave(string name)
+    {
+        lock (_gate)
+        {
+            User user = _users[name];
+            (_inside, user.Inside, user.Turn) = (_inside - 1, user.Inside - 1, ++_lastTurn);
+            ForgetIfIdle(name);
+            Admit();
+        }
+    }
+
+    /// <summary>Who could use a place of this user: a request of the same user, or one of another user.</summary>
+    public (bool SameUser, bool OtherUser) WhoWaitsFor(string name)
+    {
+        lock (_gate)
+        {
+            return (_users[name].Waiting.Count > 0, _users.Any(each => each.Key != name && MayEnter(each.Value)));
+        }
+    }
+
+    private bool MayEnter(User user) => user.Waiting.Count > 0 && user.Inside < placesOfUser;
+
+    private void Admit()
+    {
+        while (_inside < places && _users.Values.Where(MayEnter).MinBy(user => (user.Inside, user.Turn)) is { } next)
+        {
+            (_inside, next.Inside) = (_inside + 1, next.Inside + 1);
+            next.Waiting.First!.Value.SetResult();
+            next.Waiting.RemoveFirst();
+        }
+    }
+
+    private void ForgetIfIdle(string name)
+    {
+        if (_users[name] is { Inside: 0, Waiting.Count: 0 })
+        {
+            _users.Remove(name);
+        }
+    }
+
+    private sealed class User
+    {
+        public LinkedList<TaskCompletionSource> Waiting { get; } = [];
+
+        public int Inside { get; set; }
+
+        public long Turn { get; set; }
+    }
+}
