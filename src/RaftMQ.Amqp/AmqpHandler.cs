@@ -22,6 +22,9 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
     private readonly CancellationTokenSource _stopping = new();
     private int _connections;
 
+    /// <summary>How much of <see cref="AmqpOptions.MaxMemoryBytes"/> is in use.</summary>
+    internal long MemoryBytes => _shares.Memory.UsedBytes;
+
     /// <summary>
     /// The node is about to stop. Tells the clients to connect to another one, one after the
     /// other, so that they do not all do so at once.

@@ -4,8 +4,7 @@ using RaftMQ.Queues;
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// What the AMQP clients of this node use, by user and by virtual host: connections, channels, and the bytes of incomplete
-/// messages. Any thread may use it.
+/// What the AMQP clients of this node use, by user and by virtual host: connections and channels. Any thread may use it.
 /// </summary>
 public sealed class ClientCounts
 {
@@ -61,7 +60,7 @@ public sealed class ClientCounts
 }
 
 /// <summary>What a client uses, and whose client it is.</summary>
-/// <param name="Resource">Connections, channels, or the bytes of incomplete messages.</param>
+/// <param name="Resource">Connections or channels.</param>
 /// <param name="VirtualHost">The number of its virtual host.</param>
 /// <param name="User">The name of its user.</param>
 public readonly record struct ClientKey(Resource Resource, uint VirtualHost, string User);

@@ -76,6 +76,9 @@ internal sealed class AmqpCluster : IAsyncDisposable
         AutomaticRecoveryEnabled = false,
     }.CreateConnectionAsync();
 
+    /// <summary>The counted memory of the connections of the first node, in bytes.</summary>
+    public long MemoryBytes => _handlers[1].MemoryBytes;
+
     /// <summary>Tells the clients of a node to leave.</summary>
     public Task StopListeningAsync(uint node, TimeSpan time) => _handlers[node].StopAsync(time);
 

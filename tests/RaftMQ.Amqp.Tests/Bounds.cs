@@ -121,7 +121,7 @@ public sealed class Bounds
     public async Task Unfinished_messages_of_all_channels_share_a_limit_and_free_it_again(bool isTransaction)
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
-            limits: options => options with { MaxUnfinishedBytes = 2_500 });
+            limits: options => options with { MaxMemoryBytes = 3_200 });
 
         (await SendOnChannelsAsync(3)).ShouldStartWith("ConnectionClose 506");
         (await SendOnChannelsAsync(2)).ShouldBe("ConnectionCloseOk");
@@ -159,7 +159,8 @@ public sealed class Bounds
     [Fact]
     public void Small_messages_for_a_stalled_consumer_keep_few_log_entries_in_memory()
     {
-        var outbox = new Outbox();
+        using var memory = new ClientMemory.Account(new ClientMemory(long.MaxValue, 0), () => { });
+        var outbox = new Outbox(memory);
         WeakReference[] entries = [.. Enumerable.Range(0, 100).Select(_ => SendPartOfLargeEntry(outbox))];
 
         GC.Collect();
@@ -199,7 +200,7 @@ public sealed class Bounds
     private static WeakReference SendPartOfLargeEntry(Outbox outbox)
     {
         byte[] entry = new byte[256 * 1024];
-        outbox.Send(new ConsumerMessage(null!, default, entry.AsMemory(0, 100)));
+        outbox.Send(new ConsumerMessage(null!, default), entry.AsMemory(0, 100));
         return new WeakReference(entry);
     }
 }

@@ -24,7 +24,7 @@ public sealed class LargeHeaders
     [Fact]
     public async Task Large_headers_of_all_channels_share_the_limit_and_free_it_again()
     {
-        await using AmqpCluster cluster = await StartAsync(maxUnfinishedBytes: 15_000);
+        await using AmqpCluster cluster = await StartAsync(maxMemoryBytes: 15_000);
 
         (await SendOnChannelsAsync(3)).ShouldStartWith("ConnectionClose 506");
         (await SendOnChannelsAsync(2)).ShouldBe("ConnectionCloseOk");
@@ -46,7 +46,7 @@ public sealed class LargeHeaders
     [Fact]
     public async Task Messages_larger_than_the_limit_fit_one_after_the_other()
     {
-        await using AmqpCluster cluster = await StartAsync(maxUnfinishedBytes: 100);
+        await using AmqpCluster cluster = await StartAsync(maxMemoryBytes: 100);
         FrameWriter frames = RawClient.WithChannel();
         for (ushort channel = 2; channel < 5; channel++)
         {
@@ -63,7 +63,7 @@ public sealed class LargeHeaders
     [Fact]
     public async Task A_message_with_usual_headers_passes_while_the_limit_is_reached()
     {
-        await using AmqpCluster cluster = await StartAsync(maxUnfinishedBytes: 100);
+        await using AmqpCluster cluster = await StartAsync(maxMemoryBytes: 100);
         var usual = new MessageProperties { Headers = FieldTable.Of([new("h", new string('x', 2_000))]) };
         FrameWriter frames = RawClient.WithChannel();
         AddWithoutBody(frames, 1);
@@ -75,8 +75,8 @@ public sealed class LargeHeaders
         (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldBe("ConnectionCloseOk");
     }
 
-    private static Task<AmqpCluster> StartAsync(long maxUnfinishedBytes) =>
-        AmqpCluster.StartAsync(limits: options => options with { MaxUnfinishedBytes = maxUnfinishedBytes });
+    private static Task<AmqpCluster> StartAsync(long maxMemoryBytes) =>
+        AmqpCluster.StartAsync(limits: options => options with { MaxMemoryBytes = maxMemoryBytes });
 
     private static void AddWithoutBody(FrameWriter frames, ushort channel)
     {

@@ -10,7 +10,8 @@ internal static class RawClient
     private const int LongestAnswer = 64 * 1024;
 
     /// <summary>The frames of a client that logs in and opens channel 1.</summary>
-    public static FrameWriter WithChannel(ushort heartbeatSeconds = 0, string user = "guest", string password = "guest")
+    public static FrameWriter WithChannel(
+        ushort heartbeatSeconds = 0, string user = "guest", string password = "guest", string virtualHost = "/")
     {
         var frames = new FrameWriter();
         frames.Bytes("AMQP"u8);
@@ -19,7 +20,7 @@ internal static class RawClient
         byte[] login = System.Text.Encoding.UTF8.GetBytes($"\0{user}\0{password}");
         frames.Add(0, AmqpMethod.ConnectionStartOk, properties, "PLAIN", login, "en_US");
         frames.Add(0, AmqpMethod.ConnectionTuneOk, (ushort)0, 131_072u, heartbeatSeconds);
-        frames.Add(0, AmqpMethod.ConnectionOpen, "/", "", (byte)0);
+        frames.Add(0, AmqpMethod.ConnectionOpen, virtualHost, "", (byte)0);
         frames.Add(1, AmqpMethod.ChannelOpen, "");
         return frames;
     }

@@ -87,7 +87,7 @@ public sealed class TenantTests
     public async Task Open_transactions_of_a_virtual_host_leave_memory_to_others()
     {
         await using AmqpCluster cluster =
-            await AmqpCluster.StartAsync(limits: options => options with { MaxUnfinishedBytes = 10_000 });
+            await AmqpCluster.StartAsync(limits: options => options with { MaxMemoryBytes = 11_500 });
         await cluster.CreateHostAsync("other");
         async Task<IConnection> HoldAsync(string host, int bytes)
         {

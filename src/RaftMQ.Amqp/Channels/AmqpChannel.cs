@@ -27,7 +27,8 @@ internal sealed class AmqpChannel
     public AmqpChannel(ushort number, ClientSession session)
     {
         (Number, Session) = (number, session);
-        Unfinished = new UnfinishedBytes(session);
+        Memory = new ChannelMemory(session);
+        Unsettled = new UnsettledMessages(Memory);
         _confirms = new Confirms(this);
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
@@ -45,9 +46,9 @@ internal sealed class AmqpChannel
 
     public ClientSession Session { get; }
 
-    public UnfinishedBytes Unfinished { get; }
+    public ChannelMemory Memory { get; }
 
-    public UnsettledMessages Unsettled { get; } = new();
+    public UnsettledMessages Unsettled { get; }
 
     public Settlements Settlements { get; }
 
@@ -59,7 +60,8 @@ internal sealed class AmqpChannel
     public SharedPrefetch? Prefetch { get; set; }
 
     /// <summary>Whether the client gets no more messages.</summary>
-    public bool HasEnded => _hasEnded || _isClosing || Session.HasEnded || Session.Outbox.IsBroken || Session.IsCutOff;
+    public bool HasEnded => _hasEnded || _isClosing || Session.HasEnded || Session.Outbox.IsBroken || Session.IsCutOff
+        || Session.Memory.IsEvicted;
 
     /// <summary>Whether we have told the client that the channel is closed.</summary>
     public bool IsClosing => _isClosing;

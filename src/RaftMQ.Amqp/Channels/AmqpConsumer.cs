@@ -15,6 +15,9 @@ namespace RaftMQ.Amqp.Channels;
 /// <param name="repliesAtOnce">Whether the client waits for an answer to its subscription.</param>
 internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNoAck, bool repliesAtOnce) : IDeliveryTarget
 {
+    /// <summary>This object, the headers of its names, and its places in the tables of the channel and the node.</summary>
+    private const int ObjectBytes = 320;
+
     private Task? _stopping;
 
     public AmqpChannel Channel => channel;
@@ -25,6 +28,9 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
 
     /// <summary>The tag as each delivery has it.</summary>
     public ReadOnlyMemory<byte> EncodedTag { get; } = FrameWriter.Encode(tag);
+
+    /// <summary>Its memory on this node, outside of the replicated state.</summary>
+    public int Bytes => ObjectBytes + (tag.Length * sizeof(char)) + EncodedTag.Length + Queue.Utf8.Length;
 
     public bool NeedsNoAck => needsNoAck;
 
@@ -48,7 +54,7 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
     }
 
     public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) =>
-        channel.Session.Outbox.Send(new ConsumerMessage(this, delivery, content));
+        channel.Session.Outbox.Send(new ConsumerMessage(this, delivery), content);
 
     public void OnEnded(SubscriptionEnd end)
     {

@@ -13,10 +13,15 @@ namespace RaftMQ.Amqp.Channels;
 /// </summary>
 internal sealed class ChannelTransaction(AmqpChannel channel)
 {
+    /// <summary>The place of a message in a list that grows by doubling, and the headers of its arrays.</summary>
+    private const int PublishBytes = 384;
+    private const int SettlementBytes = 96;
+
     private readonly List<Publish> _publishes = [];
     private readonly List<(SettleOutcome Outcome, UnsettledMessage Message)> _settled = [];
 
     private long _bytes;
+    private long _reservedBytes;
 
     /// <summary>Whether the channel works in transactions.</summary>
     public bool IsOn { get; private set; }
@@ -37,7 +42,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         }
 
         MessageContent content = publish.Content;
-        channel.Unfinished.Reserve(content.EncodedBytes);
+        Reserve(content.EncodedBytes + PublishBytes);
         _bytes += content.EncodedBytes;
         _publishes.Add(publish with
         {
@@ -48,8 +53,12 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         });
     }
 
-    public void Add(SettleOutcome outcome, IEnumerable<UnsettledMessage> messages) =>
+    public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
+    {
+        // First, so that the rollback after a refusal finds them.
         _settled.AddRange(messages.Select(message => (outcome, message)));
+        Reserve((long)messages.Count * SettlementBytes);
+    }
 
     public async ValueTask HandleAsync(AmqpMethod method)
     {
@@ -120,11 +129,18 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         }
     }
 
+    private void Reserve(long bytes)
+    {
+        channel.Memory.Reserve(bytes);
+        _reservedBytes += bytes;
+    }
+
     private void Clear()
     {
-        channel.Unfinished.Release(_bytes);
-        _bytes = 0;
+        channel.Memory.Release(_reservedBytes);
+        (_bytes, _reservedBytes) = (0, 0);
         _publishes.Clear();
         _settled.Clear();
+        (_publishes.Capacity, _settled.Capacity) = (0, 0);
     }
 }

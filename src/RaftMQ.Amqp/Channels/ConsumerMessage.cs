@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Node.Telemetry;
@@ -8,68 +9,107 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>A message on its way to a consumer.</summary>
-/// <param name="consumer">The consumer.</param>
-/// <param name="delivery">The message.</param>
-/// <param name="content">Its content as it is in the log; empty if it has left memory.</param>
-internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery delivery, ReadOnlyMemory<byte> content)
+/// <summary>A message on its way to a consumer. Once it is in the outbox, only the outbox's loop touches its content.</summary>
+internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery delivery)
 {
+    /// <summary>This object and its place in a queue.</summary>
+    private const int OwnBytes = 136;
+
+    /// <summary>A box and the headers of the arrays of a loaded content, or an <see cref="Origin"/> without its names.</summary>
+    private const int PartBytes = 192;
+
+    private const int ArrayHeaderBytes = 32;
+
+    /// <summary>The replica's thread copies no more. A larger content keeps its log entry, or is loaded later.</summary>
+    private const int MaxCopiedBytes = 64 * 1024;
+
     private readonly Delivery _delivery = delivery;
-    private MessageContent? _content = content.IsEmpty ? null : MessageContent.Of(content);
+
+    /// <summary>The content as it is in the log, if it came with the delivery.</summary>
+    private ReadOnlyMemory<byte> _kept;
+
+    /// <summary>Boxed, because most messages that wait have none.</summary>
+    private StrongBox<MessageContent>? _loaded;
+    private bool _hasLeftQueue;
     private bool _isWritten;
 
     public AmqpConsumer Consumer => consumer;
 
     public ref readonly Delivery Delivery => ref _delivery;
 
-    public uint Bytes => _delivery.Message.Length;
+    /// <summary>The length of the content in the log.</summary>
+    public uint Length => _delivery.Message.Length;
 
-    public bool HasContent => _content is not null;
+    /// <summary>The memory of the message without its content.</summary>
+    public int ObjectBytes { get; private set; } = OwnBytes;
 
-    /// <summary>The array that the content keeps in memory, usually a whole log entry.</summary>
-    public byte[]? Entry =>
-        _content is { } own && MemoryMarshal.TryGetArray(own.Body, out ArraySegment<byte> body) ? body.Array : null;
+    public long BytesToLoad => Length + PartBytes;
 
-    /// <summary>Keeps only the content in memory, without the rest of its log entry.</summary>
-    public void CopyContent()
-    {
-        if (_content is { } own)
-        {
-            _content = new MessageContent(own.Exchange.ToArray(), own.RoutingKey.ToArray(), own.Body.ToArray())
-            {
-                Properties = own.Properties.ToArray(),
-            };
-        }
-    }
+    public bool HasContent => !_kept.IsEmpty || _loaded is not null;
 
-    /// <summary>Releases the memory. The content is read from disk when its turn comes.</summary>
-    public void DropContent() => _content = null;
+    public bool MustLoad => !HasContent && !_hasLeftQueue && !consumer.HasEnded;
 
-    /// <summary>The content was read from disk. Without this call the message is not
-    /// sent.</summary>
-    public void SetContent(in MessageContent loaded) => _content = loaded;
+    private MessageContent Content => _loaded?.Value ?? MessageContent.Of(_kept);
 
     private Receipt Receipt => new(_delivery.Position, _delivery.Message.HandOuts);
 
-    /// <summary>
-    /// Writes the frames, unless the message has left the queue. If the channel has ended, the
-    /// message returns to its place.
-    /// </summary>
-    public void Write(FrameWriter frames)
+    /// <summary>The memory that <see cref="Keep"/> takes.</summary>
+    public static int BytesToKeep(ReadOnlyMemory<byte> content) =>
+        ArrayHeaderBytes + (IsCopied(content) ? content.Length : ArrayBytesOf(content));
+
+    /// <summary>Keeps the content. A small one is copied, so that it does not keep its whole log entry in memory.</summary>
+    public void Keep(ReadOnlyMemory<byte> content) => _kept = IsCopied(content) ? content.ToArray() : content;
+
+    /// <summary>Releases the content. It is read from the log again if it is needed.</summary>
+    /// <returns>What <see cref="Keep"/> has taken, in bytes.</returns>
+    public int DropContent()
+    {
+        int bytes = _kept.IsEmpty ? 0 : ArrayHeaderBytes + ArrayBytesOf(_kept);
+        (_kept, _loaded) = (default, null);
+        return bytes;
+    }
+
+    /// <summary>The content was read from the log.</summary>
+    /// <param name="loaded">Null if the message has left its queue. Then it is not sent.</param>
+    public void SetContent(MessageContent? loaded)
+    {
+        _hasLeftQueue = loaded is null;
+        if (loaded is { } own)
+        {
+            _loaded = new(IsMostOf(Length, ArrayBytesOf(own.Body)) ? own
+                : new MessageContent(own.Exchange.ToArray(), own.RoutingKey.ToArray(), own.Body.ToArray())
+                {
+                    Properties = own.Properties.ToArray(),
+                });
+        }
+    }
+
+    /// <summary>Adds the origin to <see cref="ObjectBytes"/>. The message keeps it in memory after its queue is gone.</summary>
+    public void CountOrigin()
+    {
+        Origin origin = _delivery.Origin!;
+        ObjectBytes += PartBytes + origin.Exchange.Bytes.Length + origin.RoutingKey.Bytes.Length;
+        for (int i = 0; i < origin.Deaths.Count; i++)
+        {
+            Death death = origin.Deaths[i];
+            int names = death.Queue.Bytes.Length + death.Exchange.Bytes.Length + death.RoutingKey.Bytes.Length;
+            ObjectBytes += (PartBytes / 2) + names;
+        }
+    }
+
+    /// <summary>Writes the method and the header. If the channel has ended, the message returns to its place.</summary>
+    /// <returns>Whether the body must follow.</returns>
+    public bool Begin(FrameWriter frames)
     {
         if (consumer.HasEnded)
         {
             _ = consumer.StopDeliveriesAsync();
             consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
+            return false;
         }
-        else if (consumer is { Channel.Prefetch: { } prefetch, NeedsNoAck: false })
-        {
-            prefetch.Write(this, frames);
-        }
-        else
-        {
-            WriteFrames(frames);
-        }
+
+        return consumer is { Channel.Prefetch: { } prefetch, NeedsNoAck: false } ? prefetch.Begin(this, frames)
+            : WriteHead(frames);
     }
 
     /// <summary>Returns the message to its place, as if it had never left it.</summary>
@@ -79,15 +119,16 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         consumer.Channel.Settlements.Send();
     }
 
-    /// <summary>Writes the frames, unless the message has left the queue.</summary>
-    public void WriteFrames(FrameWriter frames)
+    /// <summary>Writes the method and the header, unless the message has left the queue.</summary>
+    /// <returns>Whether the body must follow.</returns>
+    public bool WriteHead(FrameWriter frames)
     {
-        if (_content is not { } content)
+        if (!HasContent)
         {
-            return;
+            return false;
         }
 
-        _isWritten = true;
+        MessageContent content = Content;
         Origin? origin = _delivery.Origin;
         frames.BeginMethod(consumer.Channel.Number, AmqpMethod.BasicDeliver);
         frames.ShortBytes(consumer.EncodedTag.Span);
@@ -97,8 +138,20 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         frames.ShortBytes((origin is null ? content.RoutingKey : origin.RoutingKey.Bytes).Span);
         frames.EndFrame();
         ReadOnlyMemory<byte> properties = DeliveryHeaders.AddTo(content.Properties, _delivery);
-        frames.Content(consumer.Channel.Number, properties.Span, content.Body.Span, consumer.Channel.Session.MaxFrameBytes);
+        frames.ContentHeader(consumer.Channel.Number, properties.Span, content.Body.Length);
         MessageSpans.RecordDelivery(consumer.Queue, content, "amqp");
+        return true;
+    }
+
+    /// <summary>Writes at most <paramref name="maxBytes"/> of the body, and advances <paramref name="offset"/>.</summary>
+    /// <returns>Whether the message is complete.</returns>
+    public bool WriteBody(FrameWriter frames, ref int offset, int maxBytes)
+    {
+        ReadOnlySpan<byte> body = Content.Body.Span;
+        int end = offset + Math.Min(body.Length - offset, maxBytes);
+        frames.Body(consumer.Channel.Number, body, offset, end, consumer.Channel.Session.MaxFrameBytes);
+        offset = end;
+        return _isWritten = end == body.Length;
     }
 
     /// <summary>The socket has taken it.</summary>
@@ -118,4 +171,13 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
             consumer.Channel.Settlements.Send();
         }
     }
+
+    private static bool IsCopied(ReadOnlyMemory<byte> content) =>
+        content.Length <= MaxCopiedBytes && !IsMostOf(content.Length, ArrayBytesOf(content));
+
+    private static bool IsMostOf(long bytes, int arrayBytes) => arrayBytes <= bytes + (bytes / 8);
+
+    /// <summary>The length of the array that a slice keeps in memory, usually a whole log entry.</summary>
+    private static int ArrayBytesOf(ReadOnlyMemory<byte> slice) =>
+        MemoryMarshal.TryGetArray(slice, out ArraySegment<byte> part) ? part.Array!.Length : slice.Length;
 }

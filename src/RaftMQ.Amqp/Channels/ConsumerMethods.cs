@@ -105,6 +105,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             throw new AmqpException(ReplyCode.NotAllowed, $"attempt to reuse consumer tag '{tag}'");
         }
 
+        channel.Memory.Add(consumer.Bytes);
         var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, CreditOfEach)
         {
             User = channel.Session.UserTag,
@@ -118,7 +119,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         catch (AmqpException refused)
         {
             _consumers.Remove(tag);
-            channel.Session.ReleaseId(consumer.Number);
+            Forget(consumer);
             if (!refused.IsIdInUse)
             {
                 throw;
@@ -131,10 +132,20 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     /// <summary>Forgets the consumers of deleted queues, so that their tags are free.</summary>
     private void RemoveCancelled()
     {
-        foreach (AmqpConsumer cancelled in _consumers.Values.Where(consumer => consumer.IsCancelled))
+        foreach (AmqpConsumer cancelled in _consumers.Values.Where(consumer => consumer.IsCancelled).ToList())
         {
             _consumers.Remove(cancelled.Tag);
-            channel.Session.ReleaseId(cancelled.Number);
+            Forget(cancelled);
+        }
+    }
+
+    private void Forget(AmqpConsumer consumer)
+    {
+        channel.Session.ReleaseId(consumer.Number);
+        channel.Memory.FreeAfterOutbox(consumer.Bytes);
+        if (_consumers.Count < _consumers.Capacity / 8)
+        {
+            _consumers.TrimExcess();
         }
     }
 
@@ -177,7 +188,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             // The client may still settle what it has.
             await channel.Session.DoIfFoundAsync(new Cancel(consumer.Number, ReturnHeld: false), $"consumer '{tag}'", consumer);
             consumer.OnCancelled();
-            channel.Session.ReleaseId(consumer.Number);
+            Forget(consumer);
         }
         else if (channel.Replies.Has(tag))
         {

@@ -69,7 +69,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
 
     private void Receive(MessageContent reply)
     {
-        if (channel.Session.Outbox.AnswerBytes > MaxWaitingBytes)
+        if (channel.Session.Outbox.ReplyBytes > MaxWaitingBytes)
         {
             channel.Session.Close(new AmqpException(
                 ReplyCode.ResourceError, $"more than {MaxWaitingBytes} bytes of replies wait; read faster, or use a queue"));

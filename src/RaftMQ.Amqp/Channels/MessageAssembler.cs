@@ -27,8 +27,8 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
     /// memory.</summary>
     private readonly byte[] _head = new byte[HeadBytes];
 
-    /// <summary>The size of large properties, which count as unfinished.</summary>
-    private long _largePropertyBytes;
+    /// <summary>The size of properties that are not in <see cref="_head"/>.</summary>
+    private int _largePropertyBytes;
     private int _headBytes;
     private ReadOnlyMemory<byte> _exchange;
     private ReadOnlyMemory<byte> _routingKey;
@@ -96,25 +96,30 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
         Publish operation = ToOperation();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);
-        return _parts.Length == 0 ? PublishAsync(operation) : PublishPartsAsync(operation);
+        return _parts.Length == 0 ? PublishAsync(operation) : SendPartsAsync(PublishAsync(operation));
     }
 
     /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
     public void Release()
     {
         ReleaseProperties();
-        channel.Unfinished.Release(_parts.Length);
+        channel.Memory.Release(_parts.Length);
         (_body, _parts) = (default, []);
     }
 
     private void ReleaseProperties()
     {
         _properties = default;
-        if (_largePropertyBytes > 0)
+        if (_largePropertyBytes > BodyBudget.SmallBytes)
         {
-            channel.Unfinished.Release(_largePropertyBytes);
-            _largePropertyBytes = 0;
+            channel.Memory.Release(_largePropertyBytes);
         }
+        else if (_largePropertyBytes > 0)
+        {
+            channel.Memory.Add(-_largePropertyBytes);
+        }
+
+        _largePropertyBytes = 0;
     }
 
     private ValueTask PublishAsync(Publish operation)
@@ -141,11 +146,15 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
     }
 
     /// <summary>The body counts as unfinished until the publish window counts it.</summary>
-    private async ValueTask PublishPartsAsync(Publish operation)
+    private async ValueTask SendPartsAsync(ValueTask collected)
     {
-        await PublishAsync(operation);
+        await collected;
+
+        // The request has a copy. Only that copy stays in memory while it waits for the window.
+        int bytes = _parts.Length;
+        _parts = [];
         await channel.SendCollectedAsync();
-        Release();
+        channel.Memory.Release(bytes);
     }
 
     private void BeginBody(ReadOnlyMemory<byte> header)
@@ -178,13 +187,17 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
 
     private byte[] KeepLarge(ReadOnlySpan<byte> properties)
     {
-        long counted = BodyBudget.CountedBytes(properties.Length);
-        if (counted > 0)
+        // Usual headers are never refused.
+        if (properties.Length > BodyBudget.SmallBytes)
         {
-            channel.Unfinished.Reserve(counted);
-            _largePropertyBytes = counted;
+            channel.Memory.Reserve(properties.Length);
+        }
+        else
+        {
+            channel.Memory.Add(properties.Length);
         }
 
+        _largePropertyBytes = properties.Length;
         return properties.ToArray();
     }
 
@@ -205,7 +218,7 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
         {
             // Memory is taken for what has come, not for what the header announces.
             int bytes = Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2));
-            channel.Unfinished.Reserve(bytes - _parts.Length);
+            channel.Memory.Reserve(bytes - _parts.Length);
             Array.Resize(ref _parts, bytes);
         }
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Extensions.ObjectPool;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
@@ -14,12 +15,13 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class Settlements(ClientSession session)
 {
     private const int MaxReceipts = 1_000;
+    private const int KeptCapacity = 16;
+
+    /// <summary>A group keeps up to 16 KiB, and a node has many more channels than groups in use.</summary>
+    private static readonly ObjectPool<Group> _groups = ObjectPool.Create<Group>();
 
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Group> _byQueue = [];
-
-    /// <summary>Most channels settle messages of one queue. They use this group again.</summary>
-    private Group? _spare;
 
     /// <summary>
     /// Ends when the messages that were sent back are in their queues. A read before that would
@@ -33,8 +35,7 @@ internal sealed class Settlements(ClientSession session)
         {
             if (!_byQueue.TryGetValue(queue, out Group? group))
             {
-                group = _spare ?? new Group();
-                _spare = null;
+                group = _groups.Get();
                 _byQueue.Add(queue, group);
             }
 
@@ -56,10 +57,11 @@ internal sealed class Settlements(ClientSession session)
             foreach ((uint queue, Group group) in _byQueue)
             {
                 Send(queue, group);
-                _spare = group;
+                _groups.Return(group);
             }
 
             _byQueue.Clear();
+            _byQueue.TrimExcess(KeptCapacity);
         }
     }
 

@@ -9,6 +9,8 @@ namespace RaftMQ.Amqp.Channels;
 /// </summary>
 internal sealed class SharedPrefetch(AmqpChannel channel)
 {
+    private const int KeptCapacity = 64;
+
     private readonly Lock _gate = new();
 
     /// <summary>Messages that have waited, and are in the outbox again.</summary>
@@ -20,14 +22,16 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
 
     private bool HasSpace => Limit == 0 || channel.Unsettled.Count + _resumed.Count < Limit;
 
-    /// <summary>Writes a message if the limit and the order allow it. Otherwise it waits.</summary>
-    public void Write(ConsumerMessage message, FrameWriter frames)
+    /// <summary>Begins a message if the limit and the order allow it. Otherwise it waits.</summary>
+    /// <returns>Whether the body must follow.</returns>
+    public bool Begin(ConsumerMessage message, FrameWriter frames)
     {
         lock (_gate)
         {
+            bool hasBegun = false;
             if (_resumed.Remove(message) || (_waiting.Count + _resumed.Count == 0 && HasSpace))
             {
-                message.WriteFrames(frames);
+                hasBegun = message.WriteHead(frames);
             }
             else if (message.Consumer.IsCancelled)
             {
@@ -35,11 +39,12 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
             }
             else
             {
-                message.DropContent();
+                channel.Memory.Add(message.ObjectBytes);
                 _waiting.Enqueue(message);
             }
 
             Resume();
+            return hasBegun;
         }
     }
 
@@ -51,7 +56,14 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
             while (HasSpace && _waiting.TryDequeue(out ConsumerMessage? message))
             {
                 _resumed.Add(message);
-                channel.Session.Outbox.Send(message);
+                channel.Memory.Add(-message.ObjectBytes);
+                channel.Session.Outbox.SendAgain(message);
+            }
+
+            if (_waiting.Count + _resumed.Count == 0 && Math.Max(_waiting.Capacity, _resumed.Capacity) > KeptCapacity)
+            {
+                _waiting.TrimExcess();
+                _resumed.TrimExcess();
             }
         }
     }
@@ -63,6 +75,7 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
         {
             foreach (ConsumerMessage message in _waiting.Where(message => message.Consumer == consumer))
             {
+                channel.Memory.Add(-message.ObjectBytes);
                 message.ReturnUnseen();
             }
 

@@ -7,12 +7,21 @@ namespace RaftMQ.Amqp.Channels;
 /// The messages that a channel has sent and the client has not settled, by delivery tag. The outbox
 /// adds to it while the client settles others.
 /// </summary>
-internal sealed class UnsettledMessages
+/// <param name="memory">Counts the table. A tag stays in it after its queue is deleted, so no other limit covers it.</param>
+internal sealed class UnsettledMessages(ChannelMemory memory)
 {
+    /// <summary>An entry of the table and its bucket.</summary>
+    private const int PlaceBytes = 56;
+
+    /// <summary>A table of this size does not shrink, so that a usual prefetch allocates nothing.</summary>
+    private const int KeptCapacity = 8_192;
+    private const int ScarceKeptCapacity = 64;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, UnsettledMessage> _byTag = [];
     private ulong _last;
     private int _gets;
+    private int _countedCapacity;
 
     /// <summary>All tags below were settled.</summary>
     private ulong _lowest = 1;
@@ -53,6 +62,7 @@ internal sealed class UnsettledMessages
             if (isRemembered)
             {
                 _byTag.Add(_last, new UnsettledMessage(_last, queue, isGet, receipt));
+                CountCapacity();
             }
 
             return _last;
@@ -107,6 +117,8 @@ internal sealed class UnsettledMessages
                 _gets += message.IsGet ? 1 : 0;
                 _lowest = Math.Min(_lowest, message.Tag);
             }
+
+            CountCapacity();
         }
     }
 
@@ -114,7 +126,23 @@ internal sealed class UnsettledMessages
     {
         bool isFound = _byTag.Remove(tag, out message);
         _gets -= isFound && message.IsGet ? 1 : 0;
+        int capacity = _byTag.Capacity;
+        if (_byTag.Count < capacity / 4 && capacity > ScarceKeptCapacity && (capacity > KeptCapacity || memory.IsScarce))
+        {
+            _byTag.TrimExcess(2 * _byTag.Count);
+            CountCapacity();
+        }
+
         return isFound;
+    }
+
+    private void CountCapacity()
+    {
+        if (_byTag.Capacity != _countedCapacity)
+        {
+            memory.Add((long)(_byTag.Capacity - _countedCapacity) * PlaceBytes);
+            _countedCapacity = _byTag.Capacity;
+        }
     }
 
     /// <summary>The tags to look at. The client may have settled billions one by one.</summary>

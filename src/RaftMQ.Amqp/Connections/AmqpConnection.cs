@@ -21,7 +21,8 @@ internal sealed class AmqpConnection : IDisposable
     private readonly ConnectionContext _client;
     private readonly NodeShares _shares;
     private readonly ILogger _logger;
-    private readonly Outbox _outbox = new();
+    private readonly ClientMemory.Account _memory;
+    private readonly Outbox _outbox;
     private readonly ClientSession _session;
     private readonly FrameReader _frames;
     private readonly ChannelTable _channels;
@@ -36,12 +37,15 @@ internal sealed class AmqpConnection : IDisposable
         IConsumerService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
     {
         (_options, _client, _shares, _logger) = (options, client, shares, logger);
+        _memory = new ClientMemory.Account(shares.Memory, OnEvicted);
+        _outbox = new Outbox(_memory);
         _session = new ClientSession(queues, _outbox, shares.Publishes, options.Ids)
         {
             Close = Close,
             Fail = Fail,
             WarnOfNoConfirms = () => shares.Unconfirmed.Warn(_listed!, logger),
             Limits = shares.Limits,
+            Memory = _memory,
             MaxUnsettledGets = options.MaxUnsettledGets,
         };
         _frames = new FrameReader(client.Transport.Input, _session);
@@ -52,6 +56,7 @@ internal sealed class AmqpConnection : IDisposable
     public void Dispose()
     {
         _closer.Dispose();
+        _memory.Dispose();
         _session.ReleaseIds();
         _login?.Dispose();
     }
@@ -98,7 +103,7 @@ internal sealed class AmqpConnection : IDisposable
     {
         try
         {
-            await _outbox.RunAsync(_client.Transport.Output, new DeliveryContents(_session).LoadAsync);
+            await _outbox.RunAsync(_client.Transport.Output, new DeliveryContents(_session).LoadAsync, _closer.Abort);
         }
         catch (Exception defect) when (defect is not (IOException or OperationCanceledException))
         {
@@ -211,6 +216,18 @@ internal sealed class AmqpConnection : IDisposable
     }
 
     private void Close(AmqpException reason) => _closer.Close(reason);
+
+    /// <summary>A client that does not read cannot get the reason, and would keep its memory until the deadline.</summary>
+    private void OnEvicted()
+    {
+        Close(_memory.Refusal());
+        Log.Evicted(_logger, _client.RemoteEndPoint, _session.Caller.Login.User, _options.MaxMemoryBytes);
+        _client.Transport.Input.CancelPendingRead();
+        if (_memory.BlockedSince != 0)
+        {
+            _closer.Abort("the client did not read, and its memory was needed");
+        }
+    }
 
     private void Fail(Exception defect)
     {

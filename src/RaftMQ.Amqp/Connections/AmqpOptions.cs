@@ -20,10 +20,16 @@ public sealed record AmqpOptions
     public long MaxPublishBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// The most bytes of all clients in messages of several frames that are not published yet, and
-    /// in transactions that are not committed yet. A single channel may have more.
+    /// The most bytes that all connections keep in memory: what waits to be sent, incomplete frames and messages, open
+    /// transactions, consumers and delivery tags. A single message or transaction may be larger.
     /// </summary>
-    public long MaxUnfinishedBytes { get; init; } = 512 * 1024 * 1024;
+    public long MaxMemoryBytes { get; init; } = 512 * 1024 * 1024;
+
+    /// <summary>
+    /// The bytes of each connection that do not count in <see cref="MaxMemoryBytes"/>, so that a small client always works. It is
+    /// also the size of one write to the socket.
+    /// </summary>
+    public int ConnectionBytes { get; init; } = 64 * 1024;
 
     /// <summary>The most channels of all connections together.</summary>
     public int MaxNodeChannels { get; init; } = 65_536;

@@ -13,6 +13,8 @@ namespace RaftMQ.Amqp.Connections;
 /// <param name="maxChannels">The most channels of this connection.</param>
 internal sealed class ChannelTable(ClientSession session, int maxChannels)
 {
+    private const int KeptCapacity = 128;
+
     private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
 
     /// <summary>The channels that have had frames since what they collected was sent.</summary>
@@ -38,6 +40,7 @@ internal sealed class ChannelTable(ClientSession session, int maxChannels)
         if (!await channel.HandleAsync(frame))
         {
             _channels.TryRemove(frame.Channel, out _);
+            channel.Memory.Close();
             session.Limits.Remove(session, Resource.Channels);
         }
     }
@@ -51,6 +54,7 @@ internal sealed class ChannelTable(ClientSession session, int maxChannels)
         }
 
         _used.Clear();
+        _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
     }
 
     /// <summary>Closes channels for an operator.</summary>

@@ -13,11 +13,6 @@ namespace RaftMQ.Amqp.Connections;
 /// <param name="access">Has the limits of each user on this node.</param>
 internal sealed class ClientLimits(ClientCounts counts, AccessOptions access)
 {
-    public ClientCounts Counts => counts;
-
-    public static ClientKey KeyOf(ClientSession session, Resource resource) =>
-        new(resource, session.VirtualHost.Number, session.Caller.Login.User);
-
     /// <summary>
     /// Counts a connection or a channel. It counts before the other nodes are asked, so two nodes never both give away the last
     /// place. Without a limit of the user or the virtual host, no node is asked.
@@ -54,6 +49,9 @@ internal sealed class ClientLimits(ClientCounts counts, AccessOptions access)
     }
 
     public void Remove(ClientSession session, Resource resource, int count = 1) => counts.Add(KeyOf(session, resource), -count);
+
+    private static ClientKey KeyOf(ClientSession session, Resource resource) =>
+        new(resource, session.VirtualHost.Number, session.Caller.Login.User);
 
     private string? RefusalOnNode(ClientSession session, Resource resource, ClientUse here)
     {

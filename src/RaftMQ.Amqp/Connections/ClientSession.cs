@@ -42,6 +42,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <summary>The limits that it shares with other clients.</summary>
     public required ClientLimits Limits { get; init; }
 
+    public required ClientMemory.Account Memory { get; init; }
+
     /// <inheritdoc cref="AmqpOptions.MaxUnsettledGets"/>
     public required int MaxUnsettledGets { get; init; }
 

@@ -26,10 +26,8 @@ internal sealed class DeliveryContents(ClientSession session)
         int next = 0;
         foreach (ConsumerMessage message in messages)
         {
-            if (next < found.Count && found[next].Delivery == message.Delivery)
-            {
-                message.SetContent(found[next++].Content);
-            }
+            bool isFound = next < found.Count && found[next].Delivery == message.Delivery;
+            message.SetContent(isFound ? found[next++].Content : null);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.IO.Pipelines;
 using RaftMQ.Amqp.Wire;
 
@@ -11,6 +12,7 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
 {
     private volatile int _reads;
     private volatile bool _isWaiting;
+    private long _countedBytes;
 
     /// <summary>How often bytes have come. A client that is alive sends some.</summary>
     public int Reads => _reads;
@@ -35,20 +37,44 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
             _isWaiting = false;
             _reads++;
             ReadOnlySequence<byte> buffer = read.Buffer;
+            (long readBytes, long restBytes) = (buffer.Length, 0);
             bool goesOn = true;
             try
             {
-                while (goesOn && Frame.TryRead(ref buffer, session.MaxFrameBytes, out Frame frame))
+                while (goesOn && !session.Memory.IsEvicted && Frame.TryRead(ref buffer, session.MaxFrameBytes, out Frame frame))
                 {
-                    goesOn = await handle(frame);
+                    session.Memory.PartialFrameSince = 0;
+                    ValueTask<bool> handled = handle(frame);
+                    if (!handled.IsCompleted)
+                    {
+                        // The payload may have been copied out of the buffer, and into a request.
+                        Count(readBytes + (2 * frame.Payload.Length));
+                    }
+
+                    goesOn = await handled;
                 }
+
+                if (goesOn && session.Memory.IsEvicted)
+                {
+                    buffer = buffer.Slice(buffer.End);
+                    throw session.Memory.Refusal();
+                }
+
+                restBytes = buffer.Length;
             }
             finally
             {
                 input.AdvanceTo(buffer.Start, goesOn ? buffer.End : buffer.Start);
             }
 
-            await onRead();
+            Task sent = onRead();
+            if (!sent.IsCompleted)
+            {
+                Count(readBytes);
+            }
+
+            await sent;
+            OnPartialFrame(goesOn ? restBytes : 0);
             if (!goesOn || read.IsCompleted)
             {
                 return;
@@ -78,5 +104,23 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
             },
             () => Task.CompletedTask);
         return arguments ?? throw new IOException("the client has gone");
+    }
+
+    private void OnPartialFrame(long bytes)
+    {
+        if (bytes > 0 && session.Memory.PartialFrameSince == 0)
+        {
+            session.Memory.PartialFrameSince = Stopwatch.GetTimestamp();
+        }
+
+        // The socket begins a new block when the last one is half full.
+        Count(2 * bytes);
+    }
+
+    /// <summary>Sets the memory of what was received and is not handled yet.</summary>
+    private void Count(long bytes)
+    {
+        session.Memory.Add(bytes - _countedBytes);
+        _countedBytes = bytes;
     }
 }

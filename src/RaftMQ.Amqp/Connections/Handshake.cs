@@ -54,8 +54,12 @@ internal sealed class Handshake(
             writer.Long((uint)options.MaxFrameBytes);
             writer.Short((ushort)options.HeartbeatSeconds);
         }));
-        Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
+        int maxFrameBytes = Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
         await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
+
+        // Large frames count for a virtual host. So they come after connection.open.
+        session.Memory.Open(session.VirtualHost.Number);
+        session.MaxFrameBytes = maxFrameBytes;
     }
 
     private FieldTable ServerProperties() => FieldTable.Of(
@@ -112,13 +116,14 @@ internal sealed class Handshake(
         return false;
     }
 
-    private void Tune(ReadOnlyMemory<byte> arguments)
+    /// <returns>The largest frame in bytes.</returns>
+    private int Tune(ReadOnlyMemory<byte> arguments)
     {
         var reader = new ArgumentReader(arguments);
         reader.Short();
         uint frameBytes = reader.Long();
         HeartbeatSeconds = reader.Short();
-        session.MaxFrameBytes = frameBytes == 0 ? options.MaxFrameBytes
+        return frameBytes == 0 ? options.MaxFrameBytes
             : frameBytes >= LowestFrameBytes ? (int)Math.Min(frameBytes, (uint)options.MaxFrameBytes)
             : throw new AmqpException(ReplyCode.NotAllowed, $"frames must have at least {LowestFrameBytes} bytes");
     }

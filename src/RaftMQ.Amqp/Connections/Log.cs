@@ -20,4 +20,10 @@ internal static partial class Log
         + "node crashes; turn on publisher confirms in the client, for example confirm_publish in Celery or "
         + "confirm_delivery() in pika ({Suppressed} similar lines were left out before this one)")]
     public static partial void WithoutConfirms(ILogger logger, EndPoint remote, string user, int suppressed);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the AMQP client at {Remote} (user {User}) was disconnected, because its virtual host uses its share of the {Limit} "
+        + "bytes for AMQP connections; let the client read and acknowledge earlier, or give the node more memory")]
+    public static partial void Evicted(ILogger logger, EndPoint? remote, string user, long limit);
 }

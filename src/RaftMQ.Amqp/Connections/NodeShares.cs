@@ -15,7 +15,7 @@ internal sealed class NodeShares
         ClientCounts counts = options.Clients.Counts;
         counts.Limits[Resource.Connections] = options.MaxConnections;
         counts.Limits[Resource.Channels] = options.MaxNodeChannels;
-        counts.Limits[Resource.Bytes] = options.MaxUnfinishedBytes;
+        Memory = new ClientMemory(options.MaxMemoryBytes, options.ConnectionBytes);
         (Access, Limits) = (access, new ClientLimits(counts, access.Options));
         Publishes = new PublishWindow(options.MaxPublishes, options.MaxPublishBytes);
 
@@ -34,4 +34,6 @@ internal sealed class NodeShares
     public UnfinishedHandshakes Handshakes { get; }
 
     public ClientLimits Limits { get; }
+
+    public ClientMemory Memory { get; }
 }

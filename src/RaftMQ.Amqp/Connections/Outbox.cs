@@ -1,39 +1,61 @@
+using System.Buffers;
+using System.Diagnostics;
 using System.IO.Pipelines;
-using System.Threading.Channels;
+using System.Runtime.InteropServices;
 using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Node;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// What is sent to a client, in order. Any thread may add to it. One loop writes it to the socket,
-/// as much at once as there is.
+/// What is sent to a client, in order. Any thread may add to it. One loop writes it to the socket in pieces. All of it counts in
+/// the connection's memory. While memory is scarce, a slow client keeps no contents of messages: they are in the log.
 /// </summary>
-internal sealed class Outbox
+internal sealed class Outbox(ClientMemory.Account memory)
 {
-    /// <summary>The most frames and messages that are prepared together.</summary>
+    /// <summary>The most replies and messages that are prepared together.</summary>
     private const int MaxAtOnce = 256;
 
     /// <summary>The most bytes of their contents.</summary>
     private const long MaxBytesAtOnce = 1024 * 1024;
 
-    /// <summary>
-    /// The most bytes that wait in memory for a client that reads slowly: of answers, of
-    /// messages, and of the log entries that contain these messages.
-    /// </summary>
+    /// <summary>The most bytes of replies, and again of contents, that wait for a client which reads slowly.</summary>
     private const long MaxWaitingBytes = 4 * MaxBytesAtOnce;
 
-    private readonly Channel<Outgoing> _waiting = Channel.CreateUnbounded<Outgoing>(
-        new UnboundedChannelOptions { SingleReader = true });
+    private const long ScarceReplyBytes = 16 * 1024;
+
+    /// <summary>A <see cref="Reply"/>, the header of its array, and its place in the queue.</summary>
+    private const int ReplyObjectBytes = 96;
+
+    /// <summary>How long a slow client keeps contents while memory is scarce.</summary>
+    private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Never used across an await, so connections share it.</summary>
+    [ThreadStatic]
+    private static FrameWriter? _frames;
 
     private readonly Lock _gate = new();
-    private long _answerBytes;
-    private long _messageBytes;
 
-    /// <summary>The log entries of all messages since the last time that none waited.</summary>
-    private long _entryBytes;
-    private byte[]? _lastEntry;
+    /// <summary>Each is a <see cref="Reply"/> or a <see cref="ConsumerMessage"/>.</summary>
+    private readonly Queue<object> _waiting = new();
+    private long _replyBytes;
+    private long _contentBytes;
+    private Origin? _lastOrigin;
     private TaskCompletionSource? _space;
+    private TaskCompletionSource? _work;
+
+    // Only the loop uses the fields below.
+    private readonly List<object?> _taken = [];
+    private int _next;
+
+    /// <summary>How much of the next reply or body is written; null before its first frame.</summary>
+    private int? _offset;
+    private int _unflushedBytes;
+    private (long Replies, long Messages, long Contents) _sentBytes;
+    private long _turnBegan;
+    private bool _hasLease;
 
     /// <summary>Whether nothing more is sent.</summary>
     public bool HasEnded { get; private set; }
@@ -41,170 +63,349 @@ internal sealed class Outbox
     /// <summary>Whether the socket takes no more bytes.</summary>
     public bool IsBroken { get; private set; }
 
-    /// <summary>The bytes of the frames that wait.</summary>
-    public long AnswerBytes => Volatile.Read(ref _answerBytes);
+    /// <summary>The memory of the replies that wait, in bytes.</summary>
+    public long ReplyBytes => Volatile.Read(ref _replyBytes);
+
+    private bool HasSpace => IsBroken || _replyBytes <= ScarceReplyBytes || (_replyBytes <= MaxWaitingBytes && !memory.IsScarce);
 
     /// <summary>Sends frames.</summary>
-    /// <param name="frames">The frames.</param>
+    /// <param name="frames">The frames. Their whole array counts.</param>
     /// <param name="complete">Changes the frames when their turn has come.</param>
     public void Send(ReadOnlyMemory<byte> frames, Action? complete = null)
     {
-        lock (_gate)
-        {
-            _answerBytes += frames.Length;
-        }
-
-        _waiting.Writer.TryWrite(new Outgoing(frames, null, complete));
+        int arrayBytes = MemoryMarshal.TryGetArray(frames, out ArraySegment<byte> part) ? part.Array!.Length : frames.Length;
+        Send(new Reply(frames, arrayBytes + ((complete is null ? 1 : 3) * ReplyObjectBytes), complete));
     }
 
+    /// <summary>Counts memory until everything that waits now is sent.</summary>
+    public void CountUntilSent(long bytes) => Send(new Reply(default, bytes + ReplyObjectBytes, null));
+
     /// <summary>Sends a message to a consumer.</summary>
-    public void Send(ConsumerMessage message)
+    /// <param name="message">The message.</param>
+    /// <param name="content">Its content as it is in the log; empty if it has left memory.</param>
+    public void Send(ConsumerMessage message, ReadOnlyMemory<byte> content)
     {
         lock (_gate)
         {
-            _messageBytes += message.Bytes;
-            if (_messageBytes > MaxWaitingBytes)
+            int bytes = ConsumerMessage.BytesToKeep(content);
+            if (!content.IsEmpty && _contentBytes + bytes <= MaxWaitingBytes && memory.TryAdd(bytes))
             {
-                message.DropContent();
+                _contentBytes += bytes;
+                message.Keep(content);
             }
-            else
-            {
-                LimitEntries(message);
-            }
-        }
 
-        _waiting.Writer.TryWrite(new Outgoing(default, message));
+            if (message.Delivery.Origin is { } origin && !ReferenceEquals(origin, _lastOrigin))
+            {
+                _lastOrigin = origin;
+                message.CountOrigin();
+            }
+
+            Enqueue(message, message.ObjectBytes);
+        }
     }
 
-    /// <summary>Ends when few answers wait. It does not matter how many messages do.</summary>
+    /// <summary>Sends a message that has left the outbox without being written.</summary>
+    public void SendAgain(ConsumerMessage message)
+    {
+        lock (_gate)
+        {
+            Enqueue(message, message.ObjectBytes);
+        }
+    }
+
+    /// <summary>Ends when few replies wait. It does not matter how many messages do.</summary>
     public Task WhenSpaceAsync()
     {
         lock (_gate)
         {
-            if (_answerBytes <= MaxWaitingBytes)
-            {
-                return Task.CompletedTask;
-            }
-
-            _space ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            return _space.Task;
+            return HasSpace ? Task.CompletedTask
+                : (_space ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
 
-    /// <summary>Nothing more is sent. What waits still is.</summary>
+    /// <summary>Nothing more is sent. The replies that wait still are. All channels must have ended.</summary>
     public void Complete()
     {
-        HasEnded = true;
-        _waiting.Writer.TryComplete();
+        lock (_gate)
+        {
+            HasEnded = true;
+            Wake(ref _work);
+        }
+
+        memory.CancelLease();
     }
 
     /// <summary>Writes to the socket until <see cref="Complete"/>.</summary>
     /// <param name="output">The socket.</param>
     /// <param name="load">Reads the contents of messages that have left memory.</param>
-    public async Task RunAsync(PipeWriter output, Func<List<ConsumerMessage>, Task> load)
+    /// <param name="abort">Closes the socket, for this reason.</param>
+    public async Task RunAsync(PipeWriter output, Func<List<ConsumerMessage>, Task> load, Action<string> abort)
     {
-        var frames = new FrameWriter();
-        var taken = new List<Outgoing>();
-        var missing = new List<ConsumerMessage>();
         try
         {
-            while (await _waiting.Reader.WaitToReadAsync())
+            while (Take() is { } work)
             {
-                await SendNextAsync();
+                await work;
+                while (_next < _taken.Count)
+                {
+                    if (_taken[_next] is ConsumerMessage { MustLoad: true })
+                    {
+                        await FlushAsync(output);
+                        await LoadAsync(load);
+                    }
+
+                    WritePiece(output, abort);
+                    if (_unflushedBytes >= memory.FreeBytes)
+                    {
+                        await FlushAsync(output);
+                    }
+                }
+
+                EndLease();
+                await FlushAsync(output);
+                OnAllWritten();
             }
         }
         finally
         {
             // The client has gone. Nobody must wait for it any more.
-            OnTaken(long.MaxValue, 0);
-        }
-
-        async Task SendNextAsync()
-        {
-            Take(taken, missing);
-            if (missing.Count > 0)
+            lock (_gate)
             {
-                await load(missing);
-                missing.Clear();
+                (IsBroken, HasEnded) = (true, true);
+                Wake(ref _space);
             }
 
-            foreach (Outgoing next in taken)
-            {
-                next.Complete?.Invoke();
-                frames.Bytes(next.Frames.Span);
-                next.Message?.Write(frames);
-            }
-
-            IsBroken |= (await output.WriteAsync(frames.Written)).IsCompleted;
-            frames.Clear();
-            foreach (Outgoing next in taken)
-            {
-                next.Message?.OnWritten();
-            }
-
-            foreach (Outgoing next in taken)
-            {
-                next.Message?.OnAllWritten();
-            }
-
-            taken.Clear();
+            EndLease();
         }
     }
 
-    /// <summary>
-    /// A small message keeps its whole log entry in memory. Above the limit it is copied, which is
-    /// much faster than reading it from disk later.
-    /// </summary>
-    private void LimitEntries(ConsumerMessage message)
+    private static void Wake(ref TaskCompletionSource? waiter)
     {
-        if (message.Entry is { } entry && entry != _lastEntry)
-        {
-            _entryBytes += entry.Length;
-            _lastEntry = entry;
-        }
-
-        if (_entryBytes > MaxWaitingBytes)
-        {
-            message.CopyContent();
-        }
+        waiter?.SetResult();
+        waiter = null;
     }
 
-    private void Take(List<Outgoing> taken, List<ConsumerMessage> missing)
-    {
-        (long answers, long messages) = (0, 0);
-        while (taken.Count < MaxAtOnce && answers + messages < MaxBytesAtOnce && _waiting.Reader.TryRead(out Outgoing next))
-        {
-            taken.Add(next);
-            answers += next.Frames.Length;
-            messages += next.Message?.Bytes ?? 0;
-            if (next.Message is { HasContent: false, Consumer.HasEnded: false } message)
-            {
-                missing.Add(message);
-            }
-        }
-
-        OnTaken(answers, messages);
-    }
-
-    private void OnTaken(long answers, long messages)
+    private void Send(Reply reply)
     {
         lock (_gate)
         {
-            _answerBytes -= answers;
-            _messageBytes -= messages;
-            if (_messageBytes == 0)
+            _replyBytes += reply.Bytes;
+            Enqueue(reply, reply.Bytes);
+        }
+    }
+
+    private void Enqueue(object item, long bytes)
+    {
+        if (!HasEnded)
+        {
+            _waiting.Enqueue(item);
+            memory.Add(bytes);
+            Wake(ref _work);
+        }
+    }
+
+    /// <returns>Ends when there is work, which may not be taken yet; null at the end.</returns>
+    private Task? Take()
+    {
+        lock (_gate)
+        {
+            if (_waiting.Count == 0)
             {
-                _entryBytes = 0;
-                _lastEntry = null;
+                _lastOrigin = null;
+                return HasEnded ? null : (_work = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
-            if (_answerBytes <= MaxWaitingBytes)
+            long bytes = 0;
+            while (_taken.Count < MaxAtOnce && bytes < MaxBytesAtOnce && _waiting.TryDequeue(out object? next))
             {
-                _space?.SetResult();
-                _space = null;
+                _taken.Add(next);
+                bytes += next is ConsumerMessage message ? message.Length : ((Reply)next).Frames.Length;
+            }
+
+            if (_waiting.Capacity > 2 * MaxAtOnce && _waiting.Count < _waiting.Capacity / 4)
+            {
+                _waiting.TrimExcess(Math.Max(2 * _waiting.Count, MaxAtOnce));
+            }
+
+            _turnBegan = Stopwatch.GetTimestamp();
+            return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Loads the next message, and as many after it as the memory allows.</summary>
+    private async Task LoadAsync(Func<List<ConsumerMessage>, Task> load)
+    {
+        EndLease();
+        List<ConsumerMessage> missing = [.. _taken.Skip(_next).OfType<ConsumerMessage>().Where(message => message.MustLoad)];
+        _hasLease = true;
+        if (missing.Count > 0 && !memory.TryLease(missing.Sum(message => message.BytesToLoad)))
+        {
+            // Small messages do not wait behind the large ones of other connections.
+            long bytes = 0;
+            missing = [.. missing.TakeWhile((message, at) => (bytes += message.BytesToLoad) <= BodyBudget.SmallBytes || at == 0)];
+            if (missing[0].BytesToLoad > BodyBudget.SmallBytes)
+            {
+                await memory.LeaseAsync(missing[0].BytesToLoad);
+            }
+        }
+
+        if (missing.Exists(message => message.MustLoad))
+        {
+            await load(missing);
+        }
+
+        _turnBegan = Stopwatch.GetTimestamp();
+    }
+
+    private void WritePiece(PipeWriter output, Action<string> abort)
+    {
+        FrameWriter frames = _frames ??= new FrameWriter();
+        frames.Clear();
+        int maxBytes = memory.FreeBytes - _unflushedBytes;
+        bool isDone = _taken[_next] is ConsumerMessage message
+            ? WritePiece(message, frames, maxBytes, abort)
+            : WritePiece((Reply)_taken[_next]!, frames, maxBytes);
+        if (!IsBroken)
+        {
+            output.Write(frames.Written.Span);
+            _unflushedBytes += frames.Count;
+        }
+
+        if (isDone)
+        {
+            (_next, _offset) = (_next + 1, null);
+        }
+    }
+
+    private bool WritePiece(Reply reply, FrameWriter frames, int maxBytes)
+    {
+        if (_offset is null)
+        {
+            reply.Complete?.Invoke();
+        }
+
+        ReadOnlySpan<byte> rest = reply.Frames.Span[(_offset ?? 0)..];
+        frames.Bytes(rest[..Math.Min(rest.Length, maxBytes)]);
+        _offset = (_offset ?? 0) + frames.Count;
+        if (_offset < reply.Frames.Length && !IsBroken)
+        {
+            return false;
+        }
+
+        _taken[_next] = null;
+        _sentBytes.Replies += reply.Bytes;
+        return true;
+    }
+
+    private bool WritePiece(ConsumerMessage message, FrameWriter frames, int maxBytes, Action<string> abort)
+    {
+        if (_offset is not null && !message.HasContent && !IsBroken)
+        {
+            // AMQP cannot cancel a message that has begun.
+            IsBroken = true;
+            abort("a message left its queue while the client did not read the rest of it");
+        }
+
+        if (_offset is null ? message.Begin(frames) : !IsBroken)
+        {
+            int offset = _offset ?? 0;
+            if (!message.WriteBody(frames, ref offset, maxBytes))
+            {
+                _offset = offset;
+                return false;
+            }
+        }
+
+        _sentBytes.Messages += message.ObjectBytes;
+        _sentBytes.Contents += message.DropContent();
+        return true;
+    }
+
+    /// <summary>Ends when the socket takes more. Meanwhile it gives up the contents if others need the memory.</summary>
+    private async ValueTask FlushAsync(PipeWriter output)
+    {
+        int bytes = _unflushedBytes;
+        _unflushedBytes = 0;
+        FreeSent();
+        ValueTask<FlushResult> flush = bytes == 0 ? default : output.FlushAsync();
+        if (flush.IsCompleted)
+        {
+            IsBroken |= (await flush).IsCompleted;
+            return;
+        }
+
+        Task<FlushResult> blocked = flush.AsTask();
+        memory.BlockedSince = Stopwatch.GetTimestamp();
+        memory.Add(bytes);
+        while (!blocked.IsCompleted)
+        {
+            if (memory.IsScarce && Stopwatch.GetElapsedTime(_turnBegan) >= Turn)
+            {
+                DropContents();
+            }
+
+            await ((Task)blocked).WaitAsync(Turn).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        memory.Add(-bytes);
+        memory.BlockedSince = 0;
+        IsBroken |= (await blocked).IsCompleted;
+    }
+
+    private void DropContents()
+    {
+        lock (_gate)
+        {
+            if (_contentBytes > 0 || _hasLease)
+            {
+                _sentBytes.Contents += _taken.Concat(_contentBytes > 0 ? _waiting : []).OfType<ConsumerMessage>()
+                    .Sum(message => (long)message.DropContent());
+            }
+        }
+
+        EndLease();
+        FreeSent();
+    }
+
+    private void EndLease()
+    {
+        if (_hasLease)
+        {
+            _hasLease = false;
+            memory.EndLease();
+        }
+    }
+
+    private void FreeSent()
+    {
+        lock (_gate)
+        {
+            (_replyBytes, _contentBytes) = (_replyBytes - _sentBytes.Replies, _contentBytes - _sentBytes.Contents);
+            memory.Add(-(_sentBytes.Replies + _sentBytes.Messages + _sentBytes.Contents));
+            _sentBytes = default;
+            if (HasSpace)
+            {
+                Wake(ref _space);
             }
         }
     }
 
-    private readonly record struct Outgoing(ReadOnlyMemory<byte> Frames, ConsumerMessage? Message, Action? Complete = null);
+    private void OnAllWritten()
+    {
+        // An eviction discards the send buffer. These messages return with the end of the session.
+        if (!IsBroken || !memory.IsEvicted)
+        {
+            _taken.ForEach(static item => (item as ConsumerMessage)?.OnWritten());
+        }
+
+        _taken.ForEach(static item => (item as ConsumerMessage)?.OnAllWritten());
+        _taken.Clear();
+        _next = 0;
+    }
+
+    /// <summary>Frames that are encoded already.</summary>
+    /// <param name="Frames">The frames.</param>
+    /// <param name="Bytes">The memory that counts until they are sent.</param>
+    /// <param name="Complete">Changes the frames when their turn has come.</param>
+    private sealed record Reply(ReadOnlyMemory<byte> Frames, long Bytes, Action? Complete);
 }

@@ -8,7 +8,7 @@ internal sealed class FrameWriter
 {
     private const ushort BasicClass = 60;
     private const int InitialBytes = 256;
-    private const int LargestKeptBytes = 2 * 1024 * 1024;
+    private const int LargestKeptBytes = 256 * 1024;
     private const int LengthAt = 3;
 
     private byte[] _bytes = new byte[InitialBytes];
@@ -25,7 +25,7 @@ internal sealed class FrameWriter
         _bytes = _bytes.Length > LargestKeptBytes ? new byte[InitialBytes] : _bytes;
     }
 
-    /// <summary>A frame with one method.</summary>
+    /// <summary>A frame with one method, in an array of its size.</summary>
     /// <param name="channel">The channel; 0 for the connection itself.</param>
     /// <param name="method">The method.</param>
     /// <param name="arguments">Writes its arguments.</param>
@@ -35,7 +35,7 @@ internal sealed class FrameWriter
         writer.BeginMethod(channel, method);
         arguments?.Invoke(writer);
         writer.EndFrame();
-        return writer.Written;
+        return writer.Written.ToArray();
     }
 
     public void BeginMethod(ushort channel, AmqpMethod method)
@@ -52,18 +52,45 @@ internal sealed class FrameWriter
     /// <param name="maxFrameBytes">The largest frame that was agreed on.</param>
     public void Content(ushort channel, ReadOnlySpan<byte> properties, ReadOnlySpan<byte> body, int maxFrameBytes)
     {
+        // A large body gets an array of its size, not of the next power of two.
+        int frames = 3 + (body.Length / (maxFrameBytes - Frame.OverheadBytes));
+        Grow(properties.Length + body.Length + ((frames + 1) * Frame.OverheadBytes));
+        ContentHeader(channel, properties, body.Length);
+        Body(channel, body, 0, body.Length, maxFrameBytes);
+    }
+
+    /// <summary>The header frame of a content. Empty properties stand for none.</summary>
+    public void ContentHeader(ushort channel, ReadOnlySpan<byte> properties, int bodyBytes)
+    {
         BeginFrame(FrameType.Header, channel);
         Short(BasicClass);
         Short(0);
-        LongLong((ulong)body.Length);
+        LongLong((ulong)bodyBytes);
         Bytes(properties.IsEmpty ? [0, 0] : properties);
         EndFrame();
+    }
+
+    /// <summary>The piece of the body frames that has a range of the body. It may begin and end within a frame.</summary>
+    public void Body(ushort channel, ReadOnlySpan<byte> body, int from, int to, int maxFrameBytes)
+    {
         int max = maxFrameBytes - Frame.OverheadBytes;
-        for (; !body.IsEmpty; body = body[Math.Min(max, body.Length)..])
+        while (from < to)
         {
-            BeginFrame(FrameType.Body, channel);
-            Bytes(body[..Math.Min(max, body.Length)]);
-            EndFrame();
+            int frameEnd = Math.Min(from - (from % max) + max, body.Length);
+            if (from % max == 0)
+            {
+                Octet((byte)FrameType.Body);
+                Short(channel);
+                Long((uint)(frameEnd - from));
+            }
+
+            int end = Math.Min(frameEnd, to);
+            Bytes(body[from..end]);
+            from = end;
+            if (end == frameEnd)
+            {
+                Octet(Frame.End);
+            }
         }
     }
 
@@ -121,13 +148,17 @@ internal sealed class FrameWriter
         Bytes(value);
     }
 
-    private Span<byte> Reserve(int bytes)
+    private void Grow(int bytes)
     {
         if (bytes > _bytes.Length - Count)
         {
             Array.Resize(ref _bytes, Math.Max(_bytes.Length * 2, Count + bytes));
         }
+    }
 
+    private Span<byte> Reserve(int bytes)
+    {
+        Grow(bytes);
         Count += bytes;
         return _bytes.AsSpan(Count - bytes, bytes);
     }

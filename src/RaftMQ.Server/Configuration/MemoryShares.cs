@@ -55,8 +55,8 @@ internal static class MemoryShares
     /// <summary>Large messages that are being sent to clients.</summary>
     public static long PoppedBytes { get; } = PoppedBytesOf(AvailableBytes);
 
-    /// <summary>Incomplete messages and open transactions of AMQP clients.</summary>
-    public static long UnfinishedBytes { get; } = UnfinishedBytesOf(AvailableBytes);
+    /// <summary>What AMQP connections keep in memory, in both directions.</summary>
+    public static long AmqpBytes { get; } = AmqpBytesOf(AvailableBytes);
 
     /// <summary>As many AMQP channels as fill a sixteenth of the memory with 4 KiB each, from 4,096 to 65,536.</summary>
     public static int Channels { get; } = (int)Math.Clamp(AvailableBytes / 16 / (4 * 1024), 4_096, 65_536);
@@ -94,7 +94,7 @@ internal static class MemoryShares
     /// A quarter, so that eight of the largest messages fit. AMQP cannot refuse a single message
     /// that does not fit: its connection is closed.
     /// </summary>
-    public static long UnfinishedBytesOf(long available) => Math.Clamp(available / 4, MinShareBytes, 512 * Megabyte);
+    public static long AmqpBytesOf(long available) => Math.Clamp(available / 4, MinShareBytes, 512 * Megabyte);
 
     /// <summary>
     /// A sixteenth. If it is used up, requests to receive messages are refused. So there is no

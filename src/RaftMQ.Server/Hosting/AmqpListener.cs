@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using RaftMQ.Amqp;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Commands;
+using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 
@@ -36,7 +37,12 @@ internal sealed class AmqpListener : IAsyncDisposable
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
 
         // As in ClientListener.
-        builder.Services.Configure<SocketTransportOptions>(transport => transport.UnsafePreferInlineScheduling = true);
+        builder.Services.Configure<SocketTransportOptions>(transport =>
+        {
+            transport.UnsafePreferInlineScheduling = true;
+            transport.MaxReadBufferSize = MemoryShares.BufferBytes;
+            transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
+        });
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new BoundedTransport(
             handler.ListenWhileServing(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services)),
             plan.Http.MaxConnections + HttpLimits.MaxClosingConnections));

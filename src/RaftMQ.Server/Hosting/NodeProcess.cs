@@ -85,7 +85,8 @@ internal static partial class NodeProcess
                 MaxConnections = connections.Options.MaxConnections,
                 MaxNodeChannels = MemoryShares.Channels,
                 MaxPublishBytes = plan.Node.MaxRequestBytes / 2,
-                MaxUnfinishedBytes = MemoryShares.UnfinishedBytes,
+                MaxMemoryBytes = MemoryShares.AmqpBytes,
+                ConnectionBytes = MemoryShares.BufferBytes,
             },
             logs.CreateLogger("RaftMQ.Amqp"));
         await using AmqpListener amqpListener = await AmqpListener.StartAsync(plan, amqp, ports, logs);

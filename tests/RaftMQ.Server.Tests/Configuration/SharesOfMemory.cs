@@ -36,8 +36,8 @@ public sealed class SharesOfMemory
     [InlineData(192, 48)]
     [InlineData(1_024, 256)]
     [InlineData(65_536, 512)]
-    public void Incomplete_AMQP_messages_get_a_quarter_of_the_memory(long availableMegabytes, long megabytes) =>
-        MemoryShares.UnfinishedBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
+    public void AMQP_connections_get_a_quarter_of_the_memory(long availableMegabytes, long megabytes) =>
+        MemoryShares.AmqpBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
 
     [Fact]
     public void The_limits_reach_their_maximum_with_two_gibibytes_of_memory()
