@@ -1,6 +1,5 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Files;

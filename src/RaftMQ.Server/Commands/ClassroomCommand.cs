@@ -9,7 +9,6 @@ using RaftMQ.Replica;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Logging;
-using RaftMQ.Storage.Wal;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Commands;
