@@ -42,6 +42,9 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
         PendingRequest<TResult> request, int bytes, CancellationToken cancellation)
     {
         long host = request is PendingOperation operation ? operation.Request.Client.VirtualHost : Reads;
+
+        // A request above the limit is accepted if it is the only one. It must not take the part that is kept for others.
+        bytes = (int)Math.Min(bytes, SharedLimit.ShareOf(options.MaxRequestBytes, 0));
         NodeLimit exceeded = Enter(host, bytes);
         try
         {
@@ -110,9 +113,8 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
             ref (int Count, long Bytes) own = ref CollectionsMarshal.GetValueRefOrAddDefault(_ofHosts, host, out _);
             (own, _count, _bytes) = ((own.Count + 1, own.Bytes + bytes), _count + 1, _bytes + bytes);
             return own.Count > SharedLimit.ShareOf(options.MaxRequests, _count - own.Count) ? NodeLimit.Requests
-                : own.Bytes > SharedLimit.ShareOf(options.MaxRequestBytes, _bytes - own.Bytes) && _bytes > bytes && bytes > 0
-                    ? NodeLimit.RequestBytes
-                    : NodeLimit.None;
+                : own.Bytes > SharedLimit.ShareOf(options.MaxRequestBytes, _bytes - own.Bytes) && bytes > 0 ? NodeLimit.RequestBytes
+                : NodeLimit.None;
         }
     }
 

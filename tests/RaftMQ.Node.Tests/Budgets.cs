@@ -116,6 +116,26 @@ public sealed class Budgets
     }
 
     [Fact]
+    public async Task A_request_above_the_limit_leaves_space_for_another_virtual_host()
+    {
+        // One node of three finds no leader, so requests keep waiting.
+        await using var lonely = new TestCluster(3, options => options with
+        {
+            MaxRequestBytes = 1_000,
+            LeaderWaitMilliseconds = 600_000,
+            RequestTimeoutMilliseconds = 600_000,
+        });
+        RaftNode node = lonely.Start(1);
+        using var gone = new CancellationTokenSource();
+        Task<OperationResult> large = node.SubmitAsync(Ask.Publish("orders", new byte[2_000]), gone.Token).AsTask();
+
+        Task<OperationResult> other = node.SubmitAsync(Ask.Take("orders") with { Client = new(1, null) }, gone.Token).AsTask();
+
+        await gone.CancelAsync();
+        ((await large).Outcome, (await other).Outcome).ShouldBe((RequestOutcome.Cancelled, RequestOutcome.Cancelled));
+    }
+
+    [Fact]
     public async Task A_large_message_is_taken_only_if_it_fits_into_memory()
     {
         await using var cluster = new TestCluster(1, options => options with { MaxPoppedBytes = 100_000 });
