@@ -45,6 +45,12 @@ internal sealed class MessageRoutes(ClusterState cluster)
 
         byte[] payload = fields.Utf8("payload") ?? throw ManagementFields.Missing("payload");
         byte[] body = fields.Text("payload_encoding") == "base64" ? Decode(payload) : payload;
+        if (cluster.Service.Limits.MaxMessageBytes is var maxBytes && body.Length > maxBytes)
+        {
+            // The engine would refuse it, too, but only after every node has stored it.
+            throw new ProblemException(Outcomes.MessageTooLarge(maxBytes, default));
+        }
+
         var content = new MessageContent(exchange.Bytes, Utf8Text.Of(fields.Text("routing_key") ?? "").Bytes, body)
         {
             Properties = properties.Encode(),

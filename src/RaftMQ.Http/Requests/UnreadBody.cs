@@ -49,6 +49,11 @@ internal static class UnreadBody
             }
             while (!read.IsCompleted);
         }
+        catch (IOException) when (context.Response.HasStarted)
+        {
+            // The body has ended early, and the response is sent. Kestrel would log an error if it read the body again.
+            context.Abort();
+        }
         catch (Exception end) when (end is IOException or OperationCanceledException)
         {
             // The client has closed the connection, or takes too long.

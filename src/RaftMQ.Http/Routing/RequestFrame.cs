@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker;
@@ -61,6 +62,10 @@ internal sealed partial class RequestFrame(ClientConnections connections, ILogge
             when (gone is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested)
         {
             // Nobody is left to read an answer.
+        }
+        catch (OperationCanceledException closed) when (closed.InnerException is ConnectionAbortedException)
+        {
+            // The node has closed the connection of a slow client. RequestAborted says so only later.
         }
         catch (Exception defect)
         {
