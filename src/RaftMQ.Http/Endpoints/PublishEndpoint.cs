@@ -12,6 +12,13 @@ namespace RaftMQ.Http.Endpoints;
 /// <param name="service">The node.</param>
 internal sealed class PublishEndpoint(HttpService service)
 {
+    /// <summary>
+    /// A list waits while its user has so many messages of lists in progress. Otherwise a few connections would fill the queues
+    /// of the node's threads, in which the requests of all users wait.
+    /// </summary>
+    private const int MaxListedOfUser = 4_000;
+
+    private readonly Turns _listed = new(int.MaxValue, MaxListedOfUser);
     private readonly PublishReader _reader = new(service);
     private readonly PublishAnswer _answer = new(service.Queues);
 
@@ -39,14 +46,36 @@ internal sealed class PublishEndpoint(HttpService service)
             requests[i] = caller.AsSender(isConfirmed ? context.FromConnection(requests[i]) : requests[i]);
         }
 
+        // Without a leader a list fails soon, and must not wait for the failures of other lists.
+        string? user = requests.Length > 1 && service.Queues.Status.Leader is not null ? caller.Login.User : null;
+        if (user is not null)
+        {
+            await _listed.EnterAsync(user, requests.Length, context.RequestAborted);
+        }
+
         if (!isConfirmed)
         {
-            _ = SubmitAsync(requests, CancellationToken.None);
+            _ = SubmitAndLeaveAsync(CancellationToken.None);
             JsonAnswer.Write(context.Response, StatusCodes.Status202Accepted, "{}"u8);
             return;
         }
 
-        _answer.Write(context, target, await SubmitAsync(requests, context.RequestAborted));
+        _answer.Write(context, target, await SubmitAndLeaveAsync(context.RequestAborted));
+
+        async Task<OperationResult[]> SubmitAndLeaveAsync(CancellationToken clientGone)
+        {
+            try
+            {
+                return await SubmitAsync(requests, clientGone);
+            }
+            finally
+            {
+                if (user is not null)
+                {
+                    _listed.Leave(user, requests.Length);
+                }
+            }
+        }
     }
 
     /// <summary>

@@ -1,7 +1,7 @@
 namespace RaftMQ.Http.Requests;
 
 /// <summary>A semaphore at which users take turns. The requests of one user enter in their order.</summary>
-/// <param name="places">How many requests may be inside.</param>
+/// <param name="places">The number of places. A request takes one, unless it says otherwise.</param>
 /// <param name="placesOfUser">How many of them one user may have.</param>
 internal sealed class Turns(int places, int placesOfUser)
 {
@@ -11,10 +11,13 @@ internal sealed class Turns(int places, int placesOfUser)
     private long _lastTurn;
 
     /// <summary>Waits for a place. Call <see cref="Leave"/> afterwards, unless the wait was cancelled.</summary>
-    public async Task EnterAsync(string name, CancellationToken cancellation)
+    public Task EnterAsync(string name, CancellationToken cancellation) => EnterAsync(name, 1, cancellation);
+
+    /// <summary>Waits for several places. The last request that enters may exceed the limits.</summary>
+    public async Task EnterAsync(string name, int count, CancellationToken cancellation)
     {
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        LinkedListNode<TaskCompletionSource> waiter;
+        LinkedListNode<(TaskCompletionSource Entered, int Count)> waiter;
         lock (_gate)
         {
             if (!_users.TryGetValue(name, out User? user))
@@ -22,7 +25,7 @@ internal sealed class Turns(int places, int placesOfUser)
                 _users.Add(name, user = new User { Turn = ++_lastTurn });
             }
 
-            waiter = user.Waiting.AddLast(entered);
+            waiter = user.Waiting.AddLast((entered, count));
             Admit();
         }
 
@@ -41,13 +44,13 @@ internal sealed class Turns(int places, int placesOfUser)
         await entered.Task;
     }
 
-    /// <summary>Frees a place of a user, and sends the user to the end of the line.</summary>
-    public void Leave(string name)
+    /// <summary>Frees places of a user, and sends the user to the end of the line.</summary>
+    public void Leave(string name, int count = 1)
     {
         lock (_gate)
         {
             User user = _users[name];
-            (_inside, user.Inside, user.Turn) = (_inside - 1, user.Inside - 1, ++_lastTurn);
+            (_inside, user.Inside, user.Turn) = (_inside - count, user.Inside - count, ++_lastTurn);
             ForgetIfIdle(name);
             Admit();
         }
@@ -68,8 +71,9 @@ internal sealed class Turns(int places, int placesOfUser)
     {
         while (_inside < places && _users.Values.Where(MayEnter).MinBy(user => (user.Inside, user.Turn)) is { } next)
         {
-            (_inside, next.Inside) = (_inside + 1, next.Inside + 1);
-            next.Waiting.First!.Value.SetResult();
+            (TaskCompletionSource entered, int count) = next.Waiting.First!.Value;
+            (_inside, next.Inside) = (_inside + count, next.Inside + count);
+            entered.SetResult();
             next.Waiting.RemoveFirst();
         }
     }
@@ -84,7 +88,7 @@ internal sealed class Turns(int places, int placesOfUser)
 
     private sealed class User
     {
-        public LinkedList<TaskCompletionSource> Waiting { get; } = [];
+        public LinkedList<(TaskCompletionSource Entered, int Count)> Waiting { get; } = [];
 
         public int Inside { get; set; }
 

@@ -114,6 +114,28 @@ public sealed class GreedyClientTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Lists_to_publish_wait_for_the_earlier_lists_of_their_user()
+    {
+        await StartAsync(_patient);
+        var commit = new TaskCompletionSource();
+        (_node.Http.Node.Ready, int before) = (commit.Task, _node.Http.Node.Submitted);
+        const string Path = "/v1/queues/jobs/messages?confirm=none";
+        string list = JsonSerializer.Serialize(new { messages = Enumerable.Repeat(new { body = "" }, 1_000) });
+        for (int i = 0; i < 4; i++)
+        {
+            await _node.As("eve").Post(Path, list);
+        }
+
+        Task<Reply> fifth = _node.As("eve").Post(Path, list);
+        await UntilAsync(() => Task.FromResult(_node.Http.Api.Bodies.LargeBytes > 0));
+
+        (await _node.As("bob").Post(Path, list)).Status.ShouldBe(202);
+        (_node.Http.Node.Submitted - before).ShouldBe(5_000);
+        commit.SetResult();
+        (await fifth).Status.ShouldBe(202);
+    }
+
+    [Fact]
     public async Task One_user_cannot_take_all_connections()
     {
         await StartAsync(_patient with { MaxConnections = 40 });
