@@ -68,25 +68,19 @@ public sealed class ConnectionMemoryTests
         IChannel channel = await innocent.CreateChannelAsync();
         using RawConnection collector = await ConsumeAsync(cluster, "kept");
         await channel.BasicPublishAsync("", "kept", new byte[1]);
-        var frames = new FrameWriter();
-        for (int round = 0; round < 10; round++)
-        {
-            AddConsumer(frames, $"q{round}");
-            for (int i = 0; i < 1_000; i++)
-            {
-                frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", $"q{round}", (byte)0);
-                frames.Content(1, default, default, FrameBytes);
-            }
-
-            frames.Add(1, AmqpMethod.QueueDelete, (ushort)0, $"q{round}", (byte)0);
-        }
-
         await ReadBodyAsync(collector);
-        Task sending = collector.SendAsync(frames.Written).AsTask();
+
+        // The client reads everything, so only its tags grow.
+        await Should.ThrowAsync<IOException>(async () =>
+        {
+            for (int round = 0; round < 30; round++)
+            {
+                await ReceiveAndDeleteAsync(collector, $"q{round}", messages: 300);
+            }
+        });
 
         await TestCluster.EventuallyAsync(() => cluster.Clients.All.Count == 1);
         await TestCluster.EventuallyAsync(() => channel.MessageCountAsync("kept").Result == 1);
-        await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }
 
     [Fact]
@@ -142,6 +136,27 @@ public sealed class ConnectionMemoryTests
         await client.SendAsync(frames.Written);
         await client.ReadAsync(AmqpMethod.BasicConsumeOk);
         return client;
+    }
+
+    private static async Task ReceiveAndDeleteAsync(RawConnection client, string queue, int messages)
+    {
+        var frames = new FrameWriter();
+        AddConsumer(frames, queue);
+        for (int i = 0; i < messages; i++)
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", queue, (byte)0);
+            frames.Content(1, default, default, FrameBytes);
+        }
+
+        await client.SendAsync(frames.Written);
+        for (int i = 0; i < messages; i++)
+        {
+            await client.ReadAsync(AmqpMethod.BasicDeliver);
+        }
+
+        frames.Clear();
+        frames.Add(1, AmqpMethod.QueueDelete, (ushort)0, queue, (byte)0);
+        await client.SendAsync(frames.Written);
     }
 
     private static async Task<RawConnection> SendPartialFrameAsync(AmqpCluster cluster, string virtualHost, int bytes)
