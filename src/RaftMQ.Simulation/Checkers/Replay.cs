@@ -113,10 +113,16 @@ internal sealed class Replay
             _cuts.Add((_results.Run, _results.Batch));
         }
 
-        return !isSame ? new Finding("I11", $"the engine and the model have different results for entry {index}")
+        return !isSame
+                ? new Finding("I11", $"the engine and the model have different results for entry {index}{Difference(expected)}")
             : isCopyOrGap ? new Finding("I18", $"entry {index} is a batch of a live run that is there twice, or after a gap")
             : null;
     }
+
+    /// <summary>The first request whose results differ, if there is one.</summary>
+    private string Difference(ModelResults expected) => expected.Operations.Zip(_results.Requests, expected.Requests)
+        .Where(each => Comparable(each.Second) != Comparable(each.Third))
+        .Select(each => $": {each.First} gives {each.Second}, and in the model {each.Third}").FirstOrDefault("");
 
     /// <summary>At the end, each message is where the model has it, whoever holds it.</summary>
     private Finding? CompareMessages()
