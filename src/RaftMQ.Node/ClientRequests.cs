@@ -113,7 +113,8 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
             ref (int Count, long Bytes) own = ref CollectionsMarshal.GetValueRefOrAddDefault(_ofHosts, host, out _);
             (own, _count, _bytes) = ((own.Count + 1, own.Bytes + bytes), _count + 1, _bytes + bytes);
             return own.Count > SharedLimit.ShareOf(options.MaxRequests, _count - own.Count) ? NodeLimit.Requests
-                : own.Bytes > SharedLimit.ShareOf(options.MaxRequestBytes, _bytes - own.Bytes) && bytes > 0 ? NodeLimit.RequestBytes
+                : bytes > 0 && own.Bytes > SharedLimit.ShareOf(options.MaxRequestBytes, _bytes - own.Bytes)
+                    ? NodeLimit.RequestBytes
                 : NodeLimit.None;
         }
     }

@@ -82,7 +82,7 @@ public sealed class Overviews
 
         (await GetAsync(nodes.Leader)).Problems.Select(problem => problem.Text).ShouldBe(
         [
-            "publishes are refused, because disks or memory are full",
+            "publishes are refused, because disks are full",
             "node 1: its disk is full: it accepts no publishes",
             "node 2: is not caught up", "node 2 uses 92 % of its memory budget", "node 2 has 5 MiB left on its disk",
         ]);
