@@ -80,7 +80,6 @@ internal sealed class ModelRuns(ModelEngine engine)
             }
 
             queue.RemoveConsumersWithoutMessages();
-            queue.DeleteIfAbandoned();
             if (queue.Owner != 0 && owners(queue.Owner))
             {
                 engine.QueueChanges.Delete(queue);
