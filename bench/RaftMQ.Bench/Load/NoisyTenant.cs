@@ -30,8 +30,6 @@ internal sealed class NoisyTenant
         };
         using var client = new QueueClient(httpPort);
         client.Send(HttpConnection.Request("PUT", $"/v1/vhosts/{VirtualHost}", "{}"));
-        client.Send(HttpConnection.Request(
-            "PUT", $"/v1/users/guest/permissions/{VirtualHost}", """{"configure":".*","write":".*","read":".*"}"""));
     }
 
     /// <summary>The loads by name. Each returns what it has achieved.</summary>
