@@ -12,6 +12,8 @@ internal static class NeighboursCommand
 {
     private const int AimMs = 250;
     private static readonly TimeSpan PublishInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Baseline = TimeSpan.FromSeconds(3);
 
     public static Command Build()
     {
@@ -59,13 +61,30 @@ internal static class NeighboursCommand
             client.Publish("neighbour", 1);
         }
 
+        // A new process compiles its hot methods again, which takes a core for several seconds.
+        await PublishDuringAsync(nodes, () => Task.Delay(WarmUp));
+        LatencyHistogram quiet = await PublishDuringAsync(nodes, () => Task.Delay(Baseline));
+        LatencyHistogram latency = await PublishDuringAsync(nodes, async () =>
+        {
+            var tenant = new NoisyTenant(nodes.Cluster.Ports[0], nodes.Cluster.AmqpPorts[0], duration);
+            report.Add(load, load, await NoisyTenant.Loads[load](tenant));
+        });
+        report.Add("  neighbour before", $"{load}QuietLatency", quiet);
+        report.Add("  neighbour", $"{load}Latency", latency);
+        TimeSpan p99 = latency.Percentile(0.99);
+        report.Aim($"{load}Latency", $"p99 under {AimMs} ms", p99.TotalMilliseconds < AimMs, Report.Ms(p99));
+        ulong elections = nodes.Cluster.Leader().Term - leader.Term;
+        report.Aim($"{load}Elections", "no election", elections == 0 && !nodes.HasExited, $"{elections}");
+    }
+
+    private static async Task<LatencyHistogram> PublishDuringAsync(NodeSet nodes, Func<Task> load)
+    {
         using var end = new CancellationTokenSource();
         Task<LatencyHistogram>[] publishers = [.. nodes.Cluster.Ports.Select(port => Task.Factory.StartNew(
             () => Publish(port, end.Token), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
         try
         {
-            var tenant = new NoisyTenant(nodes.Cluster.Ports[0], nodes.Cluster.AmqpPorts[0], duration);
-            report.Add(load, load, await NoisyTenant.Loads[load](tenant));
+            await load();
         }
         finally
         {
@@ -74,11 +93,7 @@ internal static class NeighboursCommand
 
         var latency = new LatencyHistogram();
         Array.ForEach(await Task.WhenAll(publishers), latency.Merge);
-        report.Add("  neighbour", $"{load}Latency", latency);
-        TimeSpan p99 = latency.Percentile(0.99);
-        report.Aim($"{load}Latency", $"p99 under {AimMs} ms", p99.TotalMilliseconds < AimMs, Report.Ms(p99));
-        ulong elections = nodes.Cluster.Leader().Term - leader.Term;
-        report.Aim($"{load}Elections", "no election", elections == 0 && !nodes.HasExited, $"{elections}");
+        return latency;
     }
 
     /// <summary>A latency counts from when the publish was due, so a stall counts for each publish that it delays.</summary>
