@@ -77,7 +77,7 @@ public readonly record struct QueueRequest
         {
             Encoded = Request.Encode(operation, key.Span),
             Kind = operation.Kind,
-        Client = new RequestClient(VirtualHostOf(operation), null),
+            Client = new RequestClient(VirtualHostOf(operation), null),
             Messages = operation switch
             {
                 Take { MaxMessages: var messages } => messages,
