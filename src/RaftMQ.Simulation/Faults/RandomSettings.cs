@@ -20,11 +20,11 @@ internal sealed class RandomSettings
     private readonly RandomSource _random;
     private readonly bool _isOn;
 
-    public RandomSettings(RandomSource random, IReadOnlyList<Member> members, bool isOn)
+    public RandomSettings(RandomSource random, IReadOnlyList<Member> members, bool isOn, int? segmentBytes = null)
     {
         _random = random;
         _isOn = isOn;
-        Wal = DrawWal();
+        Wal = DrawWal(segmentBytes);
         HasShortKeyWindow = Vary(0, 1) == 1;
         RaftOptions raft = DrawRaft();
         EngineLimits limits = DrawLimits();
@@ -131,10 +131,10 @@ internal sealed class RandomSettings
     /// <summary>Whether something happens in a quarter of the cases.</summary>
     private bool DrawSometimes() => Vary(0, 1) == 1;
 
-    private WalOptions DrawWal()
+    private WalOptions DrawWal(int? segmentBytes)
     {
         // Each write takes at least a page of 4 KiB.
-        int segment = 1024 * Vary(64, 12, 16, 32, 128);
+        int segment = segmentBytes ?? 1024 * Vary(64, 12, 16, 32, 128);
         return new WalOptions
         {
             SegmentBytes = segment,

@@ -33,7 +33,8 @@ internal sealed class Plan
         ChecksSafetyOnly = shape.Percent(10) && IsOn(FaultKind.Corruption);
         Vulnerable = DrawVulnerable(shape);
         Member[] members = [.. Enumerable.Range(1, InitialNodes).Select(id => MemberOf(id))];
-        Settings = new RandomSettings(Random.Fork(Purpose.Settings), members, IsOn(FaultKind.Settings));
+        Settings = new RandomSettings(
+            Random.Fork(Purpose.Settings), members, IsOn(FaultKind.Settings), options.SegmentBytes);
         RandomSource disks = RandomFor(FaultKind.FailingDisk);
         FailedSyncsPerMillion = IsOn(FaultKind.FailingDisk) ? disks.OneOf<int>([100, 500, 2_000]) : 0;
         FailedNameChangesPerMillion = IsOn(FaultKind.FailingDisk) ? disks.Fork(1).OneOf<int>([1_000, 5_000, 20_000]) : 0;

@@ -24,6 +24,9 @@ public sealed record RunOptions
     /// <summary>Receives each line of the trace; null if there is no trace.</summary>
     public Action<string>? Trace { get; init; }
 
+    /// <summary>The size of a log segment, for a test that needs a certain one; null to let the seed choose.</summary>
+    internal int? SegmentBytes { get; init; }
+
     /// <summary>The part after "#" of the URL at which the playground shows this run.</summary>
     public string ToAddress() =>
         $"run={Seed}&events={Events}" + (Horizon is { } horizon ? $"&horizon={horizon}" : string.Empty)

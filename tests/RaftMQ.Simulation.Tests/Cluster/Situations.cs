@@ -6,11 +6,14 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 public sealed class Situations
 {
     [CiFact]
-    public void The_end_of_a_process_never_separates_a_term_from_its_log_entries()
+    public void The_end_of_a_process_never_separates_a_term_from_its_log_entries_within_a_segment()
     {
-        // Written data survives the end of the process, and a term is written together with its log
-        // entries.
-        Reaches(FaultKind.Crash, Situation.CrashBetweenTermAndLog, firstSeed: 1, seeds: 40).ShouldBeFalse();
+        // Written data survives the end of the process, and a term is written together with its log entries. Only a batch that
+        // continues in the next segment takes two writes, so no process fills a segment here.
+        HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Where(other => other != FaultKind.Crash)];
+        Enumerable.Range(1, 40)
+            .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Without = without, SegmentBytes = 8 << 20 })
+            .ShouldAllBe(options => Run.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] == 0);
     }
 
     [CiFact]
@@ -24,13 +27,5 @@ public sealed class Situations
             .Where(options => new Plan(options) is { InitialNodes: >= 3 } plan && kinds.All(plan.IsOn))
             .Any(options => Run.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] > 0)
             .ShouldBeTrue();
-    }
-
-    private static bool Reaches(FaultKind alone, Situation situation, int firstSeed, int seeds)
-    {
-        HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Where(other => other != alone)];
-        return Enumerable.Range(firstSeed, seeds)
-            .Any(seed => Run.Make(
-                new RunOptions { Seed = (ulong)seed, Events = 4_000, Without = without }).Reached[(int)situation] > 0);
     }
 }
