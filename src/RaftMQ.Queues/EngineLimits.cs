@@ -113,6 +113,12 @@ public sealed record EngineLimits
     /// </summary>
     public int MaxWorkPerEntry { get; init; } = 600_000;
 
+    /// <summary>
+    /// The most bytes of the messages of one transaction; a single message may be larger. A node needs several times the size of
+    /// an entry while it writes the entry, so this follows the memory of the smallest voter: 3 MiB at 192 MiB, at most 16 MiB.
+    /// </summary>
+    public int MaxTransactionBytes => (int)Math.Clamp(MaxMemoryBytes / 16, MaxMessageBytes, MessageContent.MaxBodyBytes);
+
     /// <summary>The steps that one request may spend on dead letters.</summary>
     internal int DeadLetterWork => MaxWorkPerEntry / 3;
 

@@ -219,6 +219,34 @@ public sealed class Features
         connection.IsOpen.ShouldBeTrue();
     }
 
+    [Fact]
+    public async Task A_transaction_may_publish_a_sixteenth_of_the_memory_limit()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(configure: options => options with
+        {
+            MemoryBudgetBytes = 3_200_000,
+            Limits = new EngineLimits { MaxMessageBytes = 100_000 },
+        });
+        await using IConnection connection = await cluster.ConnectAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("scans", durable: true, exclusive: false, autoDelete: false);
+        await channel.TxSelectAsync();
+        async Task CommitAsync(int messages)
+        {
+            for (int i = 0; i < messages; i++)
+            {
+                await channel.BasicPublishAsync("", "scans", new byte[90_000]);
+            }
+
+            await channel.TxCommitAsync();
+        }
+
+        await CommitAsync(2);
+        await Should.ThrowAsync<Exception>(() => CommitAsync(3));
+
+        channel.CloseReason!.ReplyText.ShouldBe("PRECONDITION_FAILED - a transaction may publish 200000 bytes; commit earlier");
+    }
+
     private static async Task<BasicGetResult> GetAsync(IChannel channel, string queue)
     {
         BasicGetResult? got = null;

@@ -35,10 +35,10 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
                 ReplyCode.PreconditionFailed, $"a transaction may publish {Transaction.MaxOperations} messages; commit earlier");
         }
 
-        if (_publishes.Count > 0 && _bytes + publish.Content.EncodedBytes > MessageContent.MaxBodyBytes)
+        int maxBytes = channel.Session.Queues.Status.Limits?.MaxTransactionBytes ?? MessageContent.MaxBodyBytes;
+        if (_publishes.Count > 0 && _bytes + publish.Content.EncodedBytes > maxBytes)
         {
-            throw new AmqpException(
-                ReplyCode.PreconditionFailed, $"a transaction may publish {MessageContent.MaxBodyBytes} bytes; commit earlier");
+            throw new AmqpException(ReplyCode.PreconditionFailed, $"a transaction may publish {maxBytes} bytes; commit earlier");
         }
 
         MessageContent content = publish.Content;

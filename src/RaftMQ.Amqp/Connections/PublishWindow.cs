@@ -95,17 +95,16 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
 
     private bool TryOvertake(Sender sender, int count, int bytes)
     {
-        // As in the window, a single list may be larger than the space.
         long ofHost = _reservedByHost.GetValueOrDefault(sender.VirtualHost);
         bool fits = sender.InFlight == 0
-            && (_reserved == 0 || _reserved + bytes <= maxBytes / 2)
+            && _reserved + bytes <= maxBytes / 2
             && (ofHost == 0 || ofHost + bytes <= maxBytes / 8);
         if (fits)
         {
             (sender.InFlight, sender.Overtaking) = (1, (count, bytes));
             Reserve(sender.VirtualHost, bytes);
         }
-        else if (sender is { InFlight: 0, IsTurnedAway: false })
+        else if (sender is { InFlight: 0, IsTurnedAway: false } && bytes <= maxBytes / 2)
         {
             sender.IsTurnedAway = true;
             _turnedAway.Enqueue(sender);

@@ -52,6 +52,12 @@ internal sealed class TransactionEndpoint(HttpService service)
             throw fields.Missing("publish");
         }
 
+        int maxBytes = service.Limits.MaxTransactionBytes;
+        if (publishes.Length > 1 && publishes.Sum(publish => publish.Operation.Content.EncodedBytes) > maxBytes)
+        {
+            throw new ProblemException(new Problem(Reason.TransactionTooLarge, $"its messages may have {maxBytes} bytes"));
+        }
+
         var transaction = new Transaction(
             [.. settles.Select(settle => settle.Operation)],
             [.. publishes.Select(publish => RequestTrace.AddTo(publish.Operation, context.Request))]);

@@ -80,11 +80,10 @@ public sealed class BatchWriter
     /// <param name="number">The number of the batch in its run, from 1.</param>
     public byte[] Complete(uint run, ulong number)
     {
-        byte[] payload = _writer.Written.ToArray();
+        byte[] payload = _writer.Complete();
         payload[0] = Batch.Format;
         BinaryPrimitives.WriteUInt32LittleEndian(payload.AsSpan(1), run);
         BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(1 + sizeof(uint)), number);
-        _writer.Clear();
         _writer.Bytes(Header);
         (Count, _user) = (0, "");
         return payload;

@@ -22,6 +22,14 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
         _bytes = _bytes.Length > largestKeptBytes ? new byte[capacity] : _bytes;
     }
 
+    /// <summary>The bytes that were written. The writer is empty afterwards. A large message is not copied once more.</summary>
+    public byte[] Complete()
+    {
+        byte[] written = Count == _bytes.Length && Count > largestKeptBytes ? _bytes : Written.ToArray();
+        Clear();
+        return written;
+    }
+
     public void Byte(byte value) => Reserve(1)[0] = value;
 
     public void Flag(bool value) => Byte(value ? (byte)1 : (byte)0);

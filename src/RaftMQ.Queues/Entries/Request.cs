@@ -49,7 +49,7 @@ public readonly struct Request
     {
         var writer = new PayloadWriter();
         Write(writer, operation, key);
-        return writer.Written.ToArray();
+        return writer.Complete();
     }
 
     /// <summary>The operation of a request that <see cref="Encode"/> has made.</summary>

@@ -38,11 +38,9 @@ public sealed class RequestList
     /// <summary>The requests, each after its length. The list is empty afterwards.</summary>
     public byte[] Complete()
     {
-        byte[] requests = _requests.Written.ToArray();
-        _requests.Clear();
         _next.Clear();
         Count = 0;
-        return requests;
+        return _requests.Complete();
     }
 
     /// <summary>Some of the requests that <see cref="Complete"/> returned, in the same form.</summary>

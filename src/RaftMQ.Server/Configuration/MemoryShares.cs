@@ -82,19 +82,19 @@ internal static class MemoryShares
 
     /// <summary>
     /// A leader may need ten times the memory of a message, for its client, the log and the other
-    /// nodes. So it is a 32nd, but at most what a message may have.
+    /// nodes. Each protocol may have several under way. So it is a 64th, but at most what a message may have.
     /// </summary>
     public static int MessageBytesOf(long available) =>
-        (int)Math.Clamp(available / 32, Megabyte, MessageContent.MaxBodyBytes);
+        (int)Math.Clamp(available / 64, Megabyte, MessageContent.MaxBodyBytes);
 
     /// <summary>A sixteenth, but at most a useful amount.</summary>
     public static long BodyBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 128 * Megabyte);
 
     /// <summary>
-    /// A quarter, so that eight of the largest messages fit. AMQP cannot refuse a single message
+    /// An eighth, so that eight of the largest messages fit. AMQP cannot refuse a single message
     /// that does not fit: its connection is closed.
     /// </summary>
-    public static long AmqpBytesOf(long available) => Math.Clamp(available / 4, MinShareBytes, 512 * Megabyte);
+    public static long AmqpBytesOf(long available) => Math.Clamp(available / 8, MinShareBytes, 512 * Megabyte);
 
     /// <summary>
     /// A sixteenth. If it is used up, requests to receive messages are refused. So there is no

@@ -139,9 +139,8 @@ internal sealed class SegmentWriter : IDisposable
     {
         if (bytes > _buffer.Length)
         {
-            // Beyond the usual size, grow only as much as the record needs, because it may be
-            // large.
-            Array.Resize(ref _buffer, Math.Max(bytes, Math.Min(_buffer.Length * 2, _writeAheadBytes)));
+            // Beyond the usual size, grow only as much as the record and its padding need, because the record may be large.
+            Array.Resize(ref _buffer, Math.Max(Page.AlignUp(bytes), Math.Min(_buffer.Length * 2, _writeAheadBytes)));
         }
     }
 }

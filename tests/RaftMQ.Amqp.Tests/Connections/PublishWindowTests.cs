@@ -48,6 +48,14 @@ public sealed class PublishWindowTests
         await second.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken);
     }
 
+    [Fact]
+    public void A_message_that_is_larger_than_the_reserve_leaves_it_to_others()
+    {
+        Enter(new object(), 0, 1, 401).IsCompleted.ShouldBeFalse();
+
+        Enter(new object(), 1, 1, 50).IsCompleted.ShouldBeTrue();
+    }
+
     private Task Enter(object connection, uint virtualHost, int count, int bytes) =>
         _window.EnterAsync(new(virtualHost, connection), count, bytes).AsTask();
 }

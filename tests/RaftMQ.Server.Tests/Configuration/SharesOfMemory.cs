@@ -33,10 +33,10 @@ public sealed class SharesOfMemory
     }
 
     [Theory]
-    [InlineData(192, 48)]
-    [InlineData(1_024, 256)]
+    [InlineData(192, 24)]
+    [InlineData(1_024, 128)]
     [InlineData(65_536, 512)]
-    public void AMQP_connections_get_a_quarter_of_the_memory(long availableMegabytes, long megabytes) =>
+    public void AMQP_connections_get_an_eighth_of_the_memory(long availableMegabytes, long megabytes) =>
         MemoryShares.AmqpBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class SharesOfMemory
         MemoryShares.RequestBytesOf(2048 * Megabyte).ShouldBe(64 * Megabyte);
         MemoryShares.BodyBytesOf(2048 * Megabyte).ShouldBe(128 * Megabyte);
         MemoryShares.ConnectionsOf(2048 * Megabyte).ShouldBe(4_096);
-        MemoryShares.MessageBytesOf(512 * Megabyte).ShouldBe(MessageContent.MaxBodyBytes);
-        MemoryShares.MessageBytesOf(192 * Megabyte).ShouldBe((int)(6 * Megabyte));
+        MemoryShares.MessageBytesOf(1024 * Megabyte).ShouldBe(MessageContent.MaxBodyBytes);
+        MemoryShares.MessageBytesOf(192 * Megabyte).ShouldBe((int)(3 * Megabyte));
     }
 }
