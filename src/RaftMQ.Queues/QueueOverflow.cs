@@ -19,4 +19,7 @@ public enum QueueOverflow : byte
     /// they are parked.
     /// </summary>
     DeadLetterOldest = 2,
+
+    /// <summary>As <see cref="Reject"/>, but the refused message goes to the dead-letter target.</summary>
+    RejectAndDeadLetter = 3,
 }

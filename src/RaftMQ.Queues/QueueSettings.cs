@@ -94,6 +94,30 @@ public sealed record QueueSettings
     /// </summary>
     public bool? Quorum { get; init; }
 
+    /// <summary>Whose defaults and rules the queue follows.</summary>
+    public QueueType Type { get; init; }
+
+    /// <summary>Which returns of a delivered message count as failures.</summary>
+    public FailureCounting CountedFailures { get; init; }
+
+    /// <summary>Whether a message is delivered alone once it has half of <see cref="MaxFailures"/>. Default true.</summary>
+    public bool IsolatePoison { get; init; } = true;
+
+    /// <summary>Whether no queue gets a message that this queue refuses because it is full. Default true.</summary>
+    public bool AllOrNone { get; init; } = true;
+
+    /// <summary>What happens to a dead letter that has no route, or whose target is full.</summary>
+    public DeadLetterStrategy DeadLetterStrategy { get; init; }
+
+    /// <summary>The most parked messages. Beyond that the oldest one is dropped. Default null, no limit.</summary>
+    public long? MaxParked { get; init; }
+
+    /// <summary>
+    /// How long an AMQP client may leave a delivery unacknowledged before its channel is closed, in milliseconds. Default null,
+    /// no limit.
+    /// </summary>
+    public long? ConsumerTimeoutMs { get; init; }
+
     /// <summary>
     /// The value of one setting; 0 or 1 if it is true or false. Null for
     /// <see cref="QueueSetting.DeadLetters"/>.

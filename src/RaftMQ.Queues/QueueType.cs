@@ -1,0 +1,43 @@
+namespace RaftMQ.Queues;
+
+/// <summary>The defaults and rules that a queue follows. The numbers are part of the log format.</summary>
+public enum QueueType : byte
+{
+    /// <summary>RaftMQ's own: a queue that was made through <c>/v1</c> or the course API.</summary>
+    Native = 0,
+
+    /// <summary>Those of a classic queue of RabbitMQ 4.2.</summary>
+    Classic = 1,
+
+    /// <summary>Those of a quorum queue of RabbitMQ 4.2.</summary>
+    Quorum = 2,
+}
+
+/// <summary>Which returns of a delivered message count as failures. The numbers are part of the log format.</summary>
+public enum FailureCounting : byte
+{
+    /// <summary>A reported failure, a <c>basic.reject</c> with requeue, the end of a lease, and a lost connection.</summary>
+    Failures = 0,
+
+    /// <summary>Also a release, a <c>basic.nack</c> with requeue, a closed channel and a lost node, as in a quorum queue.</summary>
+    AllReturns = 1,
+
+    /// <summary>No return, as in a classic queue.</summary>
+    None = 2,
+}
+
+/// <summary>
+/// What happens to a dead letter that has no route, would go round in a cycle, or whose target is full. The numbers are part of
+/// the log format.
+/// </summary>
+public enum DeadLetterStrategy : byte
+{
+    /// <summary>No target gets the dead letter, and it is parked in its queue.</summary>
+    Park = 0,
+
+    /// <summary>The other targets get the dead letter, and its queue drops it.</summary>
+    AtMostOnce = 1,
+
+    /// <summary>The other targets get the dead letter. Its queue keeps it, and retries every second.</summary>
+    AtLeastOnce = 2,
+}
