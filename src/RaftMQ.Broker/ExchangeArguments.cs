@@ -1,47 +1,70 @@
-using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
 
-/// <summary>The type and the settings of an exchange as the clients of RabbitMQ write
-/// them.</summary>
+/// <summary>The type and the arguments of an exchange as the clients of RabbitMQ write them.</summary>
 public static class ExchangeArguments
 {
     /// <summary>AMQP's name for <see cref="ExchangeSettings.Alternate"/>.</summary>
     public const string Alternate = "alternate-exchange";
 
-    /// <summary>Reads a type and arguments.</summary>
-    /// <param name="type">The type.</param>
-    /// <param name="arguments">The arguments. Those that we do not know are ignored, as in
-    /// RabbitMQ.</param>
-    /// <exception cref="ProblemException">The type is not known.</exception>
+    private const string Delayed = "x-delayed-message";
+
+    /// <summary>Reads a type and arguments. Unknown arguments are stored and have no effect, as in RabbitMQ.</summary>
+    /// <exception cref="ProblemException">The type is not known, or an argument is not allowed.</exception>
     public static ExchangeSettings Read(string type, FieldTable arguments)
     {
-        (string alternate, string delayedType) = ("", "");
-        foreach (Field argument in arguments)
-        {
-            string value = argument.ToObject() as string ?? "";
-            alternate = argument.Name.Span.SequenceEqual("alternate-exchange"u8) ? value : alternate;
-            delayedType = argument.Name.Span.SequenceEqual("x-delayed-type"u8) ? value : delayedType;
-        }
-
-        // All exchanges know the header x-delay. So an exchange for delayed messages is a usual
-        // one.
-        string routing = type == "x-delayed-message" ? delayedType : type;
-        return new ExchangeSettings(routing switch
+        // All exchanges know the header x-delay. So an exchange for delayed messages is a usual one.
+        string routing = type == Delayed ? QueueArguments.Find(arguments, "x-delayed-type")?.ToObject() as string ?? "" : type;
+        var settings = new ExchangeSettings(routing switch
         {
             "direct" => ExchangeType.Direct,
             "fanout" => ExchangeType.Fanout,
             "topic" => ExchangeType.Topic,
             "headers" => ExchangeType.Headers,
-            _ => throw new ProblemException(Problem.Of(
-                Reason.BadValue, $"unknown exchange type '{routing}'", "use direct, fanout, topic or headers")),
-        })
-        {
-            Alternate = Utf8Text.Of(QueueArguments.Name(Alternate, alternate)!),
-        };
+            _ => throw QueueArguments.Refused($"unknown exchange type '{routing}'", "use direct, fanout, topic or headers"),
+        });
+        QueueArguments.RequireSize(arguments, ExchangeSettings.MaxArgumentBytes, "the exchange");
+        Field? alternate = QueueArguments.Find(arguments, Alternate);
+        return alternate is { Type: not 'S' } or { Value.Length: > byte.MaxValue }
+            ? throw QueueArguments.Refused($"invalid arg '{Alternate}'", "use a text of at most 255 bytes")
+            : settings with
+            {
+                Alternate = new Utf8Text(alternate?.Value.ToArray()),
+                HasEmptyAlternate = alternate is { Value.IsEmpty: true },
+                IsDelayed = type == Delayed,
+                Arguments = new FieldTable(arguments.Encoded.ToArray()),
+            };
     }
+
+    /// <summary>Says in the words of RabbitMQ how a declaration differs from an exchange; null if it does not.</summary>
+    public static string? Inequivalence(ExchangeInfo exchange, ExchangeSettings received, string virtualHost)
+    {
+        (string Name, Func<ExchangeSettings, object?> Get)[] compared =
+        [
+            ("type", settings => TypeOf(settings)),
+            ("durable", settings => settings.Durable ?? received.Durable),
+            ("auto_delete", settings => settings.AutoDelete),
+            ("internal", settings => settings.IsInternal),
+            ("x-delayed-type", settings => NameOf(settings.Type)),
+            (Alternate, settings => settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false } ? null : settings.Alternate),
+        ];
+        return compared.Where(each => !Equals(each.Get(received), each.Get(exchange.Settings))).Select(each =>
+            $"inequivalent arg '{each.Name}' for exchange '{exchange.Name}' in vhost '{virtualHost}': "
+            + $"received {Show(each.Get(received))} but current is {Show(each.Get(exchange.Settings))}").FirstOrDefault();
+
+        static string Show(object? value) => value is null ? "none" : value is bool flag ? flag ? "'true'" : "'false'" : $"'{value}'";
+    }
+
+    /// <summary>The type as it was declared.</summary>
+    public static string TypeOf(in ExchangeSettings settings) => settings.IsDelayed ? Delayed : NameOf(settings.Type);
+
+    /// <summary>The arguments as they were written; for an exchange of <c>/v1</c>, those that say the same.</summary>
+    public static FieldTable ArgumentsOf(in ExchangeSettings settings) =>
+        settings is { Arguments.IsEmpty: true, Alternate.IsEmpty: false }
+            ? FieldTable.Of([new(Alternate, settings.Alternate.ToString())])
+            : settings.Arguments;
 
     /// <summary>The name of a type.</summary>
     public static string NameOf(ExchangeType type) => type.ToString().ToLowerInvariant();

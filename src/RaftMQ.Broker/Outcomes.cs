@@ -102,6 +102,11 @@ public static class Outcomes
     {
         Refusal.None => null,
         Refusal.QueueExists => new Problem(Reason.QueueExists, $"\"{queue}\"") { Queue = queue },
+        Refusal.SettingsDiffer when reply.Setting == QueueSetting.None => new Problem(
+            Reason.SettingsDiffer, $"\"{queue}\" was declared with other flags or arguments")
+        {
+            Queue = queue,
+        },
         Refusal.SettingsDiffer when reply.Setting == QueueSetting.DeadLetters => new Problem(
             Reason.SettingsDiffer, $"the dead letters of \"{queue}\" go elsewhere")
         {

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Broker;
@@ -8,20 +6,15 @@ namespace RaftMQ.Broker;
 /// <summary>The settings of a queue as users write them.</summary>
 public static class SettingText
 {
-    /// <summary>The values of <see cref="QueueSetting.Overflow"/>, in the order of
-    /// <see cref="QueueOverflow"/>.</summary>
-    public static ImmutableArray<string> Overflows { get; } = ["reject", "drop-oldest", "dead-letter-oldest"];
-
-    /// <summary>The name of a setting, for example <c>maxFailures</c>.</summary>
-    public static string NameOf(QueueSetting setting) => JsonNamingPolicy.CamelCase.ConvertName(setting.ToString());
+    /// <summary>The name of a setting, for example <c>maxFailures</c>; <c>none</c> for no setting.</summary>
+    public static string NameOf(QueueSetting setting) => setting == QueueSetting.None ? "none" : SettingTable.Of(setting).Name;
 
     /// <summary>The value of a setting.</summary>
     /// <param name="setting">Which.</param>
     /// <param name="value">Its value; −1 if that is null.</param>
-    public static string ValueOf(QueueSetting setting, long value) =>
-        setting == QueueSetting.Overflow ? Overflows[(int)value]
-        : setting is QueueSetting.SingleActiveConsumer or QueueSetting.AutoDelete or QueueSetting.Durable or QueueSetting.Quorum
-            ? value == 0 ? "false" : "true"
+    public static string ValueOf(QueueSetting setting, long value) => setting == QueueSetting.None ? $"{value}"
+        : SettingTable.Of(setting) is { Words.IsEmpty: false } choice ? choice.Words[(int)value]
+        : SettingTable.Of(setting).IsFlag ? value == 0 ? "false" : "true"
         : value < 0 ? "null"
         : value.ToString(CultureInfo.InvariantCulture);
 }

@@ -5,4 +5,8 @@ namespace RaftMQ.Queues;
 /// <param name="Name">Its name.</param>
 /// <param name="Settings">Its settings.</param>
 /// <param name="Bindings">How many bindings lead from it.</param>
-public sealed record ExchangeInfo(uint VirtualHost, Utf8Text Name, ExchangeSettings Settings, int Bindings);
+public sealed record ExchangeInfo(uint VirtualHost, Utf8Text Name, ExchangeSettings Settings, int Bindings)
+{
+    /// <summary>The name of the policy that holds for it; null for none.</summary>
+    public Utf8Text? Policy { get; init; }
+}

@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Queues;
 
@@ -6,6 +7,9 @@ namespace RaftMQ.Queues;
 /// <param name="Type">How it chooses bindings.</param>
 public readonly record struct ExchangeSettings(ExchangeType Type)
 {
+    /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
+    public const int MaxArgumentBytes = 16 * 1024;
+
     private const int InternalBit = 1;
     private const int DurableBit = 2;
     private const int TransientBit = 4;
@@ -27,9 +31,22 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     /// </summary>
     public bool? Durable { get; init; }
 
-    /// <summary>Whether another declaration describes the same exchange.</summary>
+    /// <summary>The arguments as a client of RabbitMQ wrote them. Later declarations may have others.</summary>
+    public FieldTable Arguments { get; init; }
+
+    /// <summary>Whether it was declared as <c>x-delayed-message</c>. It routes as <see cref="Type"/> says.</summary>
+    public bool IsDelayed { get; init; }
+
+    /// <summary>Whether the arguments name the default exchange as the alternate one. That routes nothing, but beats a policy.</summary>
+    public bool HasEmptyAlternate { get; init; }
+
+    internal bool NamesAlternate => HasEmptyAlternate || !Alternate.IsEmpty;
+
+    /// <summary>Whether another declaration describes the same exchange. Between two protocols, only the effects count.</summary>
     internal bool Fits(in ExchangeSettings other) =>
-        this with { Durable = Durable ?? other.Durable } == other with { Durable = other.Durable ?? Durable };
+        (Type, AutoDelete, IsInternal, Alternate) == (other.Type, other.AutoDelete, other.IsInternal, other.Alternate)
+        && (Durable is null || other.Durable is null
+            || (Durable, IsDelayed, HasEmptyAlternate) == (other.Durable, other.IsDelayed, other.HasEmptyAlternate));
 
     internal void Write(PayloadWriter writer)
     {
@@ -38,6 +55,9 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
         int durability = Durable is null ? 0 : Durable.Value ? DurableBit : TransientBit;
         writer.Byte((byte)((IsInternal ? InternalBit : 0) | durability));
         writer.Text(Alternate);
+        writer.Flag(HasEmptyAlternate);
+        writer.Flag(IsDelayed);
+        writer.Table(Arguments);
     }
 
     internal static ExchangeSettings Read(ref PayloadReader reader)
@@ -53,6 +73,9 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
             IsInternal = (bits & InternalBit) != 0,
             Durable = (bits & (DurableBit | TransientBit)) == 0 ? null : (bits & DurableBit) != 0,
             Alternate = reader.Text().Copy(),
+            HasEmptyAlternate = reader.Flag(),
+            IsDelayed = reader.Flag(),
+            Arguments = reader.Table(MaxArgumentBytes),
         };
     }
 }

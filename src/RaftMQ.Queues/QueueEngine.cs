@@ -349,7 +349,11 @@ public sealed class QueueEngine
     public IEnumerable<BindingInfo> Bindings() =>
         _state.Topology.Bindings.Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
 
-    /// <summary>All policies, in the order in which they are tried.</summary>
+    /// <summary>A policy or an operator policy, or null.</summary>
+    public Policy? FindPolicy(uint virtualHost, Utf8Text name, bool isOperator = false) =>
+        _state.Policies.Find(virtualHost, name, isOperator);
+
+    /// <summary>All policies and operator policies, in the order in which they are tried.</summary>
     public IReadOnlyList<Policy> Policies() => _state.Policies.InOrder;
 
     [MemberNotNull(nameof(_state), nameof(_scope), nameof(_rules), nameof(_hash))]

@@ -16,13 +16,17 @@ public sealed record QueueInfo(
     ulong NextSequence,
     int Consumers)
 {
-    /// <summary>
-    /// The settings that it was declared with, or changed to. A policy may have replaced some.
-    /// </summary>
-    public QueueSettings Declared { get; init; } = Settings;
+    /// <summary>Its type and arguments, with later changes.</summary>
+    public QueueDeclaration Declaration { get; init; } = QueueDeclaration.Default;
+
+    /// <summary>The settings that it would have without policies.</summary>
+    public QueueSettings Declared => Declaration.Settings;
 
     /// <summary>The name of the policy that holds for it; null for none.</summary>
     public Utf8Text? Policy { get; init; }
+
+    /// <summary>The name of the operator policy that holds for it; null for none.</summary>
+    public Utf8Text? OperatorPolicy { get; init; }
 
     /// <summary>How many consumers wait for messages.</summary>
     public int Subscribed { get; init; }

@@ -1,17 +1,13 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The settings of a queue. Each has a number (<see cref="QueueSetting"/>), which serves the log
-/// format, snapshots and comparisons. The default values are part of the format: a setting that has
-/// its default value takes no bytes.
+/// The effective settings of a queue, which the rules read. <see cref="SettingTable"/> has a row for each. The initial values are
+/// the defaults of a native queue, and part of the format: a setting that has its default value takes no bytes.
 /// </summary>
 public sealed record QueueSettings
 {
     /// <summary>All settings with their default values.</summary>
     public static QueueSettings Default { get; } = new();
-
-    /// <summary>The last setting that is a number.</summary>
-    internal const QueueSetting Last = QueueSetting.Quorum;
 
     /// <summary>
     /// A message that has failed this often is parked. 0 to 4,095; 0 means never. Default 10.
@@ -82,18 +78,6 @@ public sealed record QueueSettings
     /// </summary>
     public DeadLetterTarget? DeadLetters { get; init; }
 
-    /// <summary>
-    /// Whether a client of RabbitMQ has declared the queue as durable. It is only compared with
-    /// later declarations, and null fits both values. Default null.
-    /// </summary>
-    public bool? Durable { get; init; }
-
-    /// <summary>
-    /// Whether such a client has asked for a quorum queue or for a classic one. It is compared like
-    /// <see cref="Durable"/>. Default null.
-    /// </summary>
-    public bool? Quorum { get; init; }
-
     /// <summary>Whose defaults and rules the queue follows.</summary>
     public QueueType Type { get; init; }
 
@@ -118,93 +102,15 @@ public sealed record QueueSettings
     /// </summary>
     public long? ConsumerTimeoutMs { get; init; }
 
-    /// <summary>
-    /// The value of one setting; 0 or 1 if it is true or false. Null for
-    /// <see cref="QueueSetting.DeadLetters"/>.
-    /// </summary>
-    /// <param name="setting">Which.</param>
-    public long? this[QueueSetting setting] => setting switch
-    {
-        QueueSetting.MaxFailures => MaxFailures,
-        QueueSetting.RetryDelayMs => RetryDelayMs,
-        QueueSetting.RetryFactor => RetryFactor,
-        QueueSetting.MaxRetryDelayMs => MaxRetryDelayMs,
-        QueueSetting.TimeToLiveMs => TimeToLiveMs,
-        QueueSetting.MaxPriority => MaxPriority,
-        QueueSetting.SingleActiveConsumer => SingleActiveConsumer ? 1 : 0,
-        QueueSetting.AutoDelete => AutoDelete ? 1 : 0,
-        QueueSetting.ExpiresUnusedMs => ExpiresUnusedMs,
-        QueueSetting.DeduplicationWindowMs => DeduplicationWindowMs,
-        QueueSetting.MaxMessages => MaxMessages,
-        QueueSetting.MaxBytes => MaxBytes,
-        QueueSetting.Overflow => (long)Overflow,
-        QueueSetting.DeadLetters => null,
-        QueueSetting.Durable => NumberOf(Durable),
-        QueueSetting.Quorum => NumberOf(Quorum),
-        _ => throw new ArgumentOutOfRangeException(nameof(setting), setting, "there is no such setting"),
-    };
+    /// <summary>The value of one setting, as <see cref="SettingRow"/> describes it. Null for the dead-letter target.</summary>
+    public long? this[QueueSetting setting] => SettingTable.Of(setting).Get(this);
 
-    /// <summary>The values that a setting may have.</summary>
-    public static ValueRange RangeOf(QueueSetting setting) => setting switch
-    {
-        QueueSetting.MaxFailures => new ValueRange(0, Message.MaxFailures),
-        QueueSetting.RetryFactor => new ValueRange(1, 10),
-        QueueSetting.TimeToLiveMs => new ValueRange(0, EngineLimits.MaxDelayMs, MayBeNull: true),
-        QueueSetting.MaxPriority => new ValueRange(0, Position.MaxPriority),
-        QueueSetting.SingleActiveConsumer or QueueSetting.AutoDelete => new ValueRange(0, 1),
-        QueueSetting.Durable or QueueSetting.Quorum => new ValueRange(0, 1, MayBeNull: true),
-        QueueSetting.MaxMessages or QueueSetting.MaxBytes => new ValueRange(0, EngineLimits.Highest, MayBeNull: true),
-        QueueSetting.Overflow => new ValueRange(0, (long)QueueOverflow.DeadLetterOldest),
-        QueueSetting.RetryDelayMs
-            or QueueSetting.MaxRetryDelayMs
-            or QueueSetting.ExpiresUnusedMs
-            or QueueSetting.DeduplicationWindowMs => new ValueRange(0, EngineLimits.MaxDelayMs),
-        _ => ValueRange.Empty,
-    };
+    /// <summary>The values that a setting may have; none if there is no such setting.</summary>
+    public static ValueRange RangeOf(QueueSetting setting) =>
+        setting > QueueSetting.None && (int)setting <= SettingTable.Rows.Length ? SettingTable.Of(setting).Range : ValueRange.Empty;
 
-    /// <summary>
-    /// The first setting with another value there, or <see cref="QueueSetting.None"/>.
-    /// </summary>
-    internal QueueSetting FirstDifference(QueueSettings other)
-    {
-        for (QueueSetting setting = QueueSetting.None + 1; setting <= Last; setting++)
-        {
-            bool differs = setting switch
-            {
-                QueueSetting.DeadLetters => DeadLetters != other.DeadLetters,
-                QueueSetting.Durable or QueueSetting.Quorum => (this[setting], other[setting]) is (0, 1) or (1, 0),
-                _ => this[setting] != other[setting],
-            };
-            if (differs)
-            {
-                return setting;
-            }
-        }
-
-        return QueueSetting.None;
-    }
-
-    /// <summary>These settings with another value for one of them.</summary>
-    /// <param name="setting">Which.</param>
-    /// <param name="value">A value that <see cref="RangeOf"/> allows.</param>
-    internal QueueSettings With(QueueSetting setting, long? value) => setting switch
-    {
-        QueueSetting.MaxFailures => this with { MaxFailures = (int)value!.Value },
-        QueueSetting.RetryDelayMs => this with { RetryDelayMs = value!.Value },
-        QueueSetting.RetryFactor => this with { RetryFactor = (int)value!.Value },
-        QueueSetting.MaxRetryDelayMs => this with { MaxRetryDelayMs = value!.Value },
-        QueueSetting.TimeToLiveMs => this with { TimeToLiveMs = value },
-        QueueSetting.MaxPriority => this with { MaxPriority = (int)value!.Value },
-        QueueSetting.SingleActiveConsumer => this with { SingleActiveConsumer = value != 0 },
-        QueueSetting.AutoDelete => this with { AutoDelete = value != 0 },
-        QueueSetting.ExpiresUnusedMs => this with { ExpiresUnusedMs = value!.Value },
-        QueueSetting.DeduplicationWindowMs => this with { DeduplicationWindowMs = value!.Value },
-        QueueSetting.MaxMessages => this with { MaxMessages = value },
-        QueueSetting.MaxBytes => this with { MaxBytes = value },
-        QueueSetting.Durable => this with { Durable = value is null ? null : value != 0 },
-        QueueSetting.Quorum => this with { Quorum = value is null ? null : value != 0 },
-        _ => this with { Overflow = (QueueOverflow)value!.Value },
-    };
-
-    private static long? NumberOf(bool? flag) => flag is null ? null : flag.Value ? 1 : 0;
+    /// <summary>The first setting with another value there, or <see cref="QueueSetting.None"/>. The type is no setting.</summary>
+    internal QueueSetting FirstDifference(QueueSettings other) => SettingTable.Rows.FirstOrDefault(row =>
+        row.Setting == QueueSetting.DeadLetters ? DeadLetters != other.DeadLetters : row.Get(this) != row.Get(other))?.Setting
+        ?? QueueSetting.None;
 }

@@ -8,6 +8,9 @@ public readonly record struct VirtualHostInfo(uint Number, Utf8Text Name)
     /// <summary>The limits that an operator has set for it.</summary>
     public ResourceLimits Limits { get => field ?? ResourceLimits.None; init; } = ResourceLimits.None;
 
+    /// <summary>The type of a queue that a client of RabbitMQ declares without one. Classic unless it is set.</summary>
+    public QueueType DefaultQueueType { get; init; } = QueueType.Classic;
+
     /// <summary>Whether it is being deleted. It accepts nothing new, and disappears with the last of its contents.</summary>
     public bool IsDeleted { get; init; }
 }

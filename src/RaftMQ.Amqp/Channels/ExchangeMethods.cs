@@ -59,7 +59,10 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         }
         catch (AmqpException refused) when (refused.Code == ReplyCode.PreconditionFailed)
         {
-            throw await Inequivalence.FindAsync(channel.Session, declare) ?? refused;
+            ExchangeInfo? exchange = await channel.Session.ReadAsync(state => state.FindExchange(Host, declare.Exchange));
+            string? difference = exchange is null ? null
+                : ExchangeArguments.Inequivalence(exchange, declare.Settings, $"{channel.Session.VirtualHost.Name}");
+            throw difference is null ? refused : new AmqpException(ReplyCode.PreconditionFailed, difference);
         }
     }
 

@@ -57,9 +57,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
         bool isPseudoQueue = name.ToString().StartsWith(DirectReplies.QueueName, StringComparison.Ordinal);
         if (!isPassive && !isPseudoQueue)
         {
-            await DeclareAsync(given.Span.StartsWith("amq."u8)
-                ? throw new AmqpException(ReplyCode.AccessRefused, $"queue name '{name}' contains reserved prefix 'amq.*'")
-                : DeclarationOf(name, flags, arguments));
+            await DeclareAsync(DeclarationOf(name, isServerNamed: given.IsEmpty, flags, arguments, out string? fault), fault);
         }
 
         QueueInfo? queue = isPseudoQueue ? null : await FindAsync(name, isPassive);
@@ -88,7 +86,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
         return queue;
     }
 
-    private async ValueTask DeclareAsync(DeclareQueue declare)
+    private async ValueTask DeclareAsync(DeclareQueue declare, string? fault)
     {
         SessionWatch? watch = declare.Owner == 0 ? null : new SessionWatch(channel.Session);
         long until = Environment.TickCount64 + LockedMs;
@@ -105,20 +103,32 @@ internal sealed class QueueMethods(AmqpChannel channel)
             }
             catch (AmqpException refused) when (refused.Code == ReplyCode.PreconditionFailed)
             {
-                throw await Inequivalence.FindAsync(channel.Session, declare) ?? refused;
+                QueueInfo? queue = await channel.Session.ReadAsync(state => state.FindQueue(declare.Queue));
+                string? difference = queue is null ? null
+                    : QueueArguments.Inequivalence(queue, declare.Declaration, $"{channel.Session.VirtualHost.Name}");
+                throw difference is null ? refused : new AmqpException(ReplyCode.PreconditionFailed, difference);
+            }
+            catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound && fault is not null)
+            {
+                throw new AmqpException(ReplyCode.PreconditionFailed, fault);
             }
         }
     }
 
-    private DeclareQueue DeclarationOf(QueueName name, byte flags, FieldTable arguments)
+    private DeclareQueue DeclarationOf(QueueName name, bool isServerNamed, byte flags, FieldTable arguments, out string? fault)
     {
-        bool isExclusive = (flags & Exclusive) != 0;
-        QueueSettings settings = QueueArguments.ReadDeclaration(arguments) with
+        if (!isServerNamed && name.Utf8.Span.StartsWith("amq."u8))
         {
-            AutoDelete = (flags & AutoDelete) != 0,
-            Durable = (flags & Durable) != 0 && !isExclusive,
-        };
-        return new DeclareQueue(name, settings, isExclusive ? channel.Session.Number : 0);
+            throw new AmqpException(ReplyCode.AccessRefused, $"queue name '{name}' contains reserved prefix 'amq.*'");
+        }
+
+        uint owner = (flags & Exclusive) != 0 ? channel.Session.Number : 0;
+        DeclareQueue declare = QueueArguments.Read(
+            name, arguments, ((flags & Durable) != 0, (flags & AutoDelete) != 0, owner),
+            channel.Session.VirtualHost.DefaultQueueType, out fault);
+        return isServerNamed && declare.Declaration.Type == QueueType.Quorum
+            ? throw new AmqpException(ReplyCode.PreconditionFailed, "cannot declare a server-named quorum queue; give it a name")
+            : declare;
     }
 
     private QueueName NewName() =>

@@ -46,6 +46,7 @@ public static partial class PermissionTable
 
         // A connection can only name its own consumers.
         Credit or Cancel or EndSession => null,
+        SetPolicy { Policy.IsOperator: true } or DeletePolicy { IsOperator: true } => rights.MissingRole(UserRole.Admin),
         SetPolicy or DeletePolicy or ChangeLimits => rights.MissingRole(UserRole.Operator),
         _ => rights.MissingRole(UserRole.Admin),
     };

@@ -48,7 +48,8 @@ public static partial class PermissionTable
             "GET /api/exchanges/{vhost}/{exchange}/bindings/destination", "GET /api/bindings/{vhost}",
             "GET /api/bindings/{vhost}/e/{source}/{kind}/{target}", "GET /api/bindings/{vhost}/e/{source}/{kind}/{target}/{key}",
             "GET /api/policies/{vhost}", "GET /api/policies/{vhost}/{policy}", "GET /api/definitions/{vhost}",
-            "GET /v1/queues/{queue}/consumers", "GET /v1/vhosts/{vhost}/limits", "GET /api/vhost-limits/{vhost}"]),
+            "GET /v1/queues/{queue}/consumers", "GET /v1/vhosts/{vhost}/limits", "GET /api/vhost-limits/{vhost}",
+            "GET /api/operator-policies/{vhost}", "GET /api/operator-policies/{vhost}/{policy}"]),
 
         // The rows of their operations check the names.
         (_usesHost, [
@@ -85,6 +86,7 @@ public static partial class PermissionTable
             "PUT /v1/users/{user}", "PATCH /v1/users/{user}", "DELETE /v1/users/{user}",
             "PUT /v1/users/{user}/permissions/{vhost}", "DELETE /v1/users/{user}/permissions/{vhost}", "GET /v1/tokens",
             "POST /v1/tokens", "DELETE /v1/tokens/{id}", "PUT /api/vhosts/{vhost}", "DELETE /api/vhosts/{vhost}",
+            "PUT /api/operator-policies/{vhost}/{policy}", "DELETE /api/operator-policies/{vhost}/{policy}",
             "POST /api/definitions", "POST /api/definitions/{vhost}", "GET /api/users", "GET /api/users/{user}",
             "PUT /api/users/{user}", "DELETE /api/users/{user}", "GET /api/users/{user}/permissions", "GET /api/permissions",
             "GET /api/vhosts/{vhost}/permissions", "GET /api/permissions/{vhost}/{user}", "PUT /api/permissions/{vhost}/{user}",

@@ -37,7 +37,7 @@ internal sealed class PolicyEndpoints(HttpService service)
         QueryFields.Read(context.Request);
         uint host = VirtualHost.NumberOf(context);
         ReadResult<Policy[]> result = await service.Lists.ListAsync<Policy[]>(
-            context, queues => [.. queues.Policies().Where(policy => policy.VirtualHost == host)]);
+            context, queues => [.. queues.Policies().Where(policy => policy.VirtualHost == host && !policy.IsOperator)]);
         if (_results.TryAccept(context, result))
         {
             await JsonAnswer.SendAsync(context, result.Index, writer =>
@@ -90,8 +90,7 @@ internal sealed class PolicyEndpoints(HttpService service)
         QueryFields.Read(context.Request);
         uint host = VirtualHost.NumberOf(context);
         ReadResult<Policy?> result = await service.Queues.ReadAsync(
-            queues => queues.Policies().FirstOrDefault(policy => policy.VirtualHost == host && policy.Name == Utf8Text.Of(name)),
-            context.RequestAborted);
+            queues => queues.FindPolicy(host, Utf8Text.Of(name)), context.RequestAborted);
         if (!_results.TryAccept(context, result))
         {
             return;
@@ -126,7 +125,7 @@ internal sealed class PolicyEndpoints(HttpService service)
         writer.WriteString(Pattern, policy.Pattern.ToString());
         writer.WriteNumber(Priority, policy.Priority);
         writer.WriteStartObject(Settings);
-        QueueFields.WriteChanged(writer, policy.Settings.ApplyTo(QueueSettings.Default));
+        QueueFields.Write(writer, policy);
         writer.WriteEndObject();
     }
 }

@@ -11,38 +11,24 @@ internal static class QueueFields
     /// <summary>A correct body.</summary>
     public const string Example = """{"maxFailures": 5, "retryDelayMs": 1000}""";
 
-    private const string Overflow = "overflow";
-
-    private static readonly (string Name, QueueSetting Setting)[] _numbers = Named(
-        QueueSetting.MaxFailures, QueueSetting.RetryDelayMs, QueueSetting.RetryFactor, QueueSetting.MaxRetryDelayMs,
-        QueueSetting.TimeToLiveMs, QueueSetting.MaxPriority, QueueSetting.ExpiresUnusedMs,
-        QueueSetting.DeduplicationWindowMs, QueueSetting.MaxMessages, QueueSetting.MaxBytes);
-
-    private static readonly (string Name, QueueSetting Setting)[] _flags =
-        Named(QueueSetting.SingleActiveConsumer, QueueSetting.AutoDelete);
+    /// <summary>The settings that are one field each: all but the dead-letter target.</summary>
+    private static readonly SettingRow[] _rows = [.. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters)];
 
     /// <summary>The names of all settings.</summary>
-    public static IReadOnlyList<string> Names { get; } =
-        [.. _numbers.Select(pair => pair.Name), Overflow, .. _flags.Select(pair => pair.Name), .. DeadLetterFields.Names];
+    public static IReadOnlyList<string> Names { get; } = [.. _rows.Select(row => row.Name), .. DeadLetterFields.Names];
 
     /// <summary>Reads the settings that a request has.</summary>
     /// <exception cref="ProblemException">A value is not allowed.</exception>
     public static SettingChanges Read(JsonFields fields)
     {
         var changes = new SettingChanges();
-        foreach ((string name, QueueSetting setting) in _numbers.Where(pair => fields.Has(pair.Name)))
+        foreach (SettingRow row in _rows.Where(row => fields.Has(row.Name)))
         {
-            changes.Set(setting, fields.Number(name, QueueSettings.RangeOf(setting)));
-        }
-
-        foreach ((string name, QueueSetting setting) in _flags.Where(pair => fields.Has(pair.Name)))
-        {
-            changes.Set(setting, fields.Flag(name) ? 1 : 0);
-        }
-
-        if (fields.Word(Overflow, SettingText.Overflows) is { } overflow)
-        {
-            changes.Set(QueueSetting.Overflow, SettingText.Overflows.IndexOf(overflow));
+            changes.Set(
+                row.Setting,
+                row.IsFlag ? fields.Flag(row.Name) ? 1 : 0
+                : row.Words.IsEmpty ? fields.Number(row.Name, row.Range)
+                : row.Words.IndexOf(fields.Word(row.Name, row.Words)!));
         }
 
         DeadLetterFields.Read(fields, changes);
@@ -70,40 +56,22 @@ internal static class QueueFields
         writer.WriteEndObject();
     }
 
-    /// <summary>Writes the settings that have another value than the default one.</summary>
-    public static void WriteChanged(Utf8JsonWriter writer, QueueSettings settings) =>
-        WriteSettings(writer, settings, setting => settings[setting] != QueueSettings.Default[setting]);
+    /// <summary>Writes the settings that a policy names.</summary>
+    public static void Write(Utf8JsonWriter writer, Policy policy) => WriteSettings(
+        writer, EffectiveSettings.Of(QueueDeclaration.Default, policy, null), policy.Settings.Names);
 
     private static void WriteSettings(Utf8JsonWriter writer, QueueSettings settings, Func<QueueSetting, bool> isWanted)
     {
-        foreach ((string name, QueueSetting setting) in _numbers.Where(pair => isWanted(pair.Setting)))
+        foreach (SettingRow row in _rows.Where(row => isWanted(row.Setting)))
         {
-            if (settings[setting] is { } value)
-            {
-                writer.WriteNumber(name, value);
-            }
-            else
-            {
-                writer.WriteNull(name);
-            }
+            string value = SettingText.ValueOf(row.Setting, row.Get(settings) ?? -1);
+            writer.WritePropertyName(row.Name);
+            writer.WriteRawValue(row.Words.IsEmpty ? value : $"\"{value}\"", skipInputValidation: true);
         }
 
-        if (isWanted(QueueSetting.Overflow))
-        {
-            writer.WriteString(Overflow, SettingText.Overflows[(int)settings.Overflow]);
-        }
-
-        foreach ((string name, QueueSetting setting) in _flags.Where(pair => isWanted(pair.Setting)))
-        {
-            writer.WriteBoolean(name, settings[setting] == 1);
-        }
-
-        if (settings.DeadLetters is not null || isWanted(QueueSetting.DeadLetters))
+        if (isWanted(QueueSetting.DeadLetters))
         {
             DeadLetterFields.Write(writer, settings.DeadLetters);
         }
     }
-
-    private static (string Name, QueueSetting Setting)[] Named(params QueueSetting[] settings) =>
-        [.. settings.Select(setting => (SettingText.NameOf(setting), setting))];
 }

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftMQ.Broker;
+using RaftMQ.Http.Answers;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
@@ -44,12 +44,18 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         {
             await WriteAsync("users", []);
             await WriteAsync("permissions", []);
-            await WriteAsync("vhosts", hosts.Values.Select(name => new JsonObject { ["name"] = name }));
+            await WriteAsync("vhosts", visible.Select(VirtualHostRoutes.Describe));
         }
 
-        await WriteAsync("parameters", Describe(
-            visible.Where(host => host.Limits.Resources.Any()), host => host.Number, LimitRoutes.ParameterOf));
-        await WriteAsync("policies", Describe(policies.Where(IsKnownToRabbitMq), policy => policy.VirtualHost, QueueJson.Of));
+        await WriteAsync("parameters", [
+            .. Describe(visible.Where(host => host.Limits.Resources.Any()), host => host.Number, LimitRoutes.ParameterOf),
+            .. Describe(policies.Where(policy => policy.IsOperator), policy => policy.VirtualHost, PolicyRoutes.ParameterOf)]);
+
+        // RabbitMQ refuses a policy without a key.
+        await WriteAsync("policies", Describe(
+            policies.Where(policy => !policy.IsOperator && !policy.Definition.IsEmpty),
+            policy => policy.VirtualHost,
+            PolicyRoutes.Describe));
         await WriteAsync(
             "queues", Describe(all.Where(queue => queue.Owner == 0), queue => queue.Name.VirtualHost, DescribeQueue));
         await WriteAsync("exchanges", Describe(
@@ -71,6 +77,7 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
             {
                 JsonObject described = describe(item, hosts[hostOf(item)]);
                 described.Remove("properties_key");
+                described.Remove("policy");
                 if (!isWhole)
                 {
                     described.Remove("vhost");
@@ -81,27 +88,28 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         }
     }
 
-    /// <summary>RabbitMQ refuses a policy without a setting.</summary>
-    private static bool IsKnownToRabbitMq(Policy policy) =>
-        QueueArguments.Write(policy.Settings.ApplyTo(QueueSettings.Default)).Any();
-
     private static JsonObject DescribeQueue(QueueInfo queue, string host)
     {
-        JsonObject arguments = QueueJson.ArgumentsOf(queue.Declared);
-        if (queue.Declared.Quorum is null && arguments.ContainsKey(QueueArguments.DeliveryLimit))
-        {
-            // RabbitMQ has this limit for quorum queues only.
-            arguments[QueueArguments.QueueType] = "quorum";
-        }
-
-        return new JsonObject
+        JsonObject arguments = FieldJson.ToNode(queue.Declaration.CurrentArguments);
+        var described = new JsonObject
         {
             ["name"] = queue.Name.ToString(),
             ["vhost"] = host,
-            ["durable"] = queue.Declared.Durable ?? true,
+            ["durable"] = queue.Declaration.Durable ?? true,
             ["auto_delete"] = queue.Declared.AutoDelete,
             ["arguments"] = arguments,
         };
+        if (queue.Declaration.Type == QueueType.Native)
+        {
+            described[QueueRoutes.NativeField] = true;
+            if (arguments.ContainsKey("x-delivery-limit") || arguments.ContainsKey("x-dead-letter-strategy"))
+            {
+                // RabbitMQ has these for quorum queues only.
+                arguments[QueueDeclaration.TypeArgument] = "quorum";
+            }
+        }
+
+        return described;
     }
 
     /// <summary>
@@ -113,18 +121,21 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         string? only = context.Request.RouteValues.ContainsKey("vhost") ? ExactPaths.TextOf(context, "vhost") : null;
         ManagementFields all = await ManagementFields.ReadAsync(cluster.Service, context, isImport: true);
         await ForEachAsync(only is null ? all.List("vhosts") : [], host =>
-            cluster.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(host.Required("name"))), host.Required("name")));
+            cluster.DoAsync(context, VirtualHostRoutes.Read(host.Required("name"), host), host.Required("name")));
         var hosts = (await cluster.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))
-            .ToDictionary(host => host.Name.ToString(), host => host.Number);
+            .ToDictionary(host => host.Name.ToString());
 
         await ForEachAsync(all.List("parameters").Where(LimitRoutes.IsParameter), parameter =>
             cluster.DoAsync(context, new ChangeVirtualHostLimits(HostOf(parameter), LimitRoutes.ReadParameter(parameter)), ""));
-        await ForEachAsync(all.List("policies"), policy =>
-            PolicyRoutes.SetAsync(cluster, context, HostOf(policy), policy.Required("name"), policy));
-        await ForEachAsync(all.List("queues"), queue => QueueRoutes.DeclareAsync(
-            cluster, context, new QueueName(Utf8Text.Of(queue.Required("name")).Bytes, HostOf(queue)), queue));
+        await ForEachAsync(all.List("parameters").Where(each => each.Text("component") == PolicyRoutes.OperatorComponent), each =>
+            new PolicyRoutes(cluster, isOperator: true)
+                .SetAsync(context, HostOf(each), each.Required("name"), each.Object("value"), isImport: true));
+        await ForEachAsync(all.List("policies"), policy => new PolicyRoutes(cluster, isOperator: false)
+            .SetAsync(context, HostOf(policy), policy.Required("name"), policy, isImport: true));
+        await ForEachAsync(all.List("queues"), queue =>
+            QueueRoutes.DeclareAsync(cluster, context, InfoOf(queue), queue.Required("name"), queue, isImport: true));
         await ForEachAsync(all.List("exchanges"), exchange => ExchangeRoutes.DeclareAsync(
-            cluster, context, HostOf(exchange), Utf8Text.Of(exchange.Required("name")), exchange));
+            cluster, context, HostOf(exchange), Utf8Text.Of(exchange.Required("name")), exchange, isImport: true));
         await ForEachAsync(all.List("bindings"), binding => BindingRoutes.AddAsync(cluster, context, new Bind(
             HostOf(binding), Utf8Text.Of(binding.Required("source")), Utf8Text.Of(binding.Required("destination")),
             Utf8Text.Of(binding.Text("routing_key") ?? ""))
@@ -134,10 +145,12 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         }));
         ManagementAnswer.Done(context);
 
-        uint HostOf(ManagementFields item)
+        uint HostOf(ManagementFields item) => InfoOf(item).Number;
+
+        VirtualHostInfo InfoOf(ManagementFields item)
         {
             string name = only ?? item.Text("vhost") ?? "/";
-            return hosts.TryGetValue(name, out uint number) ? number : throw ClusterState.NotFound($"no vhost '{name}'");
+            return hosts.TryGetValue(name, out VirtualHostInfo host) ? host : throw ClusterState.NotFound($"no vhost '{name}'");
         }
     }
 

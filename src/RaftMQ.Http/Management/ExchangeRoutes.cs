@@ -29,13 +29,13 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
     /// <summary>Creates the exchange that an object describes, or confirms its settings.</summary>
     /// <returns>Whether it is new.</returns>
     public static async Task<bool> DeclareAsync(
-        ClusterState cluster, HttpContext context, uint host, Utf8Text name, ManagementFields fields)
+        ClusterState cluster, HttpContext context, uint host, Utf8Text name, ManagementFields fields, bool isImport)
     {
         ExchangeSettings settings = ExchangeArguments.Read(fields.Text("type") ?? "direct", fields.Table("arguments")) with
         {
             AutoDelete = fields.Flag("auto_delete"),
             IsInternal = fields.Flag("internal"),
-            Durable = fields.OptionalFlag("durable"),
+            Durable = fields.OptionalFlag("durable") ?? isImport,
         };
         var declare = new DeclareExchange(host, name, settings);
         return (await cluster.DoWithExchangeAsync(context, declare, name.ToString())).Reply.Count > 0;
@@ -71,7 +71,7 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
     {
         VirtualHostInfo host = await cluster.HostAsync(context);
         ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
-        ManagementAnswer.Done(context, await DeclareAsync(cluster, context, host.Number, NameOf(context), fields));
+        ManagementAnswer.Done(context, await DeclareAsync(cluster, context, host.Number, NameOf(context), fields, isImport: false));
     }
 
     private async Task DeleteAsync(HttpContext context)

@@ -11,6 +11,9 @@ namespace RaftMQ.Http.Management;
 internal static class ManagementAnswer
 {
     private const int PieceBytes = 8 * 1024;
+    private const string WarningHeader = "RaftMQ-Warning";
+    private const int MaxWarnings = 20;
+    private const int MaxWarningLength = 400;
 
     private static readonly JsonWriterOptions _readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -35,6 +38,23 @@ internal static class ManagementAnswer
     /// <param name="isNew">Whether it has created something.</param>
     public static void Done(HttpContext context, bool isNew = false) =>
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent;
+
+    /// <summary>
+    /// Tells the client what was accepted with a reservation. RabbitMQ's responses have no body, so the text goes into the header
+    /// <c>RaftMQ-Warning</c>. A response has at most <see cref="MaxWarnings"/> of them. Safe for concurrent calls.
+    /// </summary>
+    public static void Warn(HttpContext context, string text)
+    {
+        lock (context)
+        {
+            int count = context.Response.Headers[WarningHeader].Count;
+            if (count < MaxWarnings)
+            {
+                string ascii = string.Concat(text.Take(MaxWarningLength).Select(each => each is >= ' ' and <= '~' ? each : '?'));
+                context.Response.Headers.Append(WarningHeader, count < MaxWarnings - 1 ? ascii : "further warnings are left out");
+            }
+        }
+    }
 
     /// <summary>Sends the items that the client asks for, as fast as it reads them.</summary>
     /// <param name="context">The request, with the parameters of <see cref="ListQuery"/>.</param>

@@ -28,7 +28,8 @@ internal static class ManagementApi
         new MessageRoutes(cluster).Map(api);
         new ExchangeRoutes(cluster).Map(api);
         new BindingRoutes(cluster).Map(api);
-        new PolicyRoutes(cluster).Map(api);
+        new PolicyRoutes(cluster, isOperator: false).Map(api);
+        new PolicyRoutes(cluster, isOperator: true).Map(api);
         new ConnectionRoutes(cluster).Map(api);
         new DefinitionRoutes(cluster).Map(api);
         api.Map("/{**path}", ManagementFrame.AnswerNotFound);

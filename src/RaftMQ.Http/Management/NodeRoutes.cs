@@ -35,7 +35,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
     /// <summary>Features that RaftMQ lacks. Clients get an empty list.</summary>
     private static readonly string[] _empty =
     [
-        "global-parameters", "operator-policies", "topic-permissions", "extensions", "federation-links", "shovels",
+        "global-parameters", "topic-permissions", "extensions", "federation-links", "shovels",
     ];
 
     private HttpService Service => cluster.Service;

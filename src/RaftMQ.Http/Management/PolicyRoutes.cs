@@ -1,96 +1,136 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Answers;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary><c>/api/policies</c></summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class PolicyRoutes(ClusterState cluster)
+/// <summary><c>/api/policies</c>, or with <paramref name="isOperator"/> <c>/api/operator-policies</c>.</summary>
+internal sealed class PolicyRoutes(ClusterState cluster, bool isOperator)
 {
-    private static readonly string[] _known =
-    [
-        "message-ttl", "expires", "max-length", "max-length-bytes", "overflow", "delivery-limit", "dead-letter-exchange",
-        "dead-letter-routing-key",
-    ];
+    /// <summary>A file of definitions has operator policies as parameters of this component.</summary>
+    public const string OperatorComponent = "operator_policy";
 
-    /// <summary>What these say holds for all queues here, or does not matter.</summary>
-    private static readonly string[] _ignored =
-    [
-        "ha-mode", "ha-params", "ha-sync-mode", "ha-sync-batch-size", "ha-promote-on-shutdown", "ha-promote-on-failure",
-        "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "max-in-memory-length",
-        "max-in-memory-bytes", "dead-letter-strategy", "target-group-size",
-    ];
+    private static readonly Dictionary<string, PolicyScope> _scopes = Enum.GetValues<PolicyScope>().ToDictionary(NameOf);
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/policies", ListAsync);
-        routes.MapRead("/policies/{vhost}", ListAsync);
-        routes.MapRead("/policies/{vhost}/{policy}", GetAsync);
-        routes.MapPut("/policies/{vhost}/{policy}", PutAsync);
-        routes.MapDelete("/policies/{vhost}/{policy}", DeleteAsync);
+        string path = isOperator ? "/operator-policies" : "/policies";
+        routes.MapRead(path, ListAsync);
+        routes.MapRead(path + "/{vhost}", ListAsync);
+        routes.MapRead(path + "/{vhost}/{policy}", GetAsync);
+        routes.MapPut(path + "/{vhost}/{policy}", PutAsync);
+        routes.MapDelete(path + "/{vhost}/{policy}", DeleteAsync);
     }
 
-    /// <summary>Creates or replaces the policy that an object describes.</summary>
-    public static Task SetAsync(ClusterState cluster, HttpContext context, uint host, string name, ManagementFields fields)
+    /// <summary>A policy as it was written. The pattern of a policy of <c>/v1</c> is translated.</summary>
+    public static JsonObject Describe(Policy policy, string host) => new()
     {
-        ManagementFields definition = fields.Object("definition");
-        if (definition.Names().FirstOrDefault(key => !_known.Contains(key) && !_ignored.Contains(key)) is { } unknown)
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, $"the policy {name} has {unknown}, which we do not know",
-                $"the settings are {string.Join(", ", _known)}"));
-        }
+        ["vhost"] = host,
+        ["name"] = policy.Name.ToString(),
+        ["pattern"] = policy.Kind == PolicyKind.Native ? PolicyPattern.ToRegex($"{policy.Pattern}") : $"{policy.Pattern}",
+        ["apply-to"] = NameOf(policy.Scope),
+        ["definition"] = FieldJson.ToNode(policy.Definition),
+        ["priority"] = policy.Priority,
+    };
 
-        var arguments = new List<KeyValuePair<string, object?>>();
-        foreach (Field field in fields.Table("definition"))
-        {
-            arguments.Add(KeyValuePair.Create("x-" + new Utf8Text(field.Name), field.ToObject()));
-        }
-
-        QueueSettings settings = QueueArguments.Read(FieldTable.Of(arguments));
-        var policy = new Policy(
-            host, Utf8Text.Of(name), Utf8Text.Of(PolicyPattern.FromRegex(fields.Required("pattern"))),
-            (int)Math.Clamp(fields.Number("priority") ?? 0, 0, Policy.MaxPriority), SettingChanges.To(settings));
-        return cluster.DoAsync(context, new SetPolicy(policy), name);
+    /// <summary>An operator policy in a file of definitions.</summary>
+    public static JsonObject ParameterOf(Policy policy, string host)
+    {
+        JsonObject value = Describe(policy, host);
+        value.Remove("vhost");
+        value.Remove("name");
+        return new() { ["vhost"] = host, ["component"] = OperatorComponent, ["name"] = $"{policy.Name}", ["value"] = value };
     }
+
+    /// <summary>Creates or replaces the policy that an object describes. The response names what has no effect.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="host">The id of the virtual host.</param>
+    /// <param name="name">The name of the policy.</param>
+    /// <param name="fields">Its pattern, definition, priority and <c>apply-to</c>.</param>
+    /// <param name="isImport">Whether it comes from a file, which may have the mirroring keys of RabbitMQ 3.</param>
+    public async Task SetAsync(HttpContext context, uint host, string name, ManagementFields fields, bool isImport)
+    {
+        string applyTo = fields.Text("apply-to") ?? "all";
+        if (!_scopes.TryGetValue(applyTo, out PolicyScope scope))
+        {
+            throw Refused(name, $"apply-to '{applyTo}' is unrecognised; use {string.Join(", ", _scopes.Keys)}");
+        }
+
+        var head = new Policy(
+            host, Utf8Text.Of(name), Utf8Text.Of(fields.Required("pattern")), fields.Number("priority") ?? 0, new SettingChanges());
+        Policy policy = Policy.Create(head, isOperator, scope, fields.Table("definition"), out string? error)
+            ?? throw Refused(name, error!);
+        HashSet<string> keys = [.. fields.Object("definition").Names()];
+        RabbitKey[] idle = [.. SettingTable.KeysWithoutEffect.Where(key => keys.Contains(key.Name))];
+        if (!isImport && Array.Find(idle, key => key.Use == KeyUse.Removed) is { } removed)
+        {
+            throw Refused(name, $"{removed.Name} is not a recognised policy setting; leave it out, as every queue is replicated");
+        }
+
+        await cluster.DoAsync(context, new SetPolicy(policy), name);
+        if (idle.Length > 0)
+        {
+            ManagementAnswer.Warn(context, $"policy '{name}': no effect: {string.Join(", ", idle.Select(key => key.Name))}");
+        }
+
+        foreach (QueueType type in (QueueType[])[QueueType.Classic, QueueType.Quorum])
+        {
+            if ((Policy.TargetsOf(scope) & ~policy.Targets).HasFlag(type == QueueType.Classic ? Targets.Classic : Targets.Quorum))
+            {
+                ManagementAnswer.Warn(
+                    context, $"policy '{name}': does not apply to {QueueArguments.NameOf(type)} queues, which lack one of its keys");
+            }
+        }
+    }
+
+    private static string NameOf(PolicyScope scope) => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{scope}");
+
+    private static ProblemException Refused(string name, string why) => new(Problem.Of(Reason.BadValue, $"policy '{name}': {why}"));
 
     private async Task ListAsync(HttpContext context)
     {
         var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        Policy[] found = await cluster.ListAsync<Policy[]>(
-            context, state => [.. state.Policies().Where(policy => hosts.ContainsKey(policy.VirtualHost))]);
+        Policy[] found = await cluster.ListAsync<Policy[]>(context, state =>
+            [.. state.Policies().Where(policy => policy.IsOperator == isOperator && hosts.ContainsKey(policy.VirtualHost))]);
         await ManagementAnswer.SendAsync(
-            context, found, policy => policy.Name.ToString(), policy => QueueJson.Of(policy, hosts[policy.VirtualHost]));
+            context, found, policy => policy.Name.ToString(), policy => Describe(policy, hosts[policy.VirtualHost]));
     }
 
     private async Task GetAsync(HttpContext context)
     {
         VirtualHostInfo host = await cluster.HostAsync(context);
-        var name = Utf8Text.Of(ExactPaths.TextOf(context, "policy"));
-        Policy policy = await cluster.ReadAsync(
-            context, state => state.Policies().FirstOrDefault(policy => policy.VirtualHost == host.Number && policy.Name == name))
-            ?? throw ClusterState.NotFound($"no policy '{name}'");
-        ManagementAnswer.Write(context, QueueJson.Of(policy, host.Name.ToString()));
+        string name = ExactPaths.TextOf(context, "policy");
+        Policy policy = await FindAsync(context, host, name) ?? throw ClusterState.NotFound($"no policy '{name}'");
+        ManagementAnswer.Write(context, Describe(policy, host.Name.ToString()));
     }
 
     private async Task PutAsync(HttpContext context)
     {
         VirtualHostInfo host = await cluster.HostAsync(context);
+        string name = ExactPaths.TextOf(context, "policy");
         ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
-        await SetAsync(cluster, context, host.Number, ExactPaths.TextOf(context, "policy"), fields);
-        ManagementAnswer.Done(context, isNew: true);
+        bool isNew = await FindAsync(context, host, name) is null;
+        await SetAsync(context, host.Number, name, fields, isImport: false);
+        ManagementAnswer.Done(context, isNew);
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await cluster.HostAsync(context);
         string name = ExactPaths.TextOf(context, "policy");
-        await cluster.DoAsync(context, new DeletePolicy(host.Number, Utf8Text.Of(name)), name);
+        await cluster.DoAsync(context, new DeletePolicy(host.Number, Utf8Text.Of(name)) { IsOperator = isOperator }, name);
         ManagementAnswer.Done(context);
+    }
+
+    private Task<Policy?> FindAsync(HttpContext context, VirtualHostInfo host, string name)
+    {
+        var text = Utf8Text.Of(name);
+        return cluster.ReadAsync(context, state => state.FindPolicy(host.Number, text, isOperator));
     }
 }

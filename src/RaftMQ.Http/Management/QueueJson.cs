@@ -2,12 +2,10 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>Queues, exchanges, bindings and policies as RabbitMQ shows them.</summary>
+/// <summary>Queues, exchanges and bindings as RabbitMQ shows them.</summary>
 internal static class QueueJson
 {
     /// <summary>The name of the default exchange in paths.</summary>
@@ -17,7 +15,8 @@ internal static class QueueJson
     /// <param name="queue">The queue.</param>
     /// <param name="host">Its virtual host.</param>
     /// <param name="node">The name of this node.</param>
-    public static JsonObject Of(QueueInfo queue, string host, string node)
+    /// <param name="policies">Its policy and its operator policy.</param>
+    public static JsonObject Of(QueueInfo queue, string host, string node, (Policy? Policy, Policy? Operator) policies)
     {
         long ready = queue.Ready + queue.Isolated;
         return new JsonObject
@@ -25,18 +24,18 @@ internal static class QueueJson
             ["name"] = queue.Name.ToString(),
             ["vhost"] = host,
             ["node"] = node,
-            ["type"] = QueueArguments.TypeOf(queue.Declared),
+            ["type"] = QueueArguments.NameOf(queue.Declaration.Type),
             ["state"] = "running",
-            ["durable"] = queue.Declared.Durable ?? true,
+            ["durable"] = queue.Declaration.Durable ?? true,
             ["auto_delete"] = queue.Declared.AutoDelete,
             ["exclusive"] = queue.Owner != 0,
-            ["arguments"] = ArgumentsOf(queue.Declared),
+            ["arguments"] = FieldJson.ToNode(queue.Declaration.CurrentArguments),
             ["policy"] = queue.Policy?.ToString(),
-            ["operator_policy"] = null,
-            ["effective_policy_definition"] = queue.Policy is null ? new JsonObject() : DefinitionOf(Replaced(queue)),
-            ["delivery_limit"] = QueueArguments.DeliveryLimitOf(queue.Settings),
+            ["operator_policy"] = queue.OperatorPolicy?.ToString(),
+            ["effective_policy_definition"] = FieldJson.ToNode(EffectiveSettings.DefinitionOf(policies.Policy, policies.Operator)),
+            ["delivery_limit"] = queue.Settings.MaxFailures - 1,
             ["consumers"] = queue.Subscribed,
-            ["messages"] = ready + queue.Held,
+            ["messages"] = ready + queue.Held + queue.Parked,
             ["messages_ready"] = ready,
             ["messages_unacknowledged"] = queue.Held,
             ["messages_delayed"] = queue.Delayed,
@@ -55,12 +54,12 @@ internal static class QueueJson
     {
         ["name"] = exchange.Name.ToString(),
         ["vhost"] = host,
-        ["type"] = ExchangeArguments.NameOf(exchange.Settings.Type),
+        ["type"] = ExchangeArguments.TypeOf(exchange.Settings),
         ["durable"] = exchange.Settings.Durable ?? true,
         ["auto_delete"] = exchange.Settings.AutoDelete,
         ["internal"] = exchange.Settings.IsInternal,
-        ["arguments"] = exchange.Settings.Alternate.IsEmpty ? new JsonObject()
-            : new JsonObject { [ExchangeArguments.Alternate] = exchange.Settings.Alternate.ToString() },
+        ["arguments"] = FieldJson.ToNode(ExchangeArguments.ArgumentsOf(exchange.Settings)),
+        ["policy"] = exchange.Policy?.ToString(),
     };
 
     /// <summary>A binding.</summary>
@@ -75,21 +74,6 @@ internal static class QueueJson
         ["properties_key"] = KeyOf(binding),
     };
 
-    /// <summary>A policy.</summary>
-    public static JsonObject Of(Policy policy, string host) => new()
-    {
-        ["vhost"] = host,
-        ["name"] = policy.Name.ToString(),
-        ["pattern"] = PolicyPattern.ToRegex(policy.Pattern.ToString()),
-        ["apply-to"] = "queues",
-        ["definition"] = DefinitionOf(policy.Settings.ApplyTo(QueueSettings.Default)),
-        ["priority"] = policy.Priority,
-    };
-
-    /// <summary>Settings as the arguments of a declaration.</summary>
-    public static JsonObject ArgumentsOf(QueueSettings settings) =>
-        FieldJson.ToNode(FieldTable.Of(QueueArguments.Write(settings)));
-
     /// <summary>
     /// What names a binding among those between the same two: its routing key, and its number if it
     /// has arguments.
@@ -98,26 +82,5 @@ internal static class QueueJson
     {
         string key = Uri.EscapeDataString(binding.RoutingKey.ToString());
         return binding.Arguments.IsEmpty ? (key.Length == 0 ? "~" : key) : $"{key}~{binding.Number}";
-    }
-
-    /// <summary>As arguments, but without the prefix.</summary>
-    private static JsonObject DefinitionOf(QueueSettings settings) => FieldJson.ToNode(FieldTable.Of(
-        QueueArguments.Write(settings).Select(argument => KeyValuePair.Create(argument.Key["x-".Length..], argument.Value))));
-
-    /// <summary>The settings that come from the policy.</summary>
-    private static QueueSettings Replaced(QueueInfo queue)
-    {
-        var changes = new SettingChanges();
-        for (QueueSetting setting = QueueSetting.None + 1; setting < QueueSetting.DeadLetters; setting++)
-        {
-            if (queue.Settings[setting] != queue.Declared[setting])
-            {
-                changes.Set(setting, queue.Settings[setting]);
-            }
-        }
-
-        DeadLetterTarget? deadLetters = queue.Settings.DeadLetters;
-        return (deadLetters == queue.Declared.DeadLetters ? changes : changes.SetDeadLetters(deadLetters))
-            .ApplyTo(QueueSettings.Default);
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Contracts;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
@@ -12,6 +13,9 @@ namespace RaftMQ.Http.Management;
 /// <param name="cluster">The replicated state.</param>
 internal sealed class QueueRoutes(ClusterState cluster)
 {
+    /// <summary>Marks a queue of <c>/v1</c> in a file of definitions. RabbitMQ ignores the field.</summary>
+    public const string NativeField = "raftmq_native";
+
     private readonly string _node = NodeRoutes.NameOf(cluster.Service.Options.Node);
 
     public void Map(IEndpointRouteBuilder routes)
@@ -31,23 +35,38 @@ internal sealed class QueueRoutes(ClusterState cluster)
     /// <summary>Creates the queue that an object describes, or confirms its settings.</summary>
     /// <returns>Whether it is new.</returns>
     public static async Task<bool> DeclareAsync(
-        ClusterState cluster, HttpContext context, QueueName name, ManagementFields fields)
+        ClusterState cluster, HttpContext context, VirtualHostInfo host, string queue, ManagementFields fields, bool isImport)
     {
-        QueueSettings settings = QueueArguments.ReadDeclaration(fields.Table("arguments")) with
+        var name = new QueueName(Utf8Text.Of(queue).Bytes, host.Number);
+        DeclareQueue declare = QueueArguments.Read(
+            name, fields.Table("arguments"), (fields.OptionalFlag("durable") ?? isImport, fields.Flag("auto_delete"), 0),
+            host.DefaultQueueType, out string? fault);
+        if (isImport && fields.Flag(NativeField))
         {
-            AutoDelete = fields.Flag("auto_delete"),
-            Durable = fields.OptionalFlag("durable"),
-        };
-        return (await cluster.DoAsync(context, new DeclareQueue(name, settings), name.ToString(), InWordsOfRabbitMq))
-            .Reply.Count > 0;
+            declare = new DeclareQueue(name, declare.Declaration.AsNative);
+        }
 
-        Problem? InWordsOfRabbitMq(RequestResult reply) => Outcomes.QueueLimitText(reply, $"{name}", NameOfHost()) is { } text
-            ? Problem.Of(Contracts.Reason.LimitReached, text)
+        try
+        {
+            return (await cluster.DoAsync(context, declare, queue, InWordsOfRabbitMq)).Reply.Count > 0;
+        }
+        catch (ProblemException refused) when (refused.Problem.Reason == Reason.SettingsDiffer)
+        {
+            QueueInfo? found = await cluster.ReadAsync(context, state => state.FindQueue(name));
+            string? difference = found is null ? null : QueueArguments.Inequivalence(found, declare.Declaration, $"{host.Name}");
+            throw difference is null ? refused : new ProblemException(Problem.Of(Reason.BadValue, difference));
+        }
+
+        Problem? InWordsOfRabbitMq(RequestResult reply) =>
+            reply.Refusal == Refusal.NoSuchQueue ? Problem.Of(Reason.BadValue, fault!)
+            : Outcomes.QueueLimitText(reply, queue, $"{host.Name}") is { } text ? Problem.Of(Reason.LimitReached, text)
             : null;
-
-        string NameOfHost() =>
-            cluster.Service.Queues.Status.VirtualHosts.FirstOrDefault(host => host.Number == name.VirtualHost).Name.ToString();
     }
+
+    /// <summary>The policies of a queue. Call it while the state is read.</summary>
+    private static (Policy?, Policy?) PoliciesOf(QueueEngine state, QueueInfo queue) => (
+        queue.Policy is { } name ? state.FindPolicy(queue.Name.VirtualHost, name) : null,
+        queue.OperatorPolicy is { } other ? state.FindPolicy(queue.Name.VirtualHost, other, isOperator: true) : null);
 
     /// <summary>Deletes the messages of a queue that nobody holds.</summary>
     private async Task PurgeAsync(HttpContext context)
@@ -66,30 +85,40 @@ internal sealed class QueueRoutes(ClusterState cluster)
     private async Task ListAsync(HttpContext context)
     {
         var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        QueueInfo[] all = await cluster.ListAsync<QueueInfo[]>(
-            context, state => [.. state.Queues().Where(queue => hosts.ContainsKey(queue.Name.VirtualHost))]);
+        (QueueInfo[] all, Policy[] policies) = await cluster.ListAsync(context, state => (
+            state.Queues().Where(queue => hosts.ContainsKey(queue.Name.VirtualHost)).ToArray(), state.Policies().ToArray()));
+        var byName = policies.ToDictionary(policy => (policy.VirtualHost, (Utf8Text?)policy.Name, policy.IsOperator));
         await ManagementAnswer.SendAsync(
             context,
             all.OrderBy(queue => hosts[queue.Name.VirtualHost], StringComparer.Ordinal)
                 .ThenBy(queue => queue.Name.ToString(), StringComparer.Ordinal),
             queue => queue.Name.ToString(),
-            queue => QueueJson.Of(queue, hosts[queue.Name.VirtualHost], _node));
+            queue => QueueJson.Of(queue, hosts[queue.Name.VirtualHost], _node, (
+                byName.GetValueOrDefault((queue.Name.VirtualHost, queue.Policy, false)),
+                byName.GetValueOrDefault((queue.Name.VirtualHost, queue.OperatorPolicy, true)))));
     }
 
     private async Task GetAsync(HttpContext context)
     {
         QueueName name = await NameAsync(cluster, context);
-        QueueInfo info = await cluster.ReadAsync(context, state => state.FindQueue(name))
-            ?? throw ClusterState.NotFound($"no queue '{name}'");
-        JsonObject answer = QueueJson.Of(info, ExactPaths.TextOf(context, "vhost"), _node);
+        (QueueInfo? info, (Policy?, Policy?) policies) = await cluster.ReadAsync<(QueueInfo?, (Policy?, Policy?))>(
+            context, state => state.FindQueue(name) is { } queue ? (queue, PoliciesOf(state, queue)) : default);
+        JsonObject answer = QueueJson.Of(
+            info ?? throw ClusterState.NotFound($"no queue '{name}'"), ExactPaths.TextOf(context, "vhost"), _node, policies);
         ManagementAnswer.Write(context, ListQuery.Read(context.Request).Select(answer));
     }
 
     private async Task PutAsync(HttpContext context)
     {
-        QueueName name = await NameAsync(cluster, context);
+        VirtualHostInfo host = await cluster.HostAsync(context);
+        string name = ExactPaths.TextOf(context, "queue");
+        if (name.StartsWith("amq.", StringComparison.Ordinal))
+        {
+            throw new ProblemException(Problem.Of(Reason.BadValue, $"queue name '{name}' contains reserved prefix 'amq.*'"));
+        }
+
         ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
-        ManagementAnswer.Done(context, await DeclareAsync(cluster, context, name, fields));
+        ManagementAnswer.Done(context, await DeclareAsync(cluster, context, host, name, fields, isImport: false));
     }
 
     private async Task DeleteAsync(HttpContext context)

@@ -12,6 +12,8 @@ namespace RaftMQ.Http.Management;
 /// <param name="cluster">The replicated state.</param>
 internal sealed class VirtualHostRoutes(ClusterState cluster)
 {
+    private const string DefaultQueueType = "default_queue_type";
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/vhosts", ListAsync);
@@ -20,11 +22,23 @@ internal sealed class VirtualHostRoutes(ClusterState cluster)
         routes.MapDelete("/vhosts/{vhost}", DeleteAsync);
     }
 
-    private static JsonObject Describe(VirtualHostInfo host) => new()
+    /// <summary>The operation for an object of a request or of a file. An export has the type in its metadata.</summary>
+    public static CreateVirtualHost Read(string name, ManagementFields fields)
+    {
+        string? type = fields.Text(DefaultQueueType) ?? fields.Object("metadata").Text(DefaultQueueType);
+        return new CreateVirtualHost(Utf8Text.Of(name))
+        {
+            DefaultQueueType = type is null or "undefined" ? QueueType.Native : QueueArguments.TypeOf(type, DefaultQueueType),
+        };
+    }
+
+    public static JsonObject Describe(VirtualHostInfo host) => new()
     {
         ["name"] = host.Name.ToString(),
         ["description"] = "",
         ["tags"] = new JsonArray(),
+        [DefaultQueueType] = QueueArguments.NameOf(host.DefaultQueueType),
+        ["metadata"] = new JsonObject { [DefaultQueueType] = QueueArguments.NameOf(host.DefaultQueueType) },
         ["tracing"] = false,
     };
 
@@ -37,7 +51,8 @@ internal sealed class VirtualHostRoutes(ClusterState cluster)
     private async Task PutAsync(HttpContext context)
     {
         string name = ExactPaths.TextOf(context, "vhost");
-        bool isNew = (await cluster.DoAsync(context, new CreateVirtualHost(Utf8Text.Of(name)), name)).Reply.Count > 0;
+        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        bool isNew = (await cluster.DoAsync(context, Read(name, fields), name)).Reply.Count > 0;
         ManagementAnswer.Done(context, isNew);
     }
 

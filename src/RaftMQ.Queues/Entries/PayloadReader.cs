@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Queues.Entries;
 
@@ -84,6 +85,9 @@ internal ref struct PayloadReader
     public ReadOnlyMemory<byte> ShortBytes() => Bytes(Byte());
 
     public Utf8Text Text() => new(ShortBytes());
+
+    /// <summary>A copy, which does not hold on to the memory of the whole entry.</summary>
+    public FieldTable Table(int maxBytes) => new(Bytes((int)Number(maxBytes)).ToArray());
 
     public string String(int maxBytes = byte.MaxValue)
     {

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Queues.Entries;
 
@@ -59,6 +60,13 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     }
 
     public void Text(Utf8Text text) => ShortBytes(text.Bytes.Span);
+
+    /// <summary>Fields after their length.</summary>
+    public void Table(FieldTable table)
+    {
+        Number(table.Encoded.Length);
+        Bytes(table.Encoded.Span);
+    }
 
     /// <summary>A text in UTF-8, after its length.</summary>
     public void String(string text)

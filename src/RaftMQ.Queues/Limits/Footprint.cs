@@ -25,6 +25,9 @@ internal static class Footprint
     /// <summary>A queue without its names.</summary>
     public const int Queue = 2_600;
 
+    /// <summary>What a queue of AMQP derives from its arguments. Their bytes count besides.</summary>
+    public const int QueueArguments = 640;
+
     public const int Consumer = 400;
 
     /// <summary>The indexes that a queue has while it has consumers.</summary>

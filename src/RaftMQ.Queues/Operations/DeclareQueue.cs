@@ -2,18 +2,27 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>
-/// Creates a queue. If it exists with equal settings, nothing changes, but the queue counts as
-/// used.
-/// </summary>
+/// <summary>Creates a queue. If it exists with an equivalent declaration, nothing changes, but the queue counts as used.</summary>
 /// <param name="Queue">Its name.</param>
-/// <param name="Settings">Its settings.</param>
+/// <param name="Declaration">Its type and arguments.</param>
 /// <param name="Owner">The number of the session that has it alone, within the run of the batch; 0
 /// for none.</param>
-public readonly record struct DeclareQueue(QueueName Queue, QueueSettings Settings, uint Owner = 0) : IOperation
+public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Declaration, uint Owner = 0) : IOperation
 {
+    /// <summary>Declares a queue by its settings, as <c>/v1</c> does.</summary>
+    public DeclareQueue(QueueName Queue, QueueSettings Settings, uint Owner = 0)
+        : this(Queue, QueueDeclaration.Of(Settings), Owner)
+    {
+    }
+
+    /// <summary>The settings without any policy.</summary>
+    public QueueSettings Settings => Declaration.Settings;
+
     /// <summary>Whether it is refused if the queue exists, whatever its settings.</summary>
     public bool MustBeNew { get; init; }
+
+    /// <summary>Whether it is refused if the queue is missing. RabbitMQ checks arguments only for a new queue.</summary>
+    public bool MustExist { get; init; }
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeclareQueue;
@@ -23,17 +32,15 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueSettings Settin
         writer.Name(Queue);
         writer.Number(Owner);
         writer.Flag(MustBeNew);
-        SettingChanges.To(Settings).Write(writer);
+        writer.Flag(MustExist);
+        Declaration.Write(writer);
     }
 
     internal static DeclareQueue Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         uint owner = reader.SmallNumber();
-        bool mustBeNew = reader.Flag();
-        return new DeclareQueue(queue, SettingChanges.Read(ref reader).ApplyTo(QueueSettings.Default), owner)
-        {
-            MustBeNew = mustBeNew,
-        };
+        (bool mustBeNew, bool mustExist) = (reader.Flag(), reader.Flag());
+        return new DeclareQueue(queue, QueueDeclaration.Read(ref reader), owner) { MustBeNew = mustBeNew, MustExist = mustExist };
     }
 }

@@ -7,6 +7,9 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Policy">Its name.</param>
 public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : IOperation
 {
+    /// <summary>Whether it is an operator policy.</summary>
+    public bool IsOperator { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeletePolicy;
 
@@ -14,7 +17,9 @@ public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : 
     {
         writer.Number(VirtualHost);
         writer.Text(Policy);
+        writer.Flag(IsOperator);
     }
 
-    internal static DeletePolicy Read(ref PayloadReader reader) => new(reader.SmallNumber(), reader.Text());
+    internal static DeletePolicy Read(ref PayloadReader reader) =>
+        new(reader.SmallNumber(), reader.Text()) { IsOperator = reader.Flag() };
 }

@@ -5,10 +5,8 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>New values for some settings of a queue. The others stay as they are.</summary>
 public sealed class SettingChanges
 {
-    private static readonly SettingChanges None = new();
-
     private readonly NumberedValues _values;
-    private (bool IsSet, DeadLetterTarget? Value) _deadLetters;
+    private bool _namesDeadLetters;
 
     /// <summary>No change.</summary>
     public SettingChanges()
@@ -19,96 +17,107 @@ public sealed class SettingChanges
     private SettingChanges(NumberedValues values) => _values = values;
 
     /// <summary>Whether no setting is named.</summary>
-    public bool IsEmpty => _values.Count == 0 && !_deadLetters.IsSet;
+    public bool IsEmpty => _values.Count == 0 && !_namesDeadLetters;
 
-    /// <summary>Changes one setting.</summary>
-    /// <param name="setting">Which.</param>
-    /// <param name="value">Its new value, as <see cref="QueueSettings"/> has it; 0 for false and 1
-    /// for true.</param>
-    /// <returns>These changes.</returns>
-    /// <exception cref="ArgumentOutOfRangeException"><see cref="QueueSettings.RangeOf"/> does not
-    /// allow the value.</exception>
+    /// <summary>The new dead-letter target; null if it is removed or not named.</summary>
+    public DeadLetterTarget? DeadLetters { get; private set; }
+
+    /// <summary>The changes that lead from the defaults of their type to these settings.</summary>
+    public static SettingChanges To(QueueSettings settings)
+    {
+        var changes = new SettingChanges();
+        QueueSettings defaults = EffectiveSettings.DefaultsOf(settings.Type);
+        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Get(settings) != row.Get(defaults)))
+        {
+            changes.Set(row.Setting, row.Get(settings));
+        }
+
+        return settings.DeadLetters is null ? changes : changes.SetDeadLetters(settings.DeadLetters);
+    }
+
+    /// <summary>Changes one setting, and returns these changes.</summary>
+    /// <param name="setting">Any but the dead-letter target.</param>
+    /// <param name="value">As <see cref="SettingRow"/> describes it.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The row of the setting does not allow the value.</exception>
     public SettingChanges Set(QueueSetting setting, long? value)
     {
         _values.Set((byte)setting, value, QueueSettings.RangeOf(setting));
         return this;
     }
 
-    /// <summary>Changes where dead letters go.</summary>
-    /// <param name="target">The target, or null for none.</param>
-    /// <returns>These changes.</returns>
+    /// <summary>Changes where dead letters go, and returns these changes. Null removes the target.</summary>
     public SettingChanges SetDeadLetters(DeadLetterTarget? target)
     {
-        _deadLetters = (true, target);
+        (_namesDeadLetters, DeadLetters) = (true, target);
         return this;
     }
+
+    /// <summary>Whether a setting is among the changes.</summary>
+    public bool Names(QueueSetting setting) =>
+        setting == QueueSetting.DeadLetters ? _namesDeadLetters : _values.ContainsKey((byte)setting);
 
     /// <summary>The new values, for logs and tests.</summary>
     public override string ToString() => string.Join(
         ", ",
         _values
             .Select(pair => $"{(QueueSetting)pair.Key} = {pair.Value}")
-            .Concat(_deadLetters.IsSet ? [$"DeadLetters = {_deadLetters.Value}"] : []));
+            .Concat(_namesDeadLetters ? [$"DeadLetters = {DeadLetters}"] : []));
 
-    /// <summary>
-    /// The changes that lead from the default settings to these. The caller only reads them.
-    /// </summary>
-    public static SettingChanges To(QueueSettings settings)
-    {
-        // Most queues have the default settings. This halves the time that the state's hash takes.
-        if (ReferenceEquals(settings, QueueSettings.Default))
-        {
-            return None;
-        }
-
-        var changes = new SettingChanges();
-        for (QueueSetting setting = QueueSetting.None + 1; setting <= QueueSettings.Last; setting++)
-        {
-            if (settings[setting] != QueueSettings.Default[setting])
-            {
-                changes.Set(setting, settings[setting]);
-            }
-        }
-
-        return settings.DeadLetters is null ? changes : changes.SetDeadLetters(settings.DeadLetters);
-    }
-
-    /// <summary>Settings with these changes.</summary>
+    /// <summary>Settings with these changes. The same object if nothing changes, so that most queues share their defaults.</summary>
     public QueueSettings ApplyTo(QueueSettings settings)
     {
         foreach ((byte number, long? value) in _values)
         {
-            settings = settings.With((QueueSetting)number, value);
+            SettingRow row = SettingTable.Of((QueueSetting)number);
+            settings = row.Get(settings) == value ? settings : row.With(settings, value);
         }
 
-        return _deadLetters.IsSet ? settings with { DeadLetters = _deadLetters.Value } : settings;
+        return _namesDeadLetters && settings.DeadLetters != DeadLetters ? settings with { DeadLetters = DeadLetters } : settings;
+    }
+
+    internal bool TryGet(QueueSetting setting, out long? value) => _values.TryGetValue((byte)setting, out value);
+
+    /// <summary>Sets a value without a check. It may be <see cref="SettingTable.DropHead"/>, which is never encoded.</summary>
+    internal void Put(QueueSetting setting, long? value) => _values[(byte)setting] = value;
+
+    /// <summary>These changes and later ones, as a new object.</summary>
+    internal SettingChanges Then(SettingChanges later)
+    {
+        SettingChanges both = Where((_, _) => true, _namesDeadLetters);
+        foreach ((byte number, long? value) in later._values)
+        {
+            both._values[number] = value;
+        }
+
+        return later._namesDeadLetters ? both.SetDeadLetters(later.DeadLetters) : both;
     }
 
     /// <summary>These changes without the values that some settings have already.</summary>
-    internal SettingChanges Except(QueueSettings settings)
-    {
-        var changes = new SettingChanges();
-        foreach ((byte number, long? value) in _values)
-        {
-            if (value != settings[(QueueSetting)number])
-            {
-                changes.Set((QueueSetting)number, value);
-            }
-        }
+    internal SettingChanges Except(QueueSettings settings) =>
+        Where((setting, value) => value != settings[setting], _namesDeadLetters && DeadLetters != settings.DeadLetters);
 
-        return _deadLetters.IsSet && _deadLetters.Value != settings.DeadLetters
-            ? changes.SetDeadLetters(_deadLetters.Value)
+    /// <summary>These changes without the limits that they remove, so that a policy can set those.</summary>
+    internal SettingChanges WithoutNulls(QueueType type) =>
+        Where((setting, value) => (value ?? EffectiveSettings.DefaultsOf(type)[setting]) is not null, DeadLetters is not null);
+
+    /// <summary>Settings of <c>/v1</c> as RabbitMQ needs them: its default overflow mode is the other one.</summary>
+    internal SettingChanges ForRabbitMq()
+    {
+        SettingChanges changes = Where((setting, _) => setting != QueueSetting.Overflow, _namesDeadLetters);
+        long mode = _values.GetValueOrDefault((byte)QueueSetting.Overflow) ?? (long)QueueOverflow.Reject;
+        return EffectiveSettings.HasLimit(this) && (QueueOverflow)mode is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter
+            ? changes.Set(QueueSetting.Overflow, mode)
             : changes;
     }
 
     internal void Write(PayloadWriter writer)
     {
         _values.Write(writer);
-        writer.Flag(_deadLetters.IsSet);
-        if (_deadLetters.IsSet)
+        writer.Flag(_namesDeadLetters);
+        if (_namesDeadLetters)
         {
-            writer.Flag(_deadLetters.Value is not null);
-            _deadLetters.Value?.Write(writer);
+            writer.Flag(DeadLetters is not null);
+            DeadLetters?.Write(writer);
         }
     }
 
@@ -117,5 +126,16 @@ public sealed class SettingChanges
         var changes = new SettingChanges(
             NumberedValues.Read(ref reader, number => QueueSettings.RangeOf((QueueSetting)number)));
         return reader.Flag() ? changes.SetDeadLetters(reader.Flag() ? DeadLetterTarget.Read(ref reader) : null) : changes;
+    }
+
+    private SettingChanges Where(Func<QueueSetting, long?, bool> keeps, bool keepsDeadLetters)
+    {
+        var changes = new SettingChanges();
+        foreach ((byte number, long? value) in _values.Where(pair => keeps((QueueSetting)pair.Key, pair.Value)))
+        {
+            changes._values[number] = value;
+        }
+
+        return keepsDeadLetters ? changes.SetDeadLetters(DeadLetters) : changes;
     }
 }

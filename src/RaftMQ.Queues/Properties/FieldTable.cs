@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Properties;
 /// D decimal; S text; x bytes; T timestamp; A list; F table; V nothing.
 /// </summary>
 /// <param name="encoded">The fields, without their length.</param>
-public readonly struct FieldTable(ReadOnlyMemory<byte> encoded)
+public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<FieldTable>
 {
     /// <summary>The fields, without their length.</summary>
     public ReadOnlyMemory<byte> Encoded => encoded;
@@ -58,6 +58,15 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded)
 
         return new FieldTable(writer.Written);
     }
+
+    /// <summary>Tables are equal if their bytes are.</summary>
+    public bool Equals(FieldTable other) => encoded.Span.SequenceEqual(other.Encoded.Span);
+
+    /// <inheritdoc/>
+    public override bool Equals(object? obj) => obj is FieldTable other && Equals(other);
+
+    /// <summary>The same in every process.</summary>
+    public override int GetHashCode() => new Utf8Text(encoded).GetHashCode();
 
     /// <summary>Reads the fields in order, up to the first one that is not valid.</summary>
     public Enumerator GetEnumerator() => new(encoded);

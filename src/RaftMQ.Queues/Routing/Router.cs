@@ -101,7 +101,7 @@ internal sealed class Router(EngineState state)
             }
 
             if (search.Found.Count == 0
-                && state.Topology.Find(exchange.VirtualHost, exchange.Settings.Alternate) is { } alternate
+                && state.Topology.Find(exchange.VirtualHost, exchange.Alternate) is { } alternate
                 && seen.Add(alternate))
             {
                 waiting.Enqueue(alternate);

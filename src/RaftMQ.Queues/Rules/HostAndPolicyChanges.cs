@@ -17,7 +17,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         if (state.VirtualHosts.Find(create.Name) is { } existing)
         {
             return existing.Info.IsDeleted ? new RequestResult { Refusal = Refusal.VirtualHostBeingDeleted }
-                : new RequestResult { Number = existing.Number };
+                : new RequestResult { Number = state.VirtualHosts.Set(create.ApplyTo(existing.Info)).Number };
         }
 
         if (state.VirtualHosts.All.Count > VirtualHostTable.MaxHosts)
@@ -33,7 +33,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
 
         uint number = Collections.FreeNumber(state.VirtualHosts.NextNumber, each => state.VirtualHosts.Find(each) is not null);
         state.VirtualHosts.NextNumber = number + 1;
-        VirtualHostState host = state.VirtualHosts.Set(new VirtualHostInfo(number, create.Name.Copy()));
+        VirtualHostState host = state.VirtualHosts.Set(create.ApplyTo(new VirtualHostInfo(number, create.Name.Copy())));
         state.Topology.AddPredefined(host);
         return new RequestResult { Number = host.Number, Count = 1 };
     }
@@ -71,53 +71,76 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
     public RequestResult Apply(SetPolicy set)
     {
         Policy policy = set.Policy;
-        Policy? former = state.Policies.Find(policy.VirtualHost, policy.Name);
+        Policy? former = state.Policies.Find(policy.VirtualHost, policy.Name, policy.IsOperator);
+        scope.Work += policy.WorkToRead;
         RequestResult refused = !new QueueName(policy.Name.Bytes).IsValid ? new() { Refusal = Refusal.InvalidName }
             : !state.VirtualHosts.Exists(policy.VirtualHost) ? new() { Refusal = Refusal.NoSuchVirtualHost }
-            : former is not null ? default
-            : state.CheckDefinition(state.VirtualHosts.Find(policy.VirtualHost)!, Resource.Policies, 1, Footprint.Policy);
+            : state.CheckDefinition(
+                state.VirtualHosts.Find(policy.VirtualHost)!, Resource.Policies, former is null ? 1 : 0,
+                policy.MemoryBytes - (former?.MemoryBytes ?? 0));
         refused = refused.Refusal == Refusal.None ? Replace(former, policy) : refused;
         return refused.Refusal == Refusal.None ? new RequestResult { Count = 1 } : refused;
     }
 
-    public RequestResult Apply(in DeletePolicy delete) => state.Policies.Find(delete.VirtualHost, delete.Policy) is { } policy
-        ? Replace(policy, null)
-        : new RequestResult { Refusal = Refusal.NoSuchPolicy };
+    public RequestResult Apply(in DeletePolicy delete) =>
+        state.Policies.Find(delete.VirtualHost, delete.Policy, delete.IsOperator) is { } policy
+            ? Replace(policy, null)
+            : new RequestResult { Refusal = Refusal.NoSuchPolicy };
 
-    /// <summary>Replaces, adds or removes a policy, and sets the settings of all queues that one of the two matches.</summary>
-    /// <returns>A refusal if that takes too much work, or the default.</returns>
+    /// <summary>
+    /// Replaces, adds or removes a policy. It first finds the new policies of all queues and exchanges that one of the two
+    /// matches, and changes nothing if that takes too much work.
+    /// </summary>
     private RequestResult Replace(Policy? former, Policy? policy)
     {
-        (uint host, Utf8Text name, _, _, _) = (policy ?? former)!;
-        long stepsToMatch = (former?.WorkToMatch ?? 0) + (policy?.WorkToMatch ?? 0);
-        long steps = state.Queues.Count + (state.VirtualHosts.FindOrDeleted(host).Used(Resource.Queues) * stepsToMatch);
-        if (state.CheckWork(steps) is { Refusal: not Refusal.None } tooManyQueues)
+        uint host = (policy ?? former)!.VirtualHost;
+        Policy[] next = state.Policies.After(host, former, policy);
+
+        // A later declaration is never refused for its work, so all patterns together must be cheap enough for any name.
+        if (policy is not null && state.CheckWork(next.Sum(each => (long)each.MaxWorkToMatch)) is { Refusal: > 0 } tooCostly)
         {
-            return tooManyQueues;
+            return tooCostly;
         }
 
-        Queue[] matching =
-            [.. state.Queues.InOrder.Where(queue => former?.Fits(queue.Name) == true || policy?.Fits(queue.Name) == true)];
-        long stepsToApply = (long)matching.Length * (state.Policies.WorkToApply(host) + (policy?.WorkToMatch ?? 0));
+        bool hasExchanges = ((former?.Targets ?? 0) | (policy?.Targets ?? 0)).HasFlag(Targets.Exchanges);
+        long steps = state.Queues.Count + (hasExchanges ? state.Topology.Exchanges.Count : 0);
+        var queues = Rematch(
+            state.Queues.InOrder.Where(queue => queue.Host.Number == host),
+            queue => (RabbitKey.TargetOf(queue.Declaration.Type), queue.Name.Utf8));
+        var exchanges = Rematch(
+            hasExchanges ? state.Topology.Exchanges.Where(exchange => exchange.VirtualHost == host) : [],
+            exchange => (Targets.Exchanges, exchange.Name.Bytes));
         scope.Work += steps;
-        if (state.CheckWork(steps + stepsToApply) is { Refusal: not Refusal.None } tooManyMatches)
+        if (state.CheckWork(steps) is { Refusal: not Refusal.None } refused)
         {
-            return tooManyMatches;
+            return refused;
         }
 
-        scope.Work += stepsToApply;
-        state.Policies.Remove(host, name);
-        if (policy is not null)
+        state.Policies.Replace(former, policy);
+        foreach ((Queue queue, (Policy? found, Policy? ofOperator)) in queues)
         {
-            state.Policies.Add(policy);
-        }
-
-        foreach (Queue queue in matching)
-        {
-            state.Policies.ApplyChange(queue, state.NowMs);
+            PolicyTable.Change(queue, found, ofOperator, state.NowMs);
             scope.Change(queue);
         }
 
+        exchanges.ForEach(each => each.Item.Policy = each.Policies.Policy);
+        state.Topology.ForgetRoutes();
         return default;
+
+        List<(T Item, (Policy? Policy, Policy? Operator) Policies)> Rematch<T>(
+            IEnumerable<T> items, Func<T, (Targets, ReadOnlyMemory<byte>)> describe)
+        {
+            List<(T, (Policy?, Policy?))> matching = [];
+            foreach (T item in items.TakeWhile(_ => steps <= state.Limits.MaxWorkPerRequest))
+            {
+                (Targets target, ReadOnlyMemory<byte> name) = describe(item);
+                if (former?.Matches(target, name.Span, ref steps) == true || policy?.Matches(target, name.Span, ref steps) == true)
+                {
+                    matching.Add((item, PolicyTable.Choose(next, target, name.Span, ref steps)));
+                }
+            }
+
+            return matching;
+        }
     }
 }

@@ -11,6 +11,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 {
     public RequestResult Check(in DeclareQueue declare)
     {
+        scope.Work += declare.Declaration.WorkToRead;
         if (!declare.Queue.IsValid || !state.VirtualHosts.Exists(declare.Queue.VirtualHost))
         {
             return new RequestResult { Refusal = declare.Queue.IsValid ? Refusal.NoSuchVirtualHost : Refusal.InvalidName };
@@ -19,7 +20,8 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         if (state.Queues.Find(declare.Queue) is not { } queue)
         {
             VirtualHostState host = state.VirtualHosts.Find(declare.Queue.VirtualHost)!;
-            return state.CheckDefinition(host, Resource.Queues, 1, QueueTable.MemoryBytesOf(declare.Queue, declare.Settings));
+            return declare.MustExist ? new RequestResult { Refusal = Refusal.NoSuchQueue }
+                : state.CheckDefinition(host, Resource.Queues, 1, QueueTable.MemoryBytesOf(declare.Queue, declare.Declaration));
         }
 
         if (declare.MustBeNew)
@@ -32,13 +34,21 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             return new RequestResult { Refusal = Refusal.Locked };
         }
 
-        QueueSetting different = queue.Declared.FirstDifference(declare.Settings);
-        bool isSame = different == QueueSetting.None || queue.Settings.FirstDifference(declare.Settings) == QueueSetting.None;
+        scope.Work += queue.Declaration.WorkToRead;
+        if (queue.Declaration.Durable is not null && declare.Declaration.Durable is not null)
+        {
+            bool isEquivalent = queue.Declaration.Difference(declare.Declaration) is null;
+            return isEquivalent ? default : new RequestResult { Refusal = Refusal.SettingsDiffer };
+        }
+
+        (QueueSettings current, QueueSettings received) = (queue.Declaration.AsNative, declare.Declaration.AsNative);
+        QueueSetting different = current.FirstDifference(received);
+        bool isSame = different == QueueSetting.None || queue.Settings.FirstDifference(received) == QueueSetting.None;
         return isSame ? default : new RequestResult
         {
             Refusal = Refusal.SettingsDiffer,
             Setting = different,
-            Limit = queue.Declared[different] ?? -1,
+            Limit = current[different] ?? -1,
         };
     }
 
@@ -53,12 +63,11 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
             queue = new Queue(state.Memory, host, state.Queues.FreeNumber, name, OwnerOf(declare))
             {
-                Declared = declare.Settings,
+                Declaration = declare.Declaration,
                 Settings = declare.Settings,
             };
             state.Queues.NextNumber = queue.Number + 1;
-            scope.Work += state.Policies.WorkToApply(host.Number);
-            state.Policies.Apply(queue);
+            scope.Work += state.Policies.Apply(queue);
             state.Queues.Add(queue);
         }
 
@@ -78,17 +87,17 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     public RequestResult Execute(in ChangeQueue change)
     {
         Queue queue = state.Queues.Find(change.Queue)!;
-        QueueSettings declared = change.Changes.Except(queue.Settings).ApplyTo(queue.Declared);
-        int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declared);
+        QueueDeclaration declared = queue.Declaration.With(change.Changes.Except(queue.Settings));
+        int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declaration);
         if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }
 
         queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        scope.Work += state.Policies.WorkToApply(queue.Host.Number);
+        scope.Work += Work.Definition + (change.Changes.IsEmpty ? 0 : declared.WorkToRead);
         state.Queues.Declare(queue, declared);
-        state.Policies.ApplyChange(queue, state.NowMs);
+        PolicyTable.Change(queue, queue.Policy, queue.OperatorPolicy, state.NowMs);
         scope.Change(queue);
         return new RequestResult { Number = queue.Number };
     }

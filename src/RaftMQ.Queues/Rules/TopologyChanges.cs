@@ -31,6 +31,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         }
 
         Topology.NextExchange = exchange.Number + 1;
+        scope.Work += state.Policies.Apply(exchange);
         Topology.Add(exchange);
         return new RequestResult { Count = 1 };
     }

@@ -1,11 +1,10 @@
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>The scalars of a <see cref="Queue"/>.</summary>
-internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings Declared, ulong Owner, QueueCounters Counters)
+internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration Declared, ulong Owner, QueueCounters Counters)
 {
     public ulong NextSequence { get; private init; }
 
@@ -20,7 +19,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
     /// <summary>Whether it is one of <see cref="QueueTable.Remains"/>.</summary>
     public bool IsDeleted { get; private init; }
 
-    public static QueueRecord Of(Queue queue) => new(queue.Number, queue.Name, queue.Declared, queue.Owner, queue.Counters)
+    public static QueueRecord Of(Queue queue) => new(queue.Number, queue.Name, queue.Declaration, queue.Owner, queue.Counters)
     {
         NextSequence = queue.NextSequence,
         LastServed = queue.LastServed,
@@ -34,7 +33,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
     {
         writer.Number(Number);
         writer.Name(Name);
-        SettingChanges.To(Declared).Write(writer);
+        Declared.Write(writer);
         writer.UInt64(Owner);
         Write(writer, Counters);
         writer.UInt64(NextSequence);
@@ -49,7 +48,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
     {
         uint number = reader.SmallNumber();
         QueueName name = reader.Name();
-        QueueSettings declared = SettingChanges.Read(ref reader).ApplyTo(QueueSettings.Default);
+        QueueDeclaration declared = QueueDeclaration.Read(ref reader);
         return new QueueRecord(number, name, declared, reader.UInt64(), ReadCounters(ref reader))
         {
             NextSequence = reader.UInt64(),
@@ -67,8 +66,8 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueSettings De
         var name = new QueueName(Name.Utf8.ToArray(), Name.VirtualHost);
         return new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Number, name, Owner)
         {
-            Declared = Declared,
-            Settings = Declared,
+            Declaration = Declared,
+            Settings = Declared.Settings,
             Counters = Counters,
             NextSequence = NextSequence,
             LastServed = LastServed,

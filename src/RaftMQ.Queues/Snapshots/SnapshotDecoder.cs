@@ -207,6 +207,11 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
             queue!.Consumers.Add(consumer);
         }
 
+        foreach (Exchange exchange in _state.Topology.Exchanges)
+        {
+            _state.Policies.Apply(exchange);
+        }
+
         foreach (Queue queue in _state.Queues.InOrder)
         {
             _state.Policies.Apply(queue);

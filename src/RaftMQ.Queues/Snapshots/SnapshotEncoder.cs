@@ -21,12 +21,13 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     private const int MaxAccountHeadBytes = 20;
     private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 40;
-    private const int MaxQueueBytes = 330;
+    private const int MaxQueueBytes = 370;
 
-    /// <summary>Its names and its settings.</summary>
-    private const int MaxPolicyBytes = (4 * 256) + 200;
+    /// <summary>Its names and its settings, without <see cref="Policy.TextBytes"/>.</summary>
+    private const int MaxPolicyBytes = (3 * 256) + 250;
+
     /// <summary>Its number, its name, its mark of deletion, and a limit for each resource.</summary>
-    private static readonly int MaxHostBytes = 5 + 256 + 2 + 5 + (9 * ResourceRow.All.Count);
+    private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + (9 * ResourceRow.All.Count);
 
     /// <summary>The holder and the deadline of a held message.</summary>
     private const int MaxHoldBytes = 20;
@@ -46,7 +47,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             + (state.Runs.InOrder.Count * MaxRunBytes)
             + (state.Consumers.Count * ConsumerBytes)
             + (state.VirtualHosts.All.Count * MaxHostBytes)
-            + (state.Policies.InOrder.Count * MaxPolicyBytes)
+            + (state.Policies.InOrder.Count * MaxPolicyBytes) + state.Policies.TextBytes
             + state.Topology.EncodedBytes
             + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
             + memory.EncodedOriginBytes

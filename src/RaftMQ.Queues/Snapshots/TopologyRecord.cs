@@ -22,6 +22,7 @@ internal sealed class TopologyRecord(EngineState state)
         writer.Number(host.Number);
         writer.Text(host.Name);
         writer.Flag(host.IsDeleted);
+        writer.Flag(host.DefaultQueueType == QueueType.Quorum);
         host.Limits.Write(writer);
         writer.Number(servedLast);
     }
@@ -30,6 +31,7 @@ internal sealed class TopologyRecord(EngineState state)
         new VirtualHostInfo(reader.SmallNumber(), reader.Text().Copy())
         {
             IsDeleted = reader.Flag(),
+            DefaultQueueType = reader.Flag() ? QueueType.Quorum : QueueType.Classic,
             Limits = ResourceLimits.Read(ref reader),
         },
         reader.SmallNumber());

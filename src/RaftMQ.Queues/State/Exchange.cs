@@ -16,6 +16,12 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
 
     public ExchangeSettings Settings => settings;
 
+    /// <summary>The policy that holds for it; derived.</summary>
+    public Policy? Policy { get; set; }
+
+    /// <summary>Its alternate exchange: its own, or else that of its policy. Empty for none.</summary>
+    public Utf8Text Alternate => settings.NamesAlternate ? settings.Alternate : Policy?.Alternate ?? default;
+
     /// <summary>Finds the bindings that fit a message; derived.</summary>
     public IBindingIndex Index { get; } = IBindingIndex.For(settings.Type);
 
@@ -33,7 +39,8 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
 
     /// <summary>Its <see cref="Footprint"/>.</summary>
     public int MemoryBytes =>
-        Footprint.Exchange + (Footprint.PerEncodedByte * (name.Bytes.Length + settings.Alternate.Bytes.Length));
+        Footprint.Exchange + (Footprint.PerEncodedByte * (name.Bytes.Length + settings.Alternate.Bytes.Length))
+        + settings.Arguments.Encoded.Length;
 
     /// <param name="writer">Gets the fields.</param>
     /// <param name="isDeleted"><see cref="IsDeleted"/> at the moment of the snapshot. Nothing else changes.</param>
@@ -52,5 +59,5 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
         IsDeleted = reader.Flag(),
     };
 
-    public ExchangeInfo ToInfo() => new(VirtualHost, name, settings, Outgoing.Count);
+    public ExchangeInfo ToInfo() => new(VirtualHost, name, settings, Outgoing.Count) { Policy = Policy?.Name };
 }

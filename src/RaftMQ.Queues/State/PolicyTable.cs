@@ -1,67 +1,121 @@
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues.State;
 
-/// <summary>The policies, in the order in which they are tried.</summary>
+/// <summary>The policies and operator policies, in the order in which they are tried.</summary>
 internal sealed class PolicyTable(VirtualHostTable hosts)
 {
+    private static readonly Comparer<Policy> Order = Comparer<Policy>.Create(Compare);
+
     private readonly List<Policy> _policies = [];
 
     /// <summary>The same policies by virtual host, so that those of others cost a queue nothing; derived.</summary>
-    private ILookup<uint, Policy> _ofHosts = Array.Empty<Policy>().ToLookup(policy => policy.VirtualHost);
+    private readonly Dictionary<uint, Policy[]> _ofHosts = [];
 
     /// <summary>The highest priority first, and equal ones by name.</summary>
     public IReadOnlyList<Policy> InOrder => _policies;
 
-    public Policy? Find(uint virtualHost, Utf8Text name) =>
-        _policies.Find(policy => policy.VirtualHost == virtualHost && policy.Name == name);
+    /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
+    public long TextBytes { get; private set; }
 
-    /// <summary>Adds a policy whose name is new in its virtual host.</summary>
-    public void Add(Policy policy)
+    /// <summary>The first policy and the first operator policy that match a name. It adds its <see cref="Work"/> to the steps.</summary>
+    public static (Policy? Policy, Policy? Operator) Choose(Policy[] policies, Targets target, ReadOnlySpan<byte> name, ref long steps)
     {
-        int place = _policies.FindIndex(other => Compare(policy, other) < 0);
-        _policies.Insert(place < 0 ? _policies.Count : place, policy);
-        Count(policy.VirtualHost, 1);
+        (Policy? found, Policy? ofOperator) = (null, null);
+        steps += Work.Definition + (policies.Length / 16);
+        foreach (Policy policy in policies)
+        {
+            ref Policy? first = ref policy.IsOperator ? ref ofOperator : ref found;
+            first ??= policy.Matches(target, name, ref steps) ? policy : null;
+        }
+
+        return (found, ofOperator);
     }
 
-    public void Remove(uint virtualHost, Utf8Text name) =>
-        Count(virtualHost, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost && policy.Name == name));
-
-    public void RemoveAllOf(uint virtualHost) =>
-        Count(virtualHost, -_policies.RemoveAll(policy => policy.VirtualHost == virtualHost));
-
-    /// <summary>The most steps of <see cref="Work"/> that <see cref="Apply"/> takes for a queue of a virtual host.</summary>
-    public int WorkToApply(uint virtualHost) => Work.Definition + _ofHosts[virtualHost].Sum(policy => policy.WorkToMatch);
-
-    /// <summary>Sets the settings in force for a queue.</summary>
-    public void Apply(Queue queue)
-    {
-        queue.Policy = _ofHosts[queue.Name.VirtualHost].FirstOrDefault(policy => policy.Fits(queue.Name));
-        queue.Settings = queue.Policy is null ? queue.Declared
-            : SettingChanges.To(queue.Declared).ApplyTo(queue.Policy.Settings.ApplyTo(QueueSettings.Default));
-    }
-
-    /// <summary>
-    /// Sets the settings in force after a change. A new expiry counts from now, or it would delete
-    /// an idle queue at once.
-    /// </summary>
-    public void ApplyChange(Queue queue, long nowMs)
+    /// <summary>Sets the effective settings after a change. A new expiry counts from now, or it would delete an idle queue.</summary>
+    public static void Change(Queue queue, Policy? policy, Policy? operatorPolicy, long nowMs)
     {
         long formerExpiryMs = queue.Settings.ExpiresUnusedMs;
-        Apply(queue);
+        (queue.Policy, queue.OperatorPolicy) = (policy, operatorPolicy);
+        queue.Settings = EffectiveSettings.Of(queue.Declaration, policy, operatorPolicy);
         queue.UsedAtMs = queue.Settings.ExpiresUnusedMs == formerExpiryMs ? queue.UsedAtMs : nowMs;
     }
 
-    private void Count(uint virtualHost, int policies)
+    public Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
+        Array.Find(Of(virtualHost), policy => policy.Name == name && policy.IsOperator == isOperator);
+
+    /// <summary>The policies that a virtual host would have after <see cref="Replace"/>.</summary>
+    public Policy[] After(uint virtualHost, Policy? former, Policy? policy)
     {
-        _ofHosts = _policies.ToLookup(policy => policy.VirtualHost);
-        VirtualHostState host = hosts.FindOrDeleted(virtualHost);
-        host.Count(Resource.Policies, policies);
-        host.Count(Resource.MemoryBytes, policies * Footprint.Policy);
+        List<Policy> policies = [.. Of(virtualHost)];
+        Swap(policies, former, policy);
+        return [.. policies];
+    }
+
+    /// <summary>Adds a policy whose name is new in its virtual host.</summary>
+    public void Add(Policy policy) => Replace(null, policy);
+
+    /// <summary>Adds, replaces or removes a policy. Queues and exchanges stay as they are.</summary>
+    public void Replace(Policy? former, Policy? policy)
+    {
+        uint host = (policy ?? former)!.VirtualHost;
+        _ofHosts[host] = After(host, former, policy);
+        Swap(_policies, former, policy);
+        Count(former, -1);
+        Count(policy, 1);
+    }
+
+    public void RemoveAllOf(uint virtualHost)
+    {
+        Array.ForEach(Of(virtualHost), policy => Count(policy, -1));
+        _policies.RemoveAll(policy => policy.VirtualHost == virtualHost);
+        _ofHosts.Remove(virtualHost);
+    }
+
+    /// <summary>Gives a new or restored queue its policies and effective settings.</summary>
+    /// <returns>The steps of <see cref="Work"/>.</returns>
+    public long Apply(Queue queue)
+    {
+        long steps = 0;
+        Targets target = RabbitKey.TargetOf(queue.Declaration.Type);
+        (Policy? policy, Policy? operatorPolicy) = Choose(Of(queue.Host.Number), target, queue.Name.Utf8.Span, ref steps);
+        Change(queue, policy, operatorPolicy, queue.UsedAtMs);
+        return steps;
+    }
+
+    /// <summary>Gives a new or restored exchange its policy.</summary>
+    /// <returns>The steps of <see cref="Work"/>.</returns>
+    public long Apply(Exchange exchange)
+    {
+        long steps = 0;
+        exchange.Policy = Choose(Of(exchange.VirtualHost), Targets.Exchanges, exchange.Name.Bytes.Span, ref steps).Policy;
+        return steps;
+    }
+
+    private Policy[] Of(uint virtualHost) => _ofHosts.GetValueOrDefault(virtualHost, []);
+
+    private void Count(Policy? policy, int sign)
+    {
+        if (policy is not null)
+        {
+            VirtualHostState host = hosts.FindOrDeleted(policy.VirtualHost);
+            host.Count(Resource.Policies, sign);
+            host.Count(Resource.MemoryBytes, sign * policy.MemoryBytes);
+            TextBytes += sign * policy.TextBytes;
+        }
+    }
+
+    private static void Swap(List<Policy> policies, Policy? former, Policy? policy)
+    {
+        policies.RemoveAll(each => ReferenceEquals(each, former));
+        if (policy is not null)
+        {
+            int place = policies.BinarySearch(policy, Order);
+            policies.Insert(place < 0 ? ~place : place, policy);
+        }
     }
 
     private static int Compare(Policy one, Policy other) =>
         one.Priority != other.Priority ? other.Priority.CompareTo(one.Priority)
             : one.VirtualHost != other.VirtualHost ? one.VirtualHost.CompareTo(other.VirtualHost)
-            : one.Name.Bytes.Span.SequenceCompareTo(other.Name.Bytes.Span);
+            : one.Name != other.Name ? one.Name.Bytes.Span.SequenceCompareTo(other.Name.Bytes.Span)
+            : one.IsOperator.CompareTo(other.IsOperator);
 }

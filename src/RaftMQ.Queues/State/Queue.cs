@@ -14,14 +14,17 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// <summary>The session that has it alone, or 0.</summary>
     public ulong Owner => owner;
 
-    /// <summary>The settings that clients gave it.</summary>
-    public required QueueSettings Declared { get; set; }
+    /// <summary>Its type and arguments, with later changes.</summary>
+    public required QueueDeclaration Declaration { get; set; }
 
     /// <summary>The settings in force: those declared, and those of its policy; derived.</summary>
     public required QueueSettings Settings { get; set; }
 
     /// <summary>The policy that holds for it; derived.</summary>
     public Policy? Policy { get; set; }
+
+    /// <summary>The operator policy that holds for it; derived.</summary>
+    public Policy? OperatorPolicy { get; set; }
 
     /// <summary>The bindings that lead to it; derived.</summary>
     public HashSet<Binding> Bindings => field ??= [];
@@ -151,7 +154,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
         Counters = Counters,
-        Declared = Declared,
+        Declaration = Declaration,
+        OperatorPolicy = OperatorPolicy?.Name,
         Policy = Policy?.Name,
         Subscribed = Consumers.Subscribed,
     };

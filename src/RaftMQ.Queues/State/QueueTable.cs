@@ -27,7 +27,7 @@ internal sealed class QueueTable(EngineMemory memory)
     public int Count => _byNumber.Count;
 
     /// <summary>
-    /// The bytes of all names together, also of exchanges and routing keys for dead letters.
+    /// The bytes of all names together, also of arguments and of dead-letter targets.
     /// </summary>
     public long NameBytes { get; private set; }
 
@@ -123,10 +123,10 @@ internal sealed class QueueTable(EngineMemory memory)
     }
 
     /// <summary>Gives a queue other settings.</summary>
-    public void Declare(Queue queue, QueueSettings declared)
+    public void Declare(Queue queue, QueueDeclaration declared)
     {
         CountMemory(queue, -1);
-        queue.Declared = declared;
+        queue.Declaration = declared;
         CountMemory(queue, 1);
     }
 
@@ -189,7 +189,8 @@ internal sealed class QueueTable(EngineMemory memory)
             : null;
 
     /// <summary>The <see cref="Footprint"/> of a queue.</summary>
-    public static int MemoryBytesOf(QueueName name, QueueSettings declared) => Footprint.Queue + NameBytesOf(name, declared);
+    public static int MemoryBytesOf(QueueName name, QueueDeclaration declared) =>
+        Footprint.Queue + NameBytesOf(name, declared) + (declared.Durable is null ? 0 : Footprint.QueueArguments);
 
     private void MarkChanged(Queue queue)
     {
@@ -203,12 +204,11 @@ internal sealed class QueueTable(EngineMemory memory)
 
     private void CountMemory(Queue queue, int sign)
     {
-        NameBytes += sign * NameBytesOf(queue.Name, queue.Declared);
-        queue.Host.Count(Resource.MemoryBytes, sign * MemoryBytesOf(queue.Name, queue.Declared));
+        NameBytes += sign * NameBytesOf(queue.Name, queue.Declaration);
+        queue.Host.Count(Resource.MemoryBytes, sign * MemoryBytesOf(queue.Name, queue.Declaration));
     }
 
-    private static int NameBytesOf(QueueName name, QueueSettings declared) => name.Utf8.Length
-        + (declared.DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0);
+    private static int NameBytesOf(QueueName name, QueueDeclaration declared) => name.Utf8.Length + declared.TextBytes;
 
     private static long First(PairSet times) => times.TryGetFirst(out Pair pair) ? (long)pair.First : long.MaxValue;
 

@@ -93,7 +93,7 @@ internal sealed class Topology(EngineMemory memory)
     {
         foreach ((string name, ExchangeType type) in Predefined)
         {
-            var exchange = new Exchange(FreeExchange, host, Utf8Text.Of(name), new ExchangeSettings(type));
+            var exchange = new Exchange(FreeExchange, host, Utf8Text.Of(name), new ExchangeSettings(type) { Durable = true });
             NextExchange = exchange.Number + 1;
             Add(exchange);
         }
@@ -137,6 +137,9 @@ internal sealed class Topology(EngineMemory memory)
             Remove(binding.Source);
         }
     }
+
+    /// <summary>Call it when the policy of an exchange has changed, so that no cached route is used.</summary>
+    public void ForgetRoutes() => Version++;
 
     /// <summary>Gives the next request its budget for removing bindings.</summary>
     public void BeginRequest() => _removedBytes = 0;

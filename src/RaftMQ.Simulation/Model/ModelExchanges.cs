@@ -77,7 +77,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
                 }
             }
 
-            if (fitting.Length == 0 && Find(virtualHost, through.Settings.Alternate) is { } alternate)
+            if (fitting.Length == 0 && Find(virtualHost, engine.Policies.AlternateOf(through)) is { } alternate)
             {
                 engine.Record("uses an alternate exchange");
                 Pass(alternate);
@@ -111,6 +111,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             All.AddRange(PredefinedOf(existing.Number));
         }
 
+        VirtualHosts[VirtualHosts.IndexOf(existing)] = create.ApplyTo(existing);
         return new RequestResult { Number = existing.Number, Count = isNew ? 1 : 0 };
     }
 
@@ -169,7 +170,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             ? declare.Settings with { Durable = existing?.Settings.Durable } : declare.Settings;
         Refusal refusal = !IsValid(declare.Exchange) ? Refusal.InvalidName
             : !HasVirtualHost(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
-            : existing is not null && existing.Settings != compared ? Refusal.SettingsDiffer
+            : existing is not null && existing.Settings != compared with { Arguments = existing.Settings.Arguments } ? Refusal.SettingsDiffer
             : existing is null && exchange.IsPredefined ? Refusal.Reserved
             : Refusal.None;
         if (refusal != Refusal.None || existing is not null)
@@ -250,7 +251,8 @@ internal sealed class ModelExchanges(ModelEngine engine)
         Bindings.Where(binding => binding.VirtualHost == exchange.VirtualHost && binding.Exchange == exchange.Name);
 
     private static IEnumerable<ModelExchange> PredefinedOf(uint virtualHost) => Predefined.Select(
-        exchange => new ModelExchange(virtualHost, Utf8Text.Of(exchange.Name), new ExchangeSettings(exchange.Type)));
+        exchange => new ModelExchange(
+            virtualHost, Utf8Text.Of(exchange.Name), new ExchangeSettings(exchange.Type) { Durable = true }));
 
     private static bool IsValid(Utf8Text name) => new QueueName(name.Bytes).IsValid;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -10,8 +11,19 @@ internal sealed class ModelPolicies(ModelEngine engine)
 {
     public List<Policy> All { get; } = [];
 
-    /// <summary>The policy that holds for a queue, if there is one.</summary>
-    public Policy? Of(ModelQueue queue) => InOrder.FirstOrDefault(policy => Fits(policy, queue));
+    /// <summary>The policy or the operator policy that holds for a queue, if there is one.</summary>
+    public Policy? Of(ModelQueue queue, bool isOperator = false) =>
+        All.Count == 0 ? null : InOrder.FirstOrDefault(policy => policy.IsOperator == isOperator && Fits(policy, queue));
+
+    /// <summary>The policy that holds for an exchange, if there is one.</summary>
+    public Policy? Of(ModelExchange exchange) => InOrder.FirstOrDefault(policy =>
+        policy.VirtualHost == exchange.VirtualHost && policy.Targets.HasFlag(Targets.Exchanges) && Matches(policy, exchange.Name));
+
+    /// <summary>The alternate exchange: that of the exchange itself, or else that of its policy.</summary>
+    public Utf8Text AlternateOf(ModelExchange exchange) =>
+        exchange.Settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false }
+            ? Of(exchange)?.Alternate ?? default
+            : exchange.Settings.Alternate;
 
     /// <summary>
     /// Those with the highest priority first, then by the bytes of their names.
@@ -19,20 +31,16 @@ internal sealed class ModelPolicies(ModelEngine engine)
     public IEnumerable<Policy> InOrder => All
         .OrderByDescending(policy => policy.Priority)
         .ThenBy(policy => policy.VirtualHost)
-        .ThenBy(policy => Encoding.Latin1.GetString(policy.Name.Bytes.Span), StringComparer.Ordinal);
+        .ThenBy(policy => Encoding.Latin1.GetString(policy.Name.Bytes.Span), StringComparer.Ordinal)
+        .ThenBy(policy => policy.IsOperator);
 
-    /// <summary>
-    /// The settings of a queue: where it has declared the default value, that of its policy
-    /// counts.
-    /// </summary>
-    public QueueSettings SettingsOf(ModelQueue queue) => Of(queue) is { } policy
-        ? SettingChanges.To(queue.Declared).ApplyTo(policy.Settings.ApplyTo(QueueSettings.Default))
-        : queue.Declared;
+    /// <summary>The merge is a pure function with tests of its own, so the model shares it.</summary>
+    public QueueSettings SettingsOf(ModelQueue queue) => EffectiveSettings.Of(queue.Declaration, Of(queue), Of(queue, isOperator: true));
 
     public RequestResult Do(SetPolicy set)
     {
         Policy policy = set.Policy;
-        Policy? existing = Find(policy.VirtualHost, policy.Name);
+        Policy? existing = Find(policy.VirtualHost, policy.Name, policy.IsOperator);
         RequestResult refused = !new QueueName(policy.Name.Bytes).IsValid ? new() { Refusal = Refusal.InvalidName }
             : !engine.Exchanges.HasVirtualHost(policy.VirtualHost) ? new() { Refusal = Refusal.NoSuchVirtualHost }
             : engine.Shared.Check(policy.VirtualHost, Resource.Policies, existing is null ? 1 : 0);
@@ -47,7 +55,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
 
     public RequestResult Do(DeletePolicy delete)
     {
-        Policy? existing = Find(delete.VirtualHost, delete.Policy);
+        Policy? existing = Find(delete.VirtualHost, delete.Policy, delete.IsOperator);
         if (existing is null)
         {
             return new RequestResult { Refusal = Refusal.NoSuchPolicy };
@@ -57,14 +65,14 @@ internal sealed class ModelPolicies(ModelEngine engine)
         return default;
     }
 
-    private Policy? Find(uint virtualHost, Utf8Text name) =>
-        All.Find(policy => policy.VirtualHost == virtualHost && policy.Name == name);
+    private Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
+        All.Find(policy => policy.VirtualHost == virtualHost && policy.Name == name && policy.IsOperator == isOperator);
 
     /// <summary>All queues whose names fit the former or the new pattern are served.</summary>
     private void Replace(Policy? former, Policy? next)
     {
         long[] expiries = [.. engine.Queues.Select(queue => queue.Settings.ExpiresUnusedMs)];
-        All.RemoveAll(policy => policy == former);
+        All.RemoveAll(policy => ReferenceEquals(policy, former));
         All.AddRange(next is null ? [] : [next]);
         engine.Queues.FindAll(queue => Fits(former, queue) || Fits(next, queue)).ForEach(engine.MarkChanged);
         foreach ((ModelQueue each, long expiryMs) in engine.Queues.Zip(expiries))
@@ -74,5 +82,12 @@ internal sealed class ModelPolicies(ModelEngine engine)
     }
 
     private static bool Fits(Policy? policy, ModelQueue queue) =>
-        policy?.VirtualHost == queue.Name.VirtualHost && ModelPatterns.FitsName(policy.Pattern, queue.Name);
+        policy?.VirtualHost == queue.Name.VirtualHost
+        && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Declaration.Type))
+        && Matches(policy, new Utf8Text(queue.Name.Utf8));
+
+    /// <summary>The model has .NET's regular expressions, and the engine has its own.</summary>
+    private static bool Matches(Policy policy, Utf8Text name) => policy.Kind == PolicyKind.Native
+        ? ModelPatterns.FitsName(policy.Pattern, new QueueName(name.Bytes))
+        : Regex.IsMatch(Encoding.Latin1.GetString(name.Bytes.Span), $"{policy.Pattern}", RegexOptions.ECMAScript);
 }

@@ -17,8 +17,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     public ulong Owner { get; } = owner;
 
-    /// <summary>The settings that it was declared with, or changed to.</summary>
-    public QueueSettings Declared { get; set; } = declaration.Settings;
+    /// <summary>Its type and arguments, with later changes.</summary>
+    public QueueDeclaration Declaration { get; set; } = declaration.Declaration;
 
     /// <summary>The settings that hold, also those of a policy.</summary>
     public QueueSettings Settings => engine.Policies.SettingsOf(this);

@@ -22,15 +22,19 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     {
         ulong owner = engine.SessionOf(declare.Owner);
         ModelQueue? queue = engine.Find(declare.Queue);
-        QueueSetting difference = queue is null || FirstDifference(queue.Settings, declare.Settings) == QueueSetting.None
+        bool comparesArguments = queue?.Declaration.Durable is not null && declare.Declaration.Durable is not null;
+        QueueSettings received = declare.Declaration.AsNative;
+        QueueSetting difference = queue is null || comparesArguments || FirstDifference(queue.Settings, received) == 0
             ? QueueSetting.None
-            : FirstDifference(queue.Declared, declare.Settings);
+            : FirstDifference(queue.Declaration.AsNative, received);
         (Refusal refusal, long limit) =
             !declare.Queue.IsValid ? (Refusal.InvalidName, 0)
             : !engine.Exchanges.HasVirtualHost(declare.Queue.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
             : queue is not null && declare.MustBeNew ? (Refusal.QueueExists, 0)
             : queue is not null && queue.Owner != owner ? (Refusal.Locked, 0)
-            : difference != QueueSetting.None ? (Refusal.SettingsDiffer, queue!.Declared[difference] ?? -1)
+            : queue is null && declare.MustExist ? (Refusal.NoSuchQueue, 0)
+            : comparesArguments && queue!.Declaration.Difference(declare.Declaration) is not null ? (Refusal.SettingsDiffer, 0)
+            : difference != QueueSetting.None ? (Refusal.SettingsDiffer, queue!.Declaration.AsNative[difference] ?? -1)
             : (Refusal.None, 0);
         if (refusal != Refusal.None)
         {
@@ -65,16 +69,14 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         QueueSettings before = queue!.Settings;
         QueueSettings wanted = change.Changes.ApplyTo(before);
-        foreach (QueueSetting setting in Enum.GetValues<QueueSetting>().Skip(1).Where(each => wanted[each] != before[each]))
+        var changes = new SettingChanges();
+        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Get(wanted) != row.Get(before)))
         {
-            queue.Declared = queue.Declared.With(setting, wanted[setting]);
+            changes.Set(row.Setting, row.Get(wanted));
         }
 
-        if (wanted.DeadLetters != before.DeadLetters)
-        {
-            queue.Declared = queue.Declared with { DeadLetters = wanted.DeadLetters };
-        }
-
+        queue.Declaration = queue.Declaration.With(
+            wanted.DeadLetters == before.DeadLetters ? changes : changes.SetDeadLetters(wanted.DeadLetters));
         bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
         queue.UsedMs = change.Changes.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);
@@ -168,8 +170,6 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
     private static QueueSetting FirstDifference(QueueSettings one, QueueSettings other) =>
         Enum.GetValues<QueueSetting>().Skip(1)
-            .Where(setting => setting is not (QueueSetting.Durable or QueueSetting.Quorum)
-                || (one[setting] is not null && other[setting] is not null))
             .FirstOrDefault(setting => setting == QueueSetting.DeadLetters
                 ? one.DeadLetters != other.DeadLetters : one[setting] != other[setting]);
 }

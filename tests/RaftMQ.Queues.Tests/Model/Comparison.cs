@@ -178,7 +178,10 @@ internal sealed class Comparison
         ModelExchanges exchanges = Model.Exchanges;
         SameItems("virtual hosts", engine.VirtualHosts(), exchanges.VirtualHosts);
         SameItems("exchanges", engine.Exchanges(), exchanges.All.Select(exchange => new ExchangeInfo(
-            exchange.VirtualHost, exchange.Name, exchange.Settings, exchanges.BindingsFrom(exchange).Count())));
+            exchange.VirtualHost, exchange.Name, exchange.Settings, exchanges.BindingsFrom(exchange).Count())
+        {
+            Policy = Model.Policies.Of(exchange)?.Name,
+        }));
         SameItems("bindings", engine.Bindings().Select(Describe), exchanges.Bindings.Select(Describe));
         SameItems("policies", engine.Policies().Select(Describe), Model.Policies.InOrder.Select(Describe));
     }
@@ -258,7 +261,8 @@ internal sealed class Comparison
             Parked = queue.HeldBy(Holder.Parked).Count(),
             Bytes = queue.Messages.Sum(message => message.Length),
             Counters = queue.Counters,
-            Declared = queue.Declared,
+            Declaration = queue.Declaration,
+            OperatorPolicy = Model.Policies.Of(queue, isOperator: true)?.Name,
             Policy = Model.Policies.Of(queue)?.Name,
             Subscribed = queue.Consumers.Count(consumer => consumer.IsActive),
         };

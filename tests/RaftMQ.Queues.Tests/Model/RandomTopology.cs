@@ -12,7 +12,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 {
     private static readonly string[] Exchanges = ["x", "y", "z", "amq.direct", "amq.fanout", "amq.topic", "amq.headers"];
 
-    /// <summary>For the settings that only declarations have.</summary>
+    /// <summary>For the flag of exchanges that is only compared.</summary>
     private readonly Random _labels = new(seed);
 
     /// <summary>
@@ -104,8 +104,6 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             MaxBytes = own.Next(6) == 0 ? own.Next(40) : null,
             Overflow = (QueueOverflow)own.Next(3),
             DeadLetters = HasDeadLetters && own.Next(4) != 0 ? NextDeadLetters(own, name) : null,
-            Durable = NextLabel(oneIn: 4),
-            Quorum = NextLabel(oneIn: 4),
         };
     }
 

@@ -88,8 +88,8 @@ public sealed partial class ReferencePages
             string row = page.First(line => line.StartsWith($"| `{SettingText.NameOf(setting)}` |", StringComparison.Ordinal));
             ValueRange range = QueueSettings.RangeOf(setting);
             string values =
-                setting == QueueSetting.Overflow ? string.Join(", ", SettingText.Overflows.Select(word => $"`{word}`"))
-                : setting is QueueSetting.SingleActiveConsumer or QueueSetting.AutoDelete ? "true or false"
+                SettingTable.Of(setting).Words is [_, ..] words ? string.Join(", ", words.Select(word => $"`{word}`"))
+                : SettingTable.Of(setting).IsFlag ? "true or false"
                 : $"{range.Min} to {range.Max}{(range.MayBeNull ? ", or null" : "")}";
             row.ShouldEndWith($"| {values} | {SettingText.ValueOf(setting, QueueSettings.Default[setting] ?? -1)} |");
         }

@@ -240,25 +240,13 @@ public sealed class ManagementApi
     }
 
     [Theory]
-    [InlineData("^jobs", "jobs*", "^jobs")]
-    [InlineData(".*", "*", ".*")]
-    [InlineData("", "*", ".*")]
-    [InlineData("eu$", "*eu", "eu$")]
-    [InlineData(@"^amq\.gen-.*$", "amq.gen-*", @"^amq\.gen-")]
-    [InlineData("^a.*b$", "a*b", "^a.*b$")]
-    public void A_regular_expression_becomes_a_pattern(string regex, string pattern, string back)
-    {
-        PolicyPattern.FromRegex(regex).ShouldBe(pattern);
-        PolicyPattern.ToRegex(pattern).ShouldBe(back);
-    }
-
-    [Theory]
-    [InlineData("^(a|b)")]
-    [InlineData("a+")]
-    [InlineData("[ab]")]
-    [InlineData(@"\d")]
-    public void Other_regular_expressions_are_refused(string regex) =>
-        Should.Throw<RaftMQ.Broker.ProblemException>(() => PolicyPattern.FromRegex(regex));
+    [InlineData("jobs*", "^jobs")]
+    [InlineData("*", ".*")]
+    [InlineData("*eu", "eu$")]
+    [InlineData("amq.gen-*", @"^amq\.gen-")]
+    [InlineData("a*b", "^a.*b$")]
+    public void The_pattern_of_a_policy_of_v1_is_shown_as_a_regular_expression(string pattern, string regex) =>
+        PolicyPattern.ToRegex(pattern).ShouldBe(regex);
 
     [Fact]
     public async Task A_virtual_host_is_deleted_with_its_queues()

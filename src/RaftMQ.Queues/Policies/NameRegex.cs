@@ -1,0 +1,176 @@
+using System.Runtime.CompilerServices;
+
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// The regular expression of a policy, as a finite automaton (Thompson 1968). Like RabbitMQ's, it matches bytes, anywhere in the
+/// name. A match visits each state at most once for each byte, keeps no cache, and counts its visits. So its cost is bounded, and
+/// the same on every node (docs/decisions/0035).
+/// </summary>
+internal sealed class NameRegex
+{
+    /// <summary>The most states. A byte or a class of the pattern is one; <c>{n}</c> repeats them.</summary>
+    public const int MaxStates = 2_048;
+
+    /// <summary>The memory of a state.</summary>
+    public const int StateBytes = 48;
+
+    private const int VisitsPerStep = 6;
+
+    private readonly RegexState[] _states;
+
+    /// <summary>The lookarounds, inner ones first, and at last the whole pattern.</summary>
+    private readonly (int Entry, bool IsForward)[] _programs;
+
+    public NameRegex(RegexState[] states, (int Entry, bool IsForward)[] programs) => (_states, _programs) = (states, programs);
+
+    public int States => _states.Length;
+
+    /// <summary>The most steps of <see cref="Work"/> that a match takes.</summary>
+    public int MaxWork => 1 + ((States + _programs.Length) * (QueueName.MaxBytes + 2) / VisitsPerStep);
+
+    /// <summary>Whether the pattern matches a part of a name of at most 255 bytes.</summary>
+    public bool Matches(ReadOnlySpan<byte> name, ref long steps)
+    {
+        Span<Bits> ends = stackalloc Bits[_programs.Length];
+        Span<int> scratch = stackalloc int[(4 * States) + 2];
+        scratch[..States].Fill(-1);
+        int visits = States;
+        for (int i = 0; i < _programs.Length; i++)
+        {
+            ends[i] = Run(_programs[i].Entry, _programs[i].IsForward, name, ends, scratch, ref visits);
+        }
+
+        steps += 1 + (visits / VisitsPerStep);
+        return !ends[^1].IsEmpty;
+    }
+
+    /// <summary>
+    /// Starts a program at every position, and returns the positions at which it ends. A lookahead is compiled and run backwards,
+    /// so it ends where it holds.
+    /// </summary>
+    private Bits Run(int entry, bool isForward, ReadOnlySpan<byte> name, Span<Bits> ends, Span<int> scratch, ref int visits)
+    {
+        Span<int> seenAt = scratch[..States];
+        Span<int> advanced = scratch.Slice(States, States);
+        Span<int> stack = scratch[(2 * States)..];
+        Bits found = default;
+        int count = 0;
+        for (int i = 0; i <= name.Length; i++)
+        {
+            int position = isForward ? i : name.Length - i;
+            int next = i == name.Length ? -1 : name[isForward ? position : position - 1];
+            advanced[..count].CopyTo(stack);
+            stack[count] = entry;
+            (int depth, count) = (count + 1, 0);
+            while (depth > 0)
+            {
+                int index = stack[--depth];
+                if (seenAt[index] == i)
+                {
+                    continue;
+                }
+
+                seenAt[index] = i;
+                visits++;
+                ref readonly RegexState state = ref _states[index];
+                if (state.Kind == StateKind.Byte && next >= 0 && state.Bytes.Has(next))
+                {
+                    advanced[count++] = state.Next;
+                }
+                else if (state.Kind == StateKind.Split)
+                {
+                    stack[depth++] = state.Next;
+                    stack[depth++] = state.Other;
+                }
+                else if (state.Kind == StateKind.Accept)
+                {
+                    found.Add(position);
+                }
+                else if (Holds(state, name, position, ends))
+                {
+                    stack[depth++] = state.Next;
+                }
+            }
+        }
+
+        return found;
+    }
+
+    private static bool Holds(in RegexState state, ReadOnlySpan<byte> name, int position, Span<Bits> ends) => state.Kind switch
+    {
+        StateKind.Start => position == 0,
+        StateKind.End => position == name.Length,
+        StateKind.Boundary => IsWord(name, position - 1) != IsWord(name, position),
+        StateKind.NoBoundary => IsWord(name, position - 1) == IsWord(name, position),
+        StateKind.Lookaround => ends[state.Other].Has(position),
+        StateKind.NoLookaround => !ends[state.Other].Has(position),
+        _ => false,
+    };
+
+    private static bool IsWord(ReadOnlySpan<byte> name, int index) =>
+        index >= 0 && index < name.Length && (char.IsAsciiLetterOrDigit((char)name[index]) || name[index] == '_');
+}
+
+internal enum StateKind
+{
+    Byte,
+    Split,
+    Accept,
+    Start,
+    End,
+    Boundary,
+    NoBoundary,
+    Lookaround,
+    NoLookaround,
+}
+
+/// <param name="Kind">What the state checks.</param>
+/// <param name="Next">The state that follows.</param>
+/// <param name="Other">The second state that follows a split, or the program of a lookaround.</param>
+/// <param name="Bytes">The bytes that the state reads.</param>
+internal readonly record struct RegexState(StateKind Kind, int Next, int Other = 0, Bits Bytes = default);
+
+/// <summary>A set of the numbers 0 to 255: bytes, or positions in a name.</summary>
+[InlineArray(4)]
+internal struct Bits
+{
+    private ulong _first;
+
+    public readonly bool IsEmpty => (this[0] | this[1] | this[2] | this[3]) == 0;
+
+    /// <param name="ranges">The first and the last character of each range.</param>
+    public static Bits Of(string ranges)
+    {
+        Bits bits = default;
+        for (int i = 0; i < ranges.Length; i += 2)
+        {
+            bits.Add(ranges[i], ranges[i + 1]);
+        }
+
+        return bits;
+    }
+
+    public readonly bool Has(int number) => ((this[number >> 6] >> number) & 1) != 0;
+
+    public void Add(int number) => this[number >> 6] |= 1UL << number;
+
+    public void Add(int first, int last)
+    {
+        for (int number = first; number <= last; number++)
+        {
+            Add(number);
+        }
+    }
+
+    /// <summary>The numbers of both sets, or with <paramref name="inverts"/> those of this set and all that the other lacks.</summary>
+    public readonly Bits Union(Bits other, bool inverts = false)
+    {
+        for (int i = 0; i < 4; i++)
+        {
+            other[i] = this[i] | (inverts ? ~other[i] : other[i]);
+        }
+
+        return other;
+    }
+}

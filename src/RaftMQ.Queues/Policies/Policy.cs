@@ -1,0 +1,244 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Queues;
+
+/// <summary>Where a policy comes from. The numbers are part of the log format.</summary>
+public enum PolicyKind : byte
+{
+    /// <summary>From <c>/v1</c>. Its pattern has <c>*</c> for any bytes, and its settings only replace defaults.</summary>
+    Native = 0,
+
+    /// <summary>From the management API. It has a regular expression, and merges with arguments as in RabbitMQ.</summary>
+    RabbitMq = 1,
+
+    /// <summary>An operator policy of the management API. It holds beside the policy of a queue, and has its own names.</summary>
+    Operator = 2,
+}
+
+/// <summary>RabbitMQ's <c>apply-to</c>. The numbers are part of the log format.</summary>
+public enum PolicyScope : byte
+{
+    /// <summary>Queues of all types.</summary>
+    Queues = 0,
+
+    /// <summary>Queues and exchanges.</summary>
+    All = 1,
+
+    /// <summary>Exchanges of all types.</summary>
+    Exchanges = 2,
+
+    /// <summary>Queues of <see cref="QueueType.Classic"/>.</summary>
+    ClassicQueues = 3,
+
+    /// <summary>Quorum queues, and native queues, which the management API shows as such.</summary>
+    QuorumQueues = 4,
+
+    /// <summary>Nothing, because RaftMQ has no streams.</summary>
+    Streams = 5,
+}
+
+/// <summary>
+/// Gives settings to all queues whose names match a pattern. If several policies match a queue, the one with the highest priority
+/// holds, and among equal ones the first by name. The constructor makes a policy of <see cref="PolicyKind.Native"/>.
+/// </summary>
+/// <param name="VirtualHost">The id of its virtual host.</param>
+/// <param name="Name">Unique among the policies, or among the operator policies, of its virtual host.</param>
+/// <param name="Pattern">As it was written; see <see cref="PolicyKind"/>.</param>
+/// <param name="Priority">The highest one wins.</param>
+/// <param name="Settings">The values that it sets.</param>
+public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, long Priority, SettingChanges Settings)
+{
+    /// <summary>The highest priority that <c>/v1</c> accepts.</summary>
+    public const int MaxPriority = 1_000_000;
+
+    /// <summary>The most bytes of a regular expression.</summary>
+    public const int MaxPatternBytes = 1_024;
+
+    /// <summary>The most bytes of the encoded <see cref="Definition"/>.</summary>
+    private const int MaxDefinitionBytes = 4_096;
+
+    /// <summary>Decides what the pattern means, and how the values merge.</summary>
+    public PolicyKind Kind { get; private init; }
+
+    /// <summary>What the policy was written for.</summary>
+    public PolicyScope Scope { get; private init; }
+
+    /// <summary>The keys as they were written; for a policy of <c>/v1</c>, the keys that say the same.</summary>
+    public FieldTable Definition => Kind != PolicyKind.Native ? Written : FieldTable.Of(
+        RabbitKey.Write(Settings.ForRabbitMq(), QueueType.Native)
+            .Where(pair => pair.Key.Use.HasFlag(KeyUse.PolicyKey))
+            .Select(pair => KeyValuePair.Create(pair.Key.Name, (object?)pair.Value)));
+
+    /// <summary>The scope, less the types of queues that do not support one of the keys.</summary>
+    public Targets Targets { get; private init; } = Targets.Queues;
+
+    /// <summary>The alternate exchange of exchanges that have none of their own.</summary>
+    public Utf8Text? Alternate { get; private init; }
+
+    /// <summary>Whether it is of <see cref="PolicyKind.Operator"/>.</summary>
+    public bool IsOperator => Kind == PolicyKind.Operator;
+
+    /// <summary>It also holds for a queue whose dead-letter exchange is an argument.</summary>
+    internal Utf8Text? DeadLetterRoutingKey { get; private init; }
+
+    /// <summary>The bytes of the pattern and the definition.</summary>
+    internal int TextBytes => Pattern.Bytes.Length + Written.Encoded.Length;
+
+    /// <summary>Its <see cref="Footprint"/>, with the compiled pattern.</summary>
+    internal int MemoryBytes => Footprint.Policy + (Regex is null ? 0 : TextBytes + (Regex.States * NameRegex.StateBytes));
+
+    /// <summary>The most steps of <see cref="Work"/> that <see cref="Matches"/> takes.</summary>
+    internal int MaxWorkToMatch => Regex?.MaxWork ?? (1 + (Pattern.Bytes.Length / 16));
+
+    /// <summary>The steps of <see cref="Work"/> for reading the definition and compiling the pattern.</summary>
+    internal int WorkToRead => Regex is null ? 0 : Work.Definition + (Work.Visit * (TextBytes + NameRegex.MaxStates));
+
+    private FieldTable Written { get; init; }
+
+    private NameRegex? Regex { get; init; }
+
+    /// <summary>Makes a policy of the management API, and checks it as RabbitMQ does.</summary>
+    /// <param name="head">The virtual host, the name, the regular expression and the priority.</param>
+    /// <param name="isOperator">Whether it is an operator policy.</param>
+    /// <param name="scope">RabbitMQ's <c>apply-to</c>.</param>
+    /// <param name="definition">The keys and values. The caller decides whether it allows <see cref="KeyUse.Removed"/> keys.</param>
+    /// <param name="error">What is wrong and what is allowed, if the result is null.</param>
+    public static Policy? Create(Policy head, bool isOperator, PolicyScope scope, FieldTable definition, out string? error)
+    {
+        Dictionary<string, Field> fields = RabbitKey.Index(definition);
+        error = head.Pattern.Bytes.Length > MaxPatternBytes ? $"the pattern is too long; use at most {MaxPatternBytes} bytes"
+            : definition.Encoded.Length > MaxDefinitionBytes ? $"the definition is too long; use at most {MaxDefinitionBytes} bytes"
+            : fields.Count == 0 ? "no policy provided; the definition needs at least one key"
+            : fields.Select(pair => FaultOf(pair.Key, pair.Value, isOperator)).FirstOrDefault(fault => fault is not null);
+        if (error is not null)
+        {
+            return null;
+        }
+
+        if (RegexParser.Compile(head.Pattern, out string? reason) is not { } regex)
+        {
+            error = $"the pattern {head.Pattern} is refused: {reason}";
+            return null;
+        }
+
+        // As in RabbitMQ, one key that a type does not support keeps the whole policy away from its queues.
+        Targets targets = SettingTable.Keys.Select(each => each.Key).Where(key => fields.ContainsKey(key.Name)).Aggregate(
+            TargetsOf(scope),
+            (left, key) => left & (key.PolicyTypes | Targets.Exchanges | (key.Types == Targets.None ? 0 : Targets.Native)));
+        return head with
+        {
+            Kind = isOperator ? PolicyKind.Operator : PolicyKind.RabbitMq,
+            Scope = scope,
+            Targets = isOperator ? targets & Targets.Queues : targets,
+            Written = definition,
+            Regex = regex,
+            Settings = RabbitKey.Read(Find),
+            Alternate = RabbitKey.TextOf(Find(SettingTable.AlternateExchange)),
+            DeadLetterRoutingKey = RabbitKey.TextOf(Find(SettingTable.DeadLetterRoutingKey)),
+        };
+
+        Field? Find(RabbitKey key) => fields.TryGetValue(key.Name, out Field field) ? field : null;
+    }
+
+    /// <summary>What a scope names, whatever the keys.</summary>
+    public static Targets TargetsOf(PolicyScope scope) => scope switch
+    {
+        PolicyScope.All => Targets.Queues | Targets.Exchanges,
+        PolicyScope.Queues => Targets.Queues,
+        PolicyScope.Exchanges => Targets.Exchanges,
+        PolicyScope.ClassicQueues => Targets.Classic,
+        PolicyScope.QuorumQueues => Targets.Quorum | Targets.Native,
+        _ => Targets.None,
+    };
+
+    /// <summary>Whether it applies to a queue or an exchange of its virtual host.</summary>
+    /// <param name="target">The type of the queue, or exchanges.</param>
+    /// <param name="name">At most 255 bytes.</param>
+    /// <param name="steps">Gets the steps of <see cref="Work"/> added.</param>
+    internal bool Matches(Targets target, ReadOnlySpan<byte> name, ref long steps)
+    {
+        steps += Regex is null ? MaxWorkToMatch : Targets.HasFlag(target) ? 0 : 1;
+        return Targets.HasFlag(target) && (Regex?.Matches(name, ref steps) ?? MatchesStars(Pattern.Bytes.Span, name));
+    }
+
+    internal void Write(PayloadWriter writer)
+    {
+        writer.Number(VirtualHost);
+        writer.Text(Name);
+        writer.Number(Pattern.Bytes.Length);
+        writer.Bytes(Pattern.Bytes.Span);
+        writer.SignedNumber(Priority);
+        writer.Byte((byte)Kind);
+        if (Kind == PolicyKind.Native)
+        {
+            Settings.Write(writer);
+            return;
+        }
+
+        writer.Byte((byte)Scope);
+        writer.Table(Written);
+    }
+
+    internal static Policy Read(ref PayloadReader reader)
+    {
+        var head = new Policy(
+            reader.SmallNumber(),
+            reader.Text().Copy(),
+            new Utf8Text(reader.Bytes((int)reader.Number(MaxPatternBytes))).Copy(),
+            reader.SignedNumber(),
+            new SettingChanges());
+        var kind = (PolicyKind)reader.Byte();
+        if (kind == PolicyKind.Native)
+        {
+            reader.Require(head.Pattern.Bytes.Length <= byte.MaxValue);
+            return head with { Settings = SettingChanges.Read(ref reader) };
+        }
+
+        var scope = (PolicyScope)reader.Byte();
+        Policy? policy = Create(head, kind == PolicyKind.Operator, scope, reader.Table(MaxDefinitionBytes), out _);
+        reader.Require(policy is not null && kind <= PolicyKind.Operator && scope <= PolicyScope.Streams);
+        return policy ?? head;
+    }
+
+    private static string? FaultOf(string name, Field field, bool isOperator)
+    {
+        KeyUse use = isOperator ? KeyUse.OperatorKey : KeyUse.PolicyKey;
+        IEnumerable<RabbitKey> keys = SettingTable.Keys.Select(each => each.Key);
+        if (keys.FirstOrDefault(key => key.Name == name && (key.Use & (use | KeyUse.Removed)) != 0) is not { } found)
+        {
+            IEnumerable<string> known = keys.Where(key => key.Use.HasFlag(use)).Except(SettingTable.KeysWithoutEffect)
+                .Select(key => key.Name);
+            return $"{name} is not a recognised policy setting; use {string.Join(", ", known)}";
+        }
+
+        return found.Values.Accepts(KeyValues.Of(field)) ? null
+            : $"{KeyValues.Show(field)} is not a valid {name}; use {found.Values.Allowed}";
+    }
+
+    private static bool MatchesStars(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> name)
+    {
+        (int first, int last) = (pattern.IndexOf((byte)'*'), pattern.LastIndexOf((byte)'*'));
+        if (first < 0 || !name.StartsWith(pattern[..first]) || !name[first..].EndsWith(pattern[(last + 1)..]))
+        {
+            return first < 0 && name.SequenceEqual(pattern);
+        }
+
+        // The earliest place of each part between two stars leaves the most room for the next parts, so nothing is retried.
+        name = name[first..^(pattern.Length - last - 1)];
+        ReadOnlySpan<byte> middle = pattern[first..last];
+        foreach (Range range in middle.Split((byte)'*'))
+        {
+            int place = name.IndexOf(middle[range]);
+            if (place < 0)
+            {
+                return false;
+            }
+
+            name = name[(place + middle[range].Length)..];
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,121 @@
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Queues;
+
+/// <summary>The one function that gives a queue the settings which all rules read (docs/decisions/0035).</summary>
+public static class EffectiveSettings
+{
+    private static readonly QueueSettings Classic = DefaultsOf(QueueType.Classic, defaults => defaults.Classic);
+    private static readonly QueueSettings Quorum = DefaultsOf(QueueType.Quorum, defaults => defaults.Quorum);
+
+    /// <summary>The settings of a queue without arguments and policies.</summary>
+    public static QueueSettings DefaultsOf(QueueType type) =>
+        type == QueueType.Classic ? Classic : type == QueueType.Quorum ? Quorum : QueueSettings.Default;
+
+    /// <summary>The settings of a queue under the policies that apply to it.</summary>
+    public static QueueSettings Of(QueueDeclaration queue, Policy? policy, Policy? operatorPolicy) =>
+        policy is null && operatorPolicy is null ? queue.Settings : Of(queue.Type, queue.Own, policy, operatorPolicy);
+
+    /// <summary>The keys of a policy and an operator policy together, as RabbitMQ shows them for a queue.</summary>
+    public static FieldTable DefinitionOf(Policy? policy, Policy? operatorPolicy)
+    {
+        Dictionary<string, Field> fields = RabbitKey.Index(policy?.Definition ?? default);
+        foreach ((string name, Field field) in RabbitKey.Index(operatorPolicy?.Definition ?? default))
+        {
+            (RabbitKey key, SettingRow? row) = SettingTable.Keys.First(each => each.Key.Name == name);
+            bool keeps = row is { IsLimit: true } && fields.TryGetValue(name, out Field first)
+                && row.Lower(key.Values.Read(KeyValues.Of(field)), key.Values.Read(KeyValues.Of(first)))
+                    != key.Values.Read(KeyValues.Of(field));
+            fields[name] = keeps ? fields[name] : field;
+        }
+
+        return FieldTable.Join(fields.Values);
+    }
+
+    /// <param name="type">Gives the defaults.</param>
+    /// <param name="own">What the queue has set by itself.</param>
+    /// <param name="policy">Its policy.</param>
+    /// <param name="operatorPolicy">Its operator policy.</param>
+    internal static QueueSettings Of(QueueType type, SettingChanges own, Policy? policy, Policy? operatorPolicy)
+    {
+        var merged = new SettingChanges();
+        foreach (SettingRow row in SettingTable.Rows)
+        {
+            if (TryMerge(row, type, own, policy, operatorPolicy, out long? value))
+            {
+                merged.Put(row.Setting, value);
+            }
+        }
+
+        // RabbitMQ merges the exchange and the routing key separately.
+        DeadLetterTarget? target = own.DeadLetters ?? policy?.Settings.DeadLetters;
+        if (type != QueueType.Native && target is { RoutingKey: null } && policy?.DeadLetterRoutingKey is { } routingKey)
+        {
+            target = target with { RoutingKey = routingKey };
+        }
+
+        // If nobody names a mode, the one who sets the limit gets the default that it knows: /v1 refuses, RabbitMQ drops.
+        bool refusesByDefault = HasLimit(own) ? type == QueueType.Native
+            : HasLimit(policy?.Settings) ? policy!.Kind == PolicyKind.Native
+            : !HasLimit(operatorPolicy?.Settings) && type == QueueType.Native;
+        long overflow = merged.TryGet(QueueSetting.Overflow, out long? named) ? named!.Value
+            : refusesByDefault ? (long)QueueOverflow.Reject
+            : SettingTable.DropHead;
+        merged.Put(QueueSetting.Overflow, (long)OverflowOf(overflow, type, hasTarget: target is not null));
+        QueueSettings settings = merged.SetDeadLetters(target).ApplyTo(DefaultsOf(type));
+
+        if (settings is { Type: QueueType.Quorum, DeadLetterStrategy: DeadLetterStrategy.AtLeastOnce }
+            && (settings.Overflow != QueueOverflow.Reject || target is null))
+        {
+            settings = settings with { DeadLetterStrategy = DeadLetterStrategy.AtMostOnce };
+        }
+
+        bool needsFailures = settings is { Type: QueueType.Classic } and ({ MaxFailures: > 0 } or { RetryDelayMs: > 0 });
+        return needsFailures && !merged.Names(QueueSetting.CountedFailures)
+            ? settings with { CountedFailures = FailureCounting.AllReturns }
+            : settings;
+    }
+
+    internal static bool HasLimit(SettingChanges? settings) => settings is not null
+        && ((settings.TryGet(QueueSetting.MaxMessages, out long? messages) && messages is not null)
+            || (settings.TryGet(QueueSetting.MaxBytes, out long? bytes) && bytes is not null));
+
+    /// <returns>False if nobody sets the value.</returns>
+    private static bool TryMerge(
+        SettingRow row, QueueType type, SettingChanges own, Policy? policy, Policy? operatorPolicy, out long? value)
+    {
+        (long? ofPolicy, long? ofOperator) = (null, null);
+        bool isOwn = own.TryGet(row.Setting, out value);
+        bool isInPolicy = policy?.Settings.TryGet(row.Setting, out ofPolicy) == true;
+        bool isInOperator = operatorPolicy?.Settings.TryGet(row.Setting, out ofOperator) == true;
+
+        // A policy of /v1 only replaces defaults.
+        isInPolicy &= !isOwn || policy?.Kind != PolicyKind.Native;
+        if (row.IsLimit)
+        {
+            value = !isInPolicy ? value : isOwn ? row.Lower(value, ofPolicy) : ofPolicy;
+            value = !isInOperator ? value : isOwn || isInPolicy ? row.Lower(value, ofOperator) : ofOperator;
+        }
+        else if (!isOwn || (row.Merge == SettingMerge.PolicyInQuorumQueue && type == QueueType.Quorum))
+        {
+            value = isInOperator ? ofOperator : isInPolicy ? ofPolicy : value;
+        }
+
+        return isOwn || isInPolicy || isInOperator;
+    }
+
+    /// <summary>A quorum queue does not have <c>reject-publish-dlx</c>, and drops its head instead.</summary>
+    private static QueueOverflow OverflowOf(long mode, QueueType type, bool hasTarget) => (mode, type) switch
+    {
+        (SettingTable.DropHead, _) or ((long)QueueOverflow.RejectAndDeadLetter, QueueType.Quorum) =>
+            hasTarget ? QueueOverflow.DeadLetterOldest : QueueOverflow.DropOldest,
+        ((long)QueueOverflow.RejectAndDeadLetter, QueueType.Classic) when !hasTarget => QueueOverflow.Reject,
+        _ => (QueueOverflow)mode,
+    };
+
+    private static QueueSettings DefaultsOf(QueueType type, Func<(long Classic, long Quorum), long> choose) =>
+        SettingTable.Rows.Aggregate(
+            new QueueSettings { Type = type },
+            (settings, row) => row.Defaults is { } defaults ? row.With(settings, choose(defaults)) : settings);
+}

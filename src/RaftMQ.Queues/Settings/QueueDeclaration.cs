@@ -1,0 +1,220 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// What clients have said about a queue: its type, the arguments as they were written, and the settings that were set through
+/// <c>/v1</c>. A queue stores this, and <see cref="EffectiveSettings"/> derives all else. Immutable.
+/// </summary>
+public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
+{
+    /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
+    public const int MaxArgumentBytes = 16 * 1024;
+
+    /// <summary>The argument that names the type.</summary>
+    public const string TypeArgument = "x-queue-type";
+
+    private readonly SettingChanges _changes;
+
+    private QueueDeclaration(QueueType type, bool? durable, FieldTable arguments, SettingChanges changes) =>
+        (Type, Durable, Arguments, _changes) = (type, durable, arguments, changes);
+
+    /// <summary>A native queue with the default settings.</summary>
+    public static QueueDeclaration Default { get; } = new(QueueType.Native, null, default, new SettingChanges());
+
+    /// <summary>Gives the defaults.</summary>
+    public QueueType Type { get; }
+
+    /// <summary>AMQP's flag, which is only compared with later declarations. Null if no client of RabbitMQ declared it.</summary>
+    public bool? Durable { get; }
+
+    /// <summary>The arguments as they were written.</summary>
+    public FieldTable Arguments { get; }
+
+    /// <summary>The settings without any policy.</summary>
+    public QueueSettings Settings => field ??= EffectiveSettings.Of(Type, Own, null, null);
+
+    /// <summary>The arguments with the changes that were made through <c>/v1</c>. Clients of RabbitMQ see these.</summary>
+    public FieldTable CurrentArguments
+    {
+        get
+        {
+            HashSet<string> replaced = [.. SettingTable.Rows.Where(row => _changes.Names(row.Setting))
+                .SelectMany(row => row.Keys).Select(key => key.Argument)];
+            if (replaced.Count == 0)
+            {
+                return Arguments;
+            }
+
+            List<Field> written = [.. Arguments];
+            FieldTable changed = FieldTable.Of(RabbitKey.Write(Type == QueueType.Native ? _changes.ForRabbitMq() : _changes, Type)
+                .Select(pair => KeyValuePair.Create(pair.Key.Argument, (object?)pair.Value)));
+            return FieldTable.Join([.. written.Where(each => !replaced.Contains($"{new Utf8Text(each.Name)}")), .. changed]);
+        }
+    }
+
+    /// <summary>The settings of a native queue with the same arguments. Declarations of two protocols are compared by these.</summary>
+    public QueueSettings AsNative
+    {
+        get
+        {
+            if (Durable is null)
+            {
+                return Settings;
+            }
+
+            SettingChanges own = Own.Then(new SettingChanges());
+            own.Put(QueueSetting.Overflow, (long)(EffectiveSettings.HasLimit(own) ? Settings.Overflow : QueueOverflow.Reject));
+            return own.ApplyTo(QueueSettings.Default);
+        }
+    }
+
+    /// <summary>The values that the queue sets itself. A policy does not replace them as it replaces defaults.</summary>
+    internal SettingChanges Own => field ??= Durable is null ? _changes : ReadArguments().Then(_changes).WithoutNulls(Type);
+
+    /// <summary>The bytes of its names and arguments.</summary>
+    internal int TextBytes => Arguments.Encoded.Length
+        + (_changes.DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0);
+
+    /// <summary>The steps of <see cref="Work"/> for reading or comparing its arguments. A field has at least 2 bytes.</summary>
+    internal int WorkToRead => Durable is null ? 0 : Work.Definition + Arguments.Encoded.Length;
+
+    /// <summary>A queue that has exactly these settings while no policy applies.</summary>
+    public static QueueDeclaration Of(QueueSettings settings)
+    {
+        SettingChanges changes = SettingChanges.To(settings);
+        if (settings.Type != QueueType.Native)
+        {
+            // These two would otherwise be derived from other settings.
+            changes.Put(QueueSetting.Overflow, (long)settings.Overflow);
+            changes.Put(QueueSetting.CountedFailures, (long)settings.CountedFailures);
+        }
+
+        return changes.IsEmpty ? Default : new QueueDeclaration(settings.Type, null, default, changes);
+    }
+
+    /// <summary>A queue as a client of RabbitMQ declares it. Only a declaration without a <see cref="Fault"/> may create one.</summary>
+    /// <param name="type">Classic or quorum.</param>
+    /// <param name="arguments">At most <see cref="MaxArgumentBytes"/>.</param>
+    /// <param name="durable">AMQP's flag.</param>
+    /// <param name="autoDelete">AMQP's flag.</param>
+    public static QueueDeclaration Of(QueueType type, FieldTable arguments, bool durable, bool autoDelete) =>
+        new(type, durable, arguments, autoDelete ? new SettingChanges().Set(QueueSetting.AutoDelete, 1) : new SettingChanges());
+
+    /// <summary>The first argument that RabbitMQ refuses for a new queue of this type, and what to do; null if there is none.</summary>
+    public (string Argument, string Advice)? Fault()
+    {
+        Dictionary<string, Field> fields = RabbitKey.Index(Arguments);
+        foreach ((RabbitKey key, _) in SettingTable.Keys)
+        {
+            if (key.Use.HasFlag(KeyUse.Argument) && fields.TryGetValue(key.Argument, out Field field))
+            {
+                string? advice = key.Types == Targets.None ? "it is for streams, so leave it out"
+                    : !key.IsArgumentOf(Type) ? $"only a {(Type == QueueType.Quorum ? "classic" : "quorum")} queue has it"
+                    : !Accepts(key, field) ? $"use {(key.Values.ForArgument ?? key.Values).Allowed}, not {KeyValues.Show(field)}"
+                    : key == SettingTable.DeadLetterRoutingKey && Own.DeadLetters is null ? "add x-dead-letter-exchange"
+                    : null;
+                if (advice is not null)
+                {
+                    return (key.Argument, advice);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// The first flag or argument in which a second declaration differs, as RabbitMQ compares them. Arguments that this type does
+    /// not have are not compared.
+    /// </summary>
+    /// <returns>Its name and both values in words; null if the declarations are equivalent.</returns>
+    public (string Name, string Received, string Current)? Difference(QueueDeclaration received)
+    {
+        if (Durable is { } durable && received.Durable is { } wanted && durable != wanted)
+        {
+            return ("durable", Show(wanted), Show(durable));
+        }
+
+        if (Settings.AutoDelete != received.Settings.AutoDelete)
+        {
+            return ("auto_delete", Show(received.Settings.AutoDelete), Show(Settings.AutoDelete));
+        }
+
+        (Dictionary<string, Field> own, Dictionary<string, Field> other) =
+            (RabbitKey.Index(CurrentArguments), RabbitKey.Index(received.Arguments));
+        IEnumerable<string> names = SettingTable.Keys
+            .Where(each => each.Key.IsArgumentOf(Type) && !each.Key.Use.HasFlag(KeyUse.NotCompared))
+            .Select(each => each.Key.Argument);
+        foreach (string name in Type == QueueType.Native ? names : names.Append(TypeArgument))
+        {
+            (bool isOwn, bool isOther) = (own.TryGetValue(name, out Field one), other.TryGetValue(name, out Field two));
+            if (isOwn != isOther || (isOwn && !Equals(KeyValues.Of(one), KeyValues.Of(two))))
+            {
+                return (name, isOther ? KeyValues.Show(two) : "none", isOwn ? KeyValues.Show(one) : "none");
+            }
+        }
+
+        return null;
+
+        static string Show(bool flag) => flag ? "'true'" : "'false'";
+    }
+
+    /// <summary>Declarations are equal if they are stored as the same bytes.</summary>
+    public bool Equals(QueueDeclaration? other) => other is not null && Encode() == other.Encode();
+
+    /// <inheritdoc/>
+    public override bool Equals(object? obj) => Equals(obj as QueueDeclaration);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Encode().GetHashCode();
+
+    /// <summary>The type and the values that are no defaults, for logs and tests.</summary>
+    public override string ToString() => $"{Type}: {Own}";
+
+    /// <summary>This declaration after a <see cref="ChangeQueue"/>.</summary>
+    internal QueueDeclaration With(SettingChanges changes) => changes.IsEmpty ? this
+        : Durable is null ? Of(changes.ApplyTo(Settings))
+        : new QueueDeclaration(Type, Durable, Arguments, _changes.Then(changes));
+
+    internal void Write(PayloadWriter writer)
+    {
+        writer.Byte((byte)Type);
+        writer.Flag(Durable is not null);
+        if (Durable is { } durable)
+        {
+            writer.Flag(durable);
+            writer.Table(Arguments);
+        }
+
+        _changes.Write(writer);
+    }
+
+    internal static QueueDeclaration Read(ref PayloadReader reader)
+    {
+        var type = (QueueType)reader.Byte();
+        bool? durable = reader.Flag() ? reader.Flag() : null;
+        reader.Require(type <= QueueType.Quorum && (durable is null || type != QueueType.Native));
+        FieldTable arguments = durable is null ? default : reader.Table(MaxArgumentBytes);
+        SettingChanges changes = SettingChanges.Read(ref reader);
+        return type == QueueType.Native && changes.IsEmpty ? Default : new QueueDeclaration(type, durable, arguments, changes);
+    }
+
+    private static bool Accepts(RabbitKey key, Field field) => (key.Values.ForArgument ?? key.Values).Accepts(KeyValues.Of(field));
+
+    /// <summary>The arguments of the other type count, too: a native queue is compared with them.</summary>
+    private SettingChanges ReadArguments()
+    {
+        Dictionary<string, Field> fields = RabbitKey.Index(Arguments);
+        return RabbitKey.Read(key => fields.TryGetValue(key.Argument, out Field field) && Accepts(key, field) ? field : null);
+    }
+
+    private Utf8Text Encode()
+    {
+        var writer = new PayloadWriter();
+        Write(writer);
+        return new Utf8Text(writer.Written);
+    }
+}

@@ -1,0 +1,226 @@
+using System.Text;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Queues;
+
+/// <summary>What a key or a policy can apply to.</summary>
+[Flags]
+public enum Targets
+{
+    /// <summary>Only streams, which RaftMQ does not have.</summary>
+    None = 0,
+
+    /// <summary>Queues of <see cref="QueueType.Native"/>.</summary>
+    Native = 1 << QueueType.Native,
+
+    /// <summary>Queues of <see cref="QueueType.Classic"/>.</summary>
+    Classic = 1 << QueueType.Classic,
+
+    /// <summary>Queues of <see cref="QueueType.Quorum"/>.</summary>
+    Quorum = 1 << QueueType.Quorum,
+
+    /// <summary>Queues of all types.</summary>
+    Queues = Native | Classic | Quorum,
+
+    /// <summary>Exchanges of all types.</summary>
+    Exchanges = 8,
+}
+
+/// <summary>Where a <see cref="RabbitKey"/> may be written.</summary>
+[Flags]
+public enum KeyUse
+{
+    /// <summary>In the arguments of a queue, with the prefix <c>x-</c>.</summary>
+    Argument = 1,
+
+    /// <summary>In a policy.</summary>
+    PolicyKey = 2,
+
+    /// <summary>In an operator policy.</summary>
+    OperatorKey = 4,
+
+    /// <summary>Only in imported policies, because RabbitMQ 4 has removed the key.</summary>
+    Removed = 8,
+
+    /// <summary>RabbitMQ does not know the key.</summary>
+    Extension = 16,
+
+    /// <summary>A second declaration of a queue may have another value, as in RabbitMQ. The first value holds.</summary>
+    NotCompared = 32,
+}
+
+/// <summary>An argument of a queue, or a key of a policy, as clients of RabbitMQ write it.</summary>
+/// <param name="Name">The key in a policy.</param>
+/// <param name="Use">Where it may be written.</param>
+/// <param name="Values">What it accepts.</param>
+/// <param name="Types">The types of RabbitMQ that accept the argument. The others refuse it.</param>
+public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Targets Types = Targets.Queues)
+{
+    /// <summary>The name of the argument.</summary>
+    public string Argument { get; } = "x-" + Name;
+
+    /// <summary>A policy with this key applies to no other type of RabbitMQ. None of its keys does.</summary>
+    public Targets PolicyTypes { get; init; } = Types;
+
+    /// <summary>Whether a queue of this type can have the argument. A native queue has those of both other types.</summary>
+    internal bool IsArgumentOf(QueueType type) => Use.HasFlag(KeyUse.Argument)
+        && (type == QueueType.Native ? Types != Targets.None : Types.HasFlag(TargetOf(type)));
+
+    internal static Targets TargetOf(QueueType type) => (Targets)(1 << (int)type);
+
+    /// <summary>The fields of a table by name. Of two with the same name, the first counts.</summary>
+    internal static Dictionary<string, Field> Index(FieldTable table)
+    {
+        var fields = new Dictionary<string, Field>(StringComparer.Ordinal);
+        foreach (Field field in table)
+        {
+            fields.TryAdd(Encoding.UTF8.GetString(field.Name.Span), field);
+        }
+
+        return fields;
+    }
+
+    /// <summary>The settings that some fields set. If two keys set the same one, the lower limit or the later key holds.</summary>
+    /// <param name="find">The field of a key, if the table has it and its value is allowed.</param>
+    internal static SettingChanges Read(Func<RabbitKey, Field?> find)
+    {
+        var settings = new SettingChanges();
+        foreach ((RabbitKey key, SettingRow? row) in SettingTable.Keys)
+        {
+            if (row is { Setting: not QueueSetting.DeadLetters } && find(key) is { } field)
+            {
+                // Only values that no queue can reach are above the range.
+                long? value = key.Values.Read(KeyValues.Of(field));
+                value = value > row.Range.Max && row.Words.IsEmpty ? row.Range.Max : value;
+                bool isSecondLimit = settings.TryGet(row.Setting, out long? first) && row.IsLimit;
+                settings.Put(row.Setting, isSecondLimit ? row.Lower(first, value) : value);
+            }
+        }
+
+        Utf8Text? routingKey = TextOf(find(SettingTable.DeadLetterRoutingKey));
+        return TextOf(find(SettingTable.DeadLetterExchange)) is { } exchange
+            ? settings.SetDeadLetters(new DeadLetterTarget(exchange, routingKey))
+            : settings;
+    }
+
+    /// <summary>The keys that say the same as some settings in a queue of one type. Values without a key are left out.</summary>
+    internal static IEnumerable<(RabbitKey Key, object Value)> Write(SettingChanges settings, QueueType type)
+    {
+        foreach (SettingRow row in SettingTable.Rows)
+        {
+            if (settings.TryGet(row.Setting, out long? value) && value is { } number)
+            {
+                bool dropsHead = row.Setting == QueueSetting.Overflow
+                    && (QueueOverflow)number is QueueOverflow.DropOldest or QueueOverflow.DeadLetterOldest;
+                number = dropsHead ? SettingTable.DropHead : number;
+                if (row.Keys.FirstOrDefault(key => key.IsArgumentOf(type) && key.Values.Write(number) is not null) is { } key)
+                {
+                    yield return (key, key.Values.Write(number)!);
+                }
+            }
+        }
+
+        if (settings.DeadLetters is { } target)
+        {
+            yield return (SettingTable.DeadLetterExchange, target.Exchange.ToString());
+        }
+
+        if (settings.DeadLetters?.RoutingKey is { } routingKey)
+        {
+            yield return (SettingTable.DeadLetterRoutingKey, routingKey.ToString());
+        }
+    }
+
+    internal static Utf8Text? TextOf(Field? field) => field is { } found ? new Utf8Text(found.Value) : null;
+}
+
+/// <summary>The values of a <see cref="RabbitKey"/>, and their translation to the value of a setting.</summary>
+/// <param name="Allowed">The allowed values in words, for errors.</param>
+/// <param name="Accepts">Checks a value.</param>
+/// <param name="Read">Translates an accepted value.</param>
+/// <param name="Write">Translates back; null if the key cannot express the value.</param>
+public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func<object?, long?> Read, Func<long, object?> Write)
+{
+    internal static readonly KeyValues Any = new("any value", _ => true, _ => null, _ => null);
+
+    internal static readonly KeyValues Flag = Switch(on: 1, off: 0);
+
+    /// <summary>The name of an exchange, or a routing key.</summary>
+    internal static readonly KeyValues Name = Any with
+    {
+        Allowed = "a text of at most 255 bytes",
+        Accepts = value => value is string text && Encoding.UTF8.GetByteCount(text) <= byte.MaxValue,
+    };
+
+    internal static readonly KeyValues Age = Any with
+    {
+        Allowed = "a number and one of the units Y, M, D, h, m and s",
+        Accepts = value => value is string and [_, .., 'Y' or 'M' or 'D' or 'h' or 'm' or 's'] text
+            && text[..^1].All(char.IsAsciiDigit),
+    };
+
+    /// <summary>
+    /// RabbitMQ counts the allowed returns, and the setting also counts the last one. RabbitMQ does not check the argument: a
+    /// negative value, or one that is no number, means no limit. So does a value that the count of failures cannot reach.
+    /// </summary>
+    internal static readonly KeyValues DeliveryLimit = new(
+        "a whole number, negative for no limit",
+        value => value is long,
+        value => value switch
+        {
+            long limit and >= 0 and < Message.MaxFailures => limit + 1,
+            double limit and >= 0 and < Message.MaxFailures => (long)limit + 1,
+            _ => 0,
+        },
+        failures => failures - 1)
+    {
+        ForArgument = Any,
+    };
+
+    /// <summary>RabbitMQ does not check the argument: a value that is no whole number means no limit.</summary>
+    internal static readonly KeyValues ConsumerTimeout = Number(0) with
+    {
+        Read = value => value is long ms ? Math.Max(0, ms) : null,
+        ForArgument = Any,
+    };
+
+    /// <summary>The check of an argument, if RabbitMQ's differs from that of the policy key.</summary>
+    internal KeyValues? ForArgument { get; init; }
+
+    /// <summary>The value of a field. Timestamps, lists and tables are not decoded, because no key accepts them.</summary>
+    internal static object? Of(Field field) => field.Type is 'T' or 'D' or 'A' or 'F' or 'x'
+        ? (field.Type, new Utf8Text(field.Value))
+        : field.ToObject();
+
+    /// <summary>A value for an error message.</summary>
+    internal static string Show(Field field) => Of(field) switch
+    {
+        string text => $"'{(text.Length > 60 ? text[..60] + "..." : text)}'",
+        bool flag => flag ? "'true'" : "'false'",
+        (long or double) and var number => FormattableString.Invariant($"'{number}'"),
+        _ => $"a value of the type {field.Type}",
+    };
+
+    internal static KeyValues Number(long min, long max = long.MaxValue) => new(
+        max == long.MaxValue ? $"a whole number of at least {min}" : $"a whole number from {min} to {max}",
+        value => value is long number && number >= min && number <= max,
+        value => (long)value!,
+        number => number >= min ? number : null);
+
+    /// <summary>Milliseconds. RabbitMQ limits only the argument to ten years.</summary>
+    internal static KeyValues Duration(long min) => Number(min) with { ForArgument = Number(min, 315_360_000_000) };
+
+    internal static KeyValues Switch(long on, long off) => new(
+        "true or false",
+        value => value is bool,
+        value => value is true ? on : off,
+        number => number == on ? true : number == off ? false : null);
+
+    /// <param name="words">The word for each value of the setting; null if it has none.</param>
+    internal static KeyValues Words(params string?[] words) => new(
+        string.Join(" or ", words.OfType<string>()),
+        value => value is string word && words.Contains(word),
+        value => Array.IndexOf(words, value),
+        number => words[number]);
+}

@@ -1,0 +1,231 @@
+using System.Collections.Immutable;
+using static RaftMQ.Queues.KeyUse;
+using static RaftMQ.Queues.KeyValues;
+
+namespace RaftMQ.Queues;
+
+#pragma warning disable CS1591 // The row of each setting has its description.
+
+/// <summary>Names a row of <see cref="SettingTable"/>. The numbers are part of the log format.</summary>
+public enum QueueSetting : byte
+{
+    None = 0,
+    MaxFailures = 1,
+    RetryDelayMs = 2,
+    RetryFactor = 3,
+    MaxRetryDelayMs = 4,
+    TimeToLiveMs = 5,
+    MaxPriority = 6,
+    SingleActiveConsumer = 7,
+    AutoDelete = 8,
+    ExpiresUnusedMs = 9,
+    DeduplicationWindowMs = 10,
+    MaxMessages = 11,
+    MaxBytes = 12,
+    Overflow = 13,
+    DeadLetters = 14,
+    CountedFailures = 15,
+    IsolatePoison = 16,
+    AllOrNone = 17,
+    DeadLetterStrategy = 18,
+    MaxParked = 19,
+    ConsumerTimeoutMs = 20,
+}
+
+#pragma warning restore CS1591
+
+/// <summary>
+/// All settings of a queue, one row each (docs/decisions/0035). The log format, the merge with policies, the arguments of AMQP,
+/// the JSON of <c>/v1</c>, the command line and the documentation come from this table.
+/// </summary>
+public static class SettingTable
+{
+    /// <summary>RabbitMQ's overflow mode, which becomes a <see cref="QueueOverflow"/> when the dead-letter target is known.</summary>
+    internal const long DropHead = 4;
+
+    internal static readonly RabbitKey DeadLetterExchange = new("dead-letter-exchange", Argument | PolicyKey, Name);
+    internal static readonly RabbitKey DeadLetterRoutingKey = new("dead-letter-routing-key", Argument | PolicyKey, Name);
+    internal static readonly RabbitKey AlternateExchange = new("alternate-exchange", PolicyKey, Name);
+
+    private const KeyUse Own = Argument | PolicyKey | Extension;
+    private const KeyUse Everywhere = Argument | PolicyKey | OperatorKey;
+
+    private static readonly ValueRange Time = new(0, EngineLimits.MaxDelayMs);
+    private static readonly ValueRange TimeOrNull = Time with { MayBeNull = true };
+    private static readonly ValueRange Limit = new(0, EngineLimits.Highest, MayBeNull: true);
+    private static readonly ValueRange Bit = new(0, 1);
+
+    private static readonly KeyValues Locators = Words("client-local", "balanced", "random", "least-leaders", "min-masters");
+
+    /// <summary>The rows in the order of their numbers.</summary>
+    public static ImmutableArray<SettingRow> Rows { get; } =
+    [
+        new(QueueSetting.MaxFailures, new(0, Message.MaxFailures), s => s.MaxFailures, (s, v) => s with { MaxFailures = (int)v! })
+        {
+            Help = "A message that has failed this often is parked, or becomes a dead letter. 0 means never.",
+            Defaults = (Classic: 0, Quorum: 21),
+            Merge = SettingMerge.LowerAboveZero,
+            Keys =
+            [
+                new("delivery-limit", Everywhere, DeliveryLimit, Targets.Quorum),
+                new("max-failures", Own | OperatorKey, Number(0, Message.MaxFailures)),
+            ],
+        },
+        new(QueueSetting.RetryDelayMs, Time, s => s.RetryDelayMs, (s, v) => s with { RetryDelayMs = (long)v! })
+        {
+            Help = "The delay after the first failure. 0 means no delay after any failure.",
+            Defaults = (Classic: 0, Quorum: 0),
+            Keys = [new("retry-delay", Own, Number(0, Time.Max))],
+        },
+        new(QueueSetting.RetryFactor, new(1, 10), s => s.RetryFactor, (s, v) => s with { RetryFactor = (int)v! })
+        {
+            Help = "Each further failure multiplies the delay by this.",
+            Keys = [new("retry-factor", Own, Number(1, 10))],
+        },
+        new(QueueSetting.MaxRetryDelayMs, Time, s => s.MaxRetryDelayMs, (s, v) => s with { MaxRetryDelayMs = (long)v! })
+        {
+            Help = "The longest delay after a failure.",
+            Keys = [new("max-retry-delay", Own, Number(0, Time.Max))],
+        },
+        new(QueueSetting.TimeToLiveMs, TimeOrNull, s => s.TimeToLiveMs, (s, v) => s with { TimeToLiveMs = v })
+        {
+            Help = "A message that has waited longer expires.",
+            Merge = SettingMerge.Lower,
+            Keys = [new("message-ttl", Everywhere, Duration(0))],
+        },
+        new(QueueSetting.MaxPriority, new(0, Position.MaxPriority), s => s.MaxPriority, (s, v) => s with { MaxPriority = (int)v! })
+        {
+            Help = "The highest priority of a message. Higher priorities count as this one.",
+            Keys = [new("max-priority", Argument, Number(0, byte.MaxValue), Targets.Classic)],
+        },
+        new(QueueSetting.SingleActiveConsumer, Bit, s => s.SingleActiveConsumer ? 1 : 0,
+            (s, v) => s with { SingleActiveConsumer = v == 1 })
+        {
+            Help = "Only one subscribed consumer at a time gets messages.",
+            Keys = [new("single-active-consumer", Argument, Flag)],
+        },
+        new(QueueSetting.AutoDelete, Bit, s => s.AutoDelete ? 1 : 0, (s, v) => s with { AutoDelete = v == 1 })
+        {
+            Help = "The queue is deleted with its messages when its last subscribed consumer has gone.",
+        },
+        new(QueueSetting.ExpiresUnusedMs, Time, s => s.ExpiresUnusedMs, (s, v) => s with { ExpiresUnusedMs = (long)v! })
+        {
+            Help = "The queue is deleted with its messages if nobody has used it for so long. 0 means never.",
+            Merge = SettingMerge.LowerAboveZero,
+            Keys = [new("expires", Everywhere, Duration(1))],
+        },
+        new(QueueSetting.DeduplicationWindowMs, Time, s => s.DeduplicationWindowMs,
+            (s, v) => s with { DeduplicationWindowMs = (long)v! })
+        {
+            Help = "How long the deduplication id of a message is remembered. 0 means not at all.",
+            Keys = [new("deduplication-window", Own, Number(0, Time.Max))],
+        },
+        new(QueueSetting.MaxMessages, Limit, s => s.MaxMessages, (s, v) => s with { MaxMessages = v })
+        {
+            Help = "How many messages may wait.",
+            Merge = SettingMerge.Lower,
+            Keys = [new("max-length", Everywhere, Number(0))],
+        },
+        new(QueueSetting.MaxBytes, Limit, s => s.MaxBytes, (s, v) => s with { MaxBytes = v })
+        {
+            Help = "How many bytes the waiting messages may have together.",
+            Merge = SettingMerge.Lower,
+            Keys = [new("max-length-bytes", Everywhere, Number(0))],
+        },
+        new(QueueSetting.Overflow, new(0, 3), s => (long)s.Overflow, (s, v) => s with { Overflow = (QueueOverflow)v! })
+        {
+            Help = "What a full queue does.",
+            Words = ["reject", "drop-oldest", "dead-letter-oldest", "reject-and-dead-letter"],
+            Defaults = (Classic: (long)QueueOverflow.DropOldest, Quorum: (long)QueueOverflow.DropOldest),
+            Merge = SettingMerge.PolicyInQuorumQueue,
+            Keys = [new("overflow", Everywhere, Words("reject-publish", null, null, "reject-publish-dlx", "drop-head"))],
+        },
+        new(QueueSetting.DeadLetters, ValueRange.Empty, _ => null, (s, _) => s)
+        {
+            Help = "Where messages go that have failed too often, were rejected, have expired, or were pushed out.",
+            Keys = [DeadLetterExchange, DeadLetterRoutingKey],
+        },
+        new(QueueSetting.CountedFailures, new(0, 2), s => (long)s.CountedFailures,
+            (s, v) => s with { CountedFailures = (FailureCounting)v! })
+        {
+            Help = "Which returns of a delivered message count as failures.",
+            Words = ["failures", "all-returns", "none"],
+            Defaults = (Classic: (long)FailureCounting.None, Quorum: (long)FailureCounting.AllReturns),
+            Keys = [new("counted-failures", Own, Words("failures", "all-returns", "none"))],
+        },
+        new(QueueSetting.IsolatePoison, Bit, s => s.IsolatePoison ? 1 : 0, (s, v) => s with { IsolatePoison = v == 1 })
+        {
+            Help = "A message is delivered alone once it has half of the allowed failures.",
+            Defaults = (Classic: 0, Quorum: 0),
+            Keys = [new("isolate-poison", Own, Flag)],
+        },
+        new(QueueSetting.AllOrNone, Bit, s => s.AllOrNone ? 1 : 0, (s, v) => s with { AllOrNone = v == 1 })
+        {
+            Help = "If this queue refuses a message because it is full, no other queue gets the message.",
+            Defaults = (Classic: 0, Quorum: 0),
+            Keys = [new("all-or-none", Own, Flag)],
+        },
+        new(QueueSetting.DeadLetterStrategy, new(0, 2), s => (long)s.DeadLetterStrategy,
+            (s, v) => s with { DeadLetterStrategy = (DeadLetterStrategy)v! })
+        {
+            Help = "What happens to a dead letter that has no route, or whose target is full.",
+            Words = ["park", "at-most-once", "at-least-once"],
+            Defaults = (Classic: (long)DeadLetterStrategy.AtMostOnce, Quorum: (long)DeadLetterStrategy.AtMostOnce),
+            Keys =
+            [
+                new("dead-letter-strategy", Argument | PolicyKey, Words(null, "at-most-once", "at-least-once"), Targets.Quorum),
+                new("park-dead-letters", Own, Switch(on: (long)DeadLetterStrategy.Park, off: (long)DeadLetterStrategy.AtMostOnce)),
+            ],
+        },
+        new(QueueSetting.MaxParked, Limit, s => s.MaxParked, (s, v) => s with { MaxParked = v })
+        {
+            Help = "How many messages may be parked. Beyond that, the oldest parked message is dropped.",
+            Defaults = (Classic: 10_000, Quorum: 10_000),
+            Merge = SettingMerge.Lower,
+            Keys = [new("max-parked", Own | OperatorKey, Number(0))],
+        },
+        new(QueueSetting.ConsumerTimeoutMs, TimeOrNull, s => s.ConsumerTimeoutMs, (s, v) => s with { ConsumerTimeoutMs = v })
+        {
+            Help = "The channel of an AMQP client is closed if it leaves a delivery unacknowledged for so long.",
+            Defaults = (Classic: 1_800_000, Quorum: 1_800_000),
+            Merge = SettingMerge.Lower,
+            Keys = [new("consumer-timeout", Argument | PolicyKey | NotCompared, ConsumerTimeout)],
+        },
+    ];
+
+    /// <summary>
+    /// The keys of RabbitMQ 4.2 that tune its storage and replication, or belong to streams. They are checked as there, and they
+    /// decide which queues a policy applies to. They change no setting.
+    /// </summary>
+    public static ImmutableArray<RabbitKey> KeysWithoutEffect { get; } =
+    [
+        new("queue-mode", Argument | PolicyKey, Words("default", "lazy"), Targets.Classic),
+        new("queue-version", Everywhere, Number(1, 2), Targets.Classic) { PolicyTypes = Targets.Queues },
+        new("queue-leader-locator", Argument | PolicyKey, Locators),
+        new("queue-master-locator", Everywhere, Locators with { ForArgument = Any }, Targets.Classic),
+        new("max-in-memory-length", Everywhere, Number(0), Targets.Quorum),
+        new("max-in-memory-bytes", Everywhere, Number(0), Targets.Quorum),
+        new("quorum-initial-group-size", Argument, Number(1), Targets.Quorum),
+        new("target-group-size", PolicyKey | OperatorKey, Number(1), Targets.Quorum),
+        new("max-age", Argument | PolicyKey, Age, Targets.None),
+        new("stream-max-segment-size-bytes", Argument | PolicyKey, Number(0, 3_000_000_000), Targets.None),
+        new("initial-cluster-size", Argument | PolicyKey, Number(0), Targets.None),
+        new("stream-filter-size-bytes", PolicyKey, Number(16, 255)),
+        new("ha-mode", Removed, Any, Targets.Classic),
+        new("ha-params", Removed, Any, Targets.Classic),
+        new("ha-sync-mode", Removed, Any, Targets.Classic),
+        new("ha-sync-batch-size", Removed, Any),
+        new("ha-promote-on-shutdown", Removed, Any, Targets.Classic),
+        new("ha-promote-on-failure", Removed, Any, Targets.Classic),
+    ];
+
+    /// <summary>All keys, each with the row that it sets.</summary>
+    internal static ImmutableArray<(RabbitKey Key, SettingRow? Row)> Keys { get; } =
+    [
+        .. Rows.SelectMany(row => row.Keys.Select(key => (key, (SettingRow?)row))),
+        .. KeysWithoutEffect.Add(AlternateExchange).Select(key => (key, (SettingRow?)null)),
+    ];
+
+    /// <exception cref="IndexOutOfRangeException">There is no such setting.</exception>
+    public static SettingRow Of(QueueSetting setting) => Rows[(int)setting - 1];
+}
