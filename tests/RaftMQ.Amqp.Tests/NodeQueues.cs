@@ -25,6 +25,9 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     /// <summary>The requests of AMQP clients wait for this task.</summary>
     public Task Pause { get; set; } = Task.CompletedTask;
 
+    /// <summary>Runs before the contents of messages are read from the log.</summary>
+    public Func<Task> BeforeLoad { get; set; } = () => Task.CompletedTask;
+
     /// <summary>How many clients have stopped to receive replies.</summary>
     public int EndedReplies { get; private set; }
 
@@ -74,9 +77,12 @@ internal sealed class NodeQueues(RaftNode node) : IConsumerService
     public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         node.ReadAsync(read, cancellation);
 
-    public ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
-        Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
-        node.ReadMessagesAsync(find, isLocal, cancellation);
+    public async ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
+        Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation)
+    {
+        await BeforeLoad();
+        return await node.ReadMessagesAsync(find, isLocal, cancellation);
+    }
 
     public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         node.ReadLocalAsync(read, cancellation);

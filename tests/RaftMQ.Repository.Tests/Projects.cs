@@ -88,6 +88,15 @@ public sealed partial class Projects
     [MemberData(nameof(All))]
     public void Every_project_has_a_readme(string project) => Repository.Files.ShouldContain($"src/RaftMQ.{project}/README.md");
 
+    /// <summary>Otherwise a bug in a shared encoder would be the same on both sides, and hide.</summary>
+    [Fact]
+    public void The_conformance_test_only_starts_the_server_and_uses_none_of_its_code()
+    {
+        References("Conformance", "tools").ShouldBe(["Server"]);
+        Repository.Sources("tools/RaftMQ.Conformance").SelectMany(path => Namespace().Matches(Repository.Read(path)))
+            .Select(match => match.Groups[1].Value).Distinct().ShouldBe(["Conformance"]);
+    }
+
     [Fact]
     public void Every_package_says_why_it_is_there()
     {
@@ -108,8 +117,8 @@ public sealed partial class Projects
         }
     }
 
-    private static IEnumerable<string> References(string project) =>
-        XDocument.Parse(Repository.Read($"src/RaftMQ.{project}/RaftMQ.{project}.csproj")).Descendants("ProjectReference")
+    private static IEnumerable<string> References(string project, string folder = "src") =>
+        XDocument.Parse(Repository.Read($"{folder}/RaftMQ.{project}/RaftMQ.{project}.csproj")).Descendants("ProjectReference")
             .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value)["RaftMQ.".Length..]);
 
     [GeneratedRegex("^src/.*csproj$")]

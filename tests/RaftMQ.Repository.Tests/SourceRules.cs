@@ -9,6 +9,9 @@ public sealed partial class SourceRules
     private const int UsualFile = 300;
     private const int LongestLine = 130;
 
+    private static IEnumerable<string> AllSources =>
+        ((string[])["src", "tests", "bench", "tools"]).SelectMany(Repository.Sources);
+
     [Fact]
     public void No_source_file_is_longer_than_500_lines_and_nine_in_ten_are_under_300()
     {
@@ -20,14 +23,14 @@ public sealed partial class SourceRules
 
     [Fact]
     public void Lines_end_at_column_130() =>
-        Repository.Sources("src").Concat(Repository.Sources("tests")).Concat(Repository.Sources("bench"))
+        AllSources
             .SelectMany(path => Repository.Lines(path).Select((line, i) => (Path: path, Line: i + 1, Text: line)))
             .Where(line => line.Text.Length > LongestLine)
             .ShouldBeEmpty();
 
     [Fact]
     public void Using_directives_are_sorted_with_System_first() =>
-        Repository.Sources("src").Concat(Repository.Sources("tests")).Concat(Repository.Sources("bench"))
+        AllSources
             .Where(path => !IsSorted([.. UsedNamespace().Matches(Repository.Read(path)).Select(match => match.Groups[1].Value)]))
             .ShouldBeEmpty();
 
@@ -36,7 +39,8 @@ public sealed partial class SourceRules
         Repository.Sources("src").Where(path => VagueName().IsMatch(Path.GetFileNameWithoutExtension(path))).ShouldBeEmpty();
 
     [Fact]
-    public void Nothing_is_left_over() => Offenders("src", LeftOver()).Concat(Offenders("bench", LeftOver())).ShouldBeEmpty();
+    public void Nothing_is_left_over() => Offenders("src", LeftOver()).Concat(Offenders("bench", LeftOver()))
+        .Concat(Offenders("tools", LeftOver())).ShouldBeEmpty();
 
     [Fact]
     public void No_error_is_swallowed() =>

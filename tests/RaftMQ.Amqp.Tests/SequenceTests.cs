@@ -1,0 +1,48 @@
+using System.Text;
+using RabbitMQ.Client;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>Methods whose effect depends on what the node remembers of earlier ones.</summary>
+public sealed class SequenceTests : ChannelTest
+{
+    [Fact]
+    public async Task Messages_with_one_routing_key_go_by_their_headers_behind_a_topic_exchange()
+    {
+        await Channel.ExchangeDeclareAsync("events", ExchangeType.Topic);
+        await Channel.ExchangeDeclareAsync("by-colour", ExchangeType.Headers);
+        await Channel.ExchangeBindAsync("by-colour", "events", "paint.#");
+        foreach (string colour in (string[])["red", "blue"])
+        {
+            await DeclareAsync(colour);
+            await Channel.QueueBindAsync(colour, "by-colour", "", new Dictionary<string, object?> { ["colour"] = colour });
+        }
+
+        foreach (string colour in (string[])["red", "blue", "green", "blue"])
+        {
+            var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["colour"] = colour } };
+            await Channel.BasicPublishAsync("events", "paint.mixed", mandatory: false, properties, ReadOnlyMemory<byte>.Empty);
+        }
+
+        (await Channel.MessageCountAsync("red"), await Channel.MessageCountAsync("blue")).ShouldBe((1U, 2U));
+    }
+
+    [Fact]
+    public async Task After_a_rollback_an_ack_with_multiple_includes_the_tags_that_were_rolled_back()
+    {
+        await FillAsync("jobs", 4);
+        await ConsumeAsync("jobs", "worker");
+        await WhenDeliveredAsync(4);
+        await Channel.TxSelectAsync();
+
+        await Channel.BasicAckAsync(2, multiple: true);
+        await Channel.TxRollbackAsync();
+        await Channel.BasicAckAsync(3, multiple: true);
+        await Channel.TxCommitAsync();
+        await Channel.CloseAsync();
+
+        await OpenChannelAsync();
+        BasicGetResult left = (await Channel.BasicGetAsync("jobs", autoAck: true)).ShouldNotBeNull();
+        (Encoding.UTF8.GetString(left.Body.Span), left.MessageCount).ShouldBe(("4", 0U));
+    }
+}

@@ -1,0 +1,39 @@
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Brokers;
+
+/// <summary>A node of RabbitMQ or RaftMQ on which guest may log in.</summary>
+internal sealed record BrokerAddress(string Host, int AmqpPort, int ManagementPort)
+{
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false })
+    {
+        DefaultRequestHeaders = { Authorization = new("Basic", Convert.ToBase64String("guest:guest"u8)) },
+    };
+
+    public EndPoint Amqp =>
+        IPAddress.TryParse(Host, out IPAddress? address) ? new IPEndPoint(address, AmqpPort) : new DnsEndPoint(Host, AmqpPort);
+
+    /// <summary>Sends a request to the management API.</summary>
+    /// <param name="path">The part after <c>/api/</c>.</param>
+    /// <returns>The status code.</returns>
+    public async Task<int> RequestAsync(HttpMethod method, string path, Table? body = null)
+    {
+        using var request = new HttpRequestMessage(method, $"http://{Host}:{ManagementPort}/api/{path}");
+        request.Content = body is null ? null
+            : new StringContent(ToJson(body)!.ToJsonString(), Encoding.UTF8, "application/json");
+        using HttpResponseMessage response = await Http.SendAsync(request);
+        return (int)response.StatusCode;
+    }
+
+    private static JsonNode? ToJson(object? value) => value switch
+    {
+        Table table => new JsonObject(table.Select(field => KeyValuePair.Create(field.Key, ToJson(field.Value)))),
+        List<object?> list => new JsonArray([.. list.Select(ToJson)]),
+        TypedInteger integer => integer.Value,
+        string text => text,
+        _ => JsonNode.Parse(Table.Format(value)),
+    };
+}

@@ -1,0 +1,145 @@
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Brokers;
+
+/// <summary>
+/// What a client library knows of an open channel. It keeps delivery tags out of programs and events: if two queues deliver to
+/// one channel in one step, the order of their tags is a matter of chance.
+/// </summary>
+internal sealed class ClientChannel(AmqpSocket socket, int number)
+{
+    private readonly List<Delivery> _unsettled = [];
+    private readonly List<Delivery> _settledInTransaction = [];
+    private readonly SortedSet<long> _unconfirmed = [];
+
+    /// <summary>Whether each consumer acknowledges its messages. The empty tag stands for the last <c>basic.get</c>.</summary>
+    private readonly Dictionary<string, bool> _acknowledges = [];
+    private Method? _request;
+    private long _lastTag;
+    private long? _lastPublish;
+    private bool _isTransactional;
+
+    public AmqpSocket Socket => socket;
+
+    public int Number => number;
+
+    /// <summary>Whether a reply is due.</summary>
+    public bool IsWaiting => _request is not null;
+
+    public Method? LastReply { get; private set; }
+
+    /// <summary>Sends a step. It skips a settlement with the field <c>pick</c> if no message is unsettled.</summary>
+    public void Send(Method step)
+    {
+        switch (step.Name)
+        {
+            case "basic.publish":
+                for (int copy = 0; copy < Math.Max(1, step.Fields.Integer("copies")); copy++)
+                {
+                    string body = step.Fields.Text("body") + (copy > 0 ? $"-{copy}" : "");
+                    socket.Send(number, step.Name, step.Fields.With("body", body));
+                    _unconfirmed.UnionWith(++_lastPublish is { } sequence ? [sequence] : []);
+                }
+
+                return;
+            case "basic.ack" or "basic.nack" or "basic.reject":
+                Settle(step);
+                return;
+            case "basic.recover":
+                _unsettled.Clear();
+                break;
+            case "basic.get":
+                _acknowledges[""] = !step.Fields.Flag("no-ack");
+                break;
+        }
+
+        _request = step;
+        socket.Send(number, step.Name, step.Fields);
+    }
+
+    /// <summary>Handles a method from the broker.</summary>
+    /// <param name="step">The index of the current step.</param>
+    /// <returns>What the method means to a client, without what may differ between two correct brokers.</returns>
+    public IEnumerable<Method> Receive(Method method, int step)
+    {
+        if (method.Name is "basic.ack" or "basic.nack")
+        {
+            return Confirm(method);
+        }
+
+        if (method.Name is not ("basic.deliver" or "basic.return" or "basic.cancel"))
+        {
+            OnReply(method);
+        }
+
+        Table fields = method.Fields.Without("reply-text", "class", "method", "delivery-tag");
+        if (method.IsDelivery)
+        {
+            (string consumer, long tag) = (fields.Text("consumer-tag"), method.Fields.Integer("delivery-tag"));
+            fields = _acknowledges.TryGetValue(consumer, out bool acknowledges) ? fields : fields.With("unknown-consumer", true);
+            fields = tag == ++_lastTag ? fields : fields.With("tag-out-of-order", true);
+            _unsettled.AddRange(acknowledges ? [new Delivery(step, consumer, tag)] : []);
+        }
+
+        // A return comes before the confirm of its message.
+        bool isLate = method.Name == "basic.return" && _lastPublish is not null && _unconfirmed.Count == 0;
+        return [method.With(isLate ? fields.With("after-confirm", true) : fields)];
+    }
+
+    private void OnReply(Method reply)
+    {
+        switch (reply.Name)
+        {
+            case "confirm.select-ok":
+                _lastPublish ??= 0;
+                break;
+            case "tx.select-ok":
+                _isTransactional = true;
+                break;
+            case "tx.commit-ok" or "tx.rollback-ok":
+                _unsettled.AddRange(reply.Name == "tx.rollback-ok" ? _settledInTransaction : []);
+                _settledInTransaction.Clear();
+                break;
+            case "basic.consume-ok":
+                _acknowledges[reply.Fields.Text("consumer-tag")] = _request?.Fields.Flag("no-ack") == false;
+                break;
+        }
+
+        (LastReply, _request) = (reply, null);
+    }
+
+    /// <summary>One event for each message, however the broker groups its confirms.</summary>
+    private Method[] Confirm(Method confirm)
+    {
+        long last = confirm.Fields.Integer("delivery-tag");
+        long[] confirmed = confirm.Fields.Flag("multiple") ? [.. _unconfirmed.Where(each => each < last), last] : [last];
+        _unconfirmed.ExceptWith(confirmed);
+        return [.. confirmed.Select(sequence => confirm.With(new Table { ["publish"] = sequence }))];
+    }
+
+    private void Settle(Method step)
+    {
+        bool isMultiple = step.Fields.Flag("multiple") && step.Name != "basic.reject";
+        long tag = step.Fields.Integer("delivery-tag");
+        if (step.Fields.ContainsKey("pick"))
+        {
+            if (_unsettled.Count == 0)
+            {
+                return;
+            }
+
+            Delivery picked = _unsettled.OrderBy(each => each.Step).ThenBy(each => each.Consumer, StringComparer.Ordinal)
+                .ThenBy(each => each.Tag).ElementAt((_unsettled.Count + (int)step.Fields.Integer("pick")) % _unsettled.Count);
+            List<Delivery> together = _unsettled.FindAll(each => each.Step == picked.Step);
+            bool isMixed = together.Exists(each => each.Consumer != picked.Consumer);
+            tag = isMultiple && isMixed ? together.Max(each => each.Tag) : picked.Tag;
+        }
+
+        bool IsSettled(Delivery each) => each.Tag == tag || (isMultiple && (each.Tag < tag || tag == 0));
+        _settledInTransaction.AddRange(_isTransactional ? _unsettled.Where(IsSettled) : []);
+        _unsettled.RemoveAll(IsSettled);
+        socket.Send(number, step.Name, step.Fields.With("delivery-tag", tag));
+    }
+
+    private sealed record Delivery(int Step, string Consumer, long Tag);
+}

@@ -1,0 +1,267 @@
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Brokers;
+
+/// <summary>
+/// Executes the steps of one program in a virtual host of its own, and observes the broker. Channel 3 is on a second
+/// connection. A step opens its channel and its connection if they are closed.
+/// </summary>
+internal sealed class ProgramClient(BrokerAddress broker) : IAsyncDisposable
+{
+    /// <summary>Each queue has a channel from this number on, on which the client asks for its counts.</summary>
+    private const int FirstProbe = 100;
+    private const int ProbeConnection = 0;
+
+    /// <summary>Has no effect, and its reply comes after the channel has handled all earlier methods.</summary>
+    private static readonly Method Barrier = Method.Parse("0 basic.cancel consumer-tag=barrier");
+
+    private readonly string _virtualHost = $"conformance-{Guid.NewGuid():N}";
+    private readonly CancellationTokenSource _timeout = new(TimeSpan.FromMinutes(3));
+    private readonly Dictionary<int, AmqpSocket> _connections = [];
+    private readonly List<ClientChannel> _channels = [];
+
+    /// <summary>The queues that may exist, by their names in the program.</summary>
+    private readonly SortedDictionary<string, Probe> _queues = new(StringComparer.Ordinal);
+
+    /// <summary>The names that the broker has chosen for queues, with their names in the program.</summary>
+    private readonly List<(string Alias, string Name)> _aliases = [];
+    private readonly List<Method> _events = [];
+    private int _step;
+
+    /// <exception cref="IOException">The broker does not create the virtual host.</exception>
+    public async Task StartAsync()
+    {
+        if (await broker.RequestAsync(HttpMethod.Put, $"vhosts/{_virtualHost}", []) is not 201 and var status)
+        {
+            throw new IOException($"port {broker.ManagementPort} responds with {status} to the creation of a virtual host");
+        }
+    }
+
+    /// <summary>Executes a step, and waits for its reply if it has one.</summary>
+    public async Task ExecuteAsync(Method step)
+    {
+        _step++;
+        _events.Clear();
+        if (step.Channel == 0)
+        {
+            await ChangePolicyAsync(step);
+            return;
+        }
+
+        int connection = step.Channel == 3 ? 2 : 1;
+        if (step.Name is "socket.kill" or "connection.close")
+        {
+            await CloseAsync(connection, step.Name);
+            return;
+        }
+
+        ClientChannel channel = await OpenAsync(connection, step.Channel);
+        channel.Send(step.With(new Table(step.Fields.Select(field => KeyValuePair.Create<string, object?>(
+            field.Key, field is { Key: "queue" or "routing-key", Value: string name } ? RealName(name) : field.Value)))));
+        await ReceiveRepliesAsync(channel.Socket);
+        if (step.Name == "queue.declare")
+        {
+            Watch(step, channel.LastReply, connection);
+        }
+    }
+
+    /// <summary>Makes a round trip on every channel, and asks for the counts of every queue.</summary>
+    /// <returns>The events since the last step began, and the counts. Only the events of one consumer keep their order.</returns>
+    public async Task<IReadOnlyList<Method>> ObserveAsync()
+    {
+        await CallAsync([.. _channels.Where(channel => channel.Number < FirstProbe).Select(channel => (channel, Barrier))]);
+        List<(ClientChannel Channel, Method Request)> probes = [];
+        foreach ((string queue, Probe probe) in _queues)
+        {
+            int connection = _connections.ContainsKey(probe.Connection) ? probe.Connection : ProbeConnection;
+            var request = new Method(0, "queue.declare", new Table { ["queue"] = RealName(queue), ["passive"] = true });
+            probes.Add((await OpenAsync(connection, probe.Channel), request));
+        }
+
+        await CallAsync(probes);
+        List<Method> states = [];
+        foreach ((string queue, Method? reply) in _queues.Keys.Zip(probes.Select(probe => probe.Channel.LastReply)).ToList())
+        {
+            if (reply?.Fields.Integer("reply-code") == 404)
+            {
+                _queues.Remove(queue);
+                continue;
+            }
+
+            Table counts = (reply?.Fields ?? []).Without("reply-text", "class", "method");
+            states.Add(new Method(0, Method.QueueState, counts.With("queue", queue)));
+        }
+
+        return
+        [
+            .. _events.OrderBy(seen => seen.Channel).ThenBy(seen => seen.Fields.Text("consumer-tag"), StringComparer.Ordinal)
+                .ThenBy(seen => seen.Fields.Integer("publish")).ThenBy(seen => seen.Name != "basic.return")
+                .Select(seen => seen.With((Table)Normalize(seen.Fields)!)),
+            .. states,
+        ];
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (AmqpSocket socket in _connections.Values)
+        {
+            socket.Dispose();
+        }
+
+        _timeout.Dispose();
+        await broker.RequestAsync(HttpMethod.Delete, $"vhosts/{_virtualHost}");
+    }
+
+    private string RealName(string name) => _aliases.FindLast(each => each.Alias == name).Name ?? name;
+
+    /// <summary>Replaces generated names, and the times in <c>x-death</c>.</summary>
+    private object? Normalize(object? value) => value switch
+    {
+        Table table => new Table(table.Select(field => KeyValuePair.Create(
+            field.Key, field is { Key: "time", Value: TypedInteger { Type: 'T' } } ? true : Normalize(field.Value)))),
+        List<object?> list => list.ConvertAll(Normalize),
+        string text => _aliases.Find(each => each.Name == text).Alias ?? text,
+        _ => value,
+    };
+
+    /// <summary>Also after a refusal, which must not create a queue. Only its owner may ask about an exclusive queue.</summary>
+    private void Watch(Method declaration, Method? reply, int connection)
+    {
+        bool isDeclared = reply?.Name == "queue.declare-ok";
+        string name = declaration.Fields.Text("alias") + declaration.Queue;
+        if (isDeclared && declaration.Queue == "")
+        {
+            _aliases.Add((name, reply!.Queue));
+        }
+
+        Probe probe = _queues.GetValueOrDefault(name) ?? new Probe(ProbeConnection, FirstProbe + _step);
+        _queues[name] = isDeclared && declaration.Fields.Flag("exclusive") ? probe with { Connection = connection } : probe;
+    }
+
+    private async Task ChangePolicyAsync(Method step)
+    {
+        string kind = step.Name.StartsWith("operator", StringComparison.Ordinal) ? "operator-policies" : "policies";
+        string path = $"{kind}/{_virtualHost}/{step.Fields.Text("name")}";
+        long status = step.Name.EndsWith(".put", StringComparison.Ordinal)
+            ? await broker.RequestAsync(HttpMethod.Put, path, step.Fields.Without("name"))
+            : await broker.RequestAsync(HttpMethod.Delete, path);
+        _events.Add(new Method(0, "http.response", new Table { ["reply-code"] = status }));
+    }
+
+    private async Task<ClientChannel> OpenAsync(int connection, int number)
+    {
+        if (!_connections.TryGetValue(connection, out AmqpSocket? socket))
+        {
+            _connections[connection] = socket = await AmqpSocket.OpenAsync(broker.Amqp, _virtualHost, _timeout.Token);
+        }
+
+        if (_channels.Find(each => each.Socket == socket && each.Number == number) is not { } channel)
+        {
+            _channels.Add(channel = new ClientChannel(socket, number));
+            await CallAsync([(channel, new Method(number, "channel.open", []))]);
+        }
+
+        return channel;
+    }
+
+    private async Task CloseAsync(int connection, string how)
+    {
+        if (!_connections.TryGetValue(connection, out AmqpSocket? socket))
+        {
+            return;
+        }
+
+        if (how == "socket.kill")
+        {
+            await socket.KillAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        else
+        {
+            // Whether a closing connection still gets the messages that its other channels return is a matter of chance.
+            socket.Send(0, "connection.close", new Table { ["reply-code"] = 200L });
+            while ((await socket.ReceiveAsync()).Name != "connection.close-ok")
+            {
+            }
+        }
+
+        Forget(socket);
+    }
+
+    private async Task CallAsync(List<(ClientChannel Channel, Method Request)> calls)
+    {
+        calls.ForEach(call => call.Channel.Send(call.Request));
+        foreach (AmqpSocket socket in calls.Select(call => call.Channel.Socket).Distinct())
+        {
+            await ReceiveRepliesAsync(socket);
+        }
+    }
+
+    private async Task ReceiveRepliesAsync(AmqpSocket socket)
+    {
+        try
+        {
+            while (_channels.Exists(channel => channel.Socket == socket && channel.IsWaiting))
+            {
+                Method method = await socket.ReceiveAsync();
+                if (method.Name == "connection.close")
+                {
+                    _events.Add(method.With(method.Fields.Without("reply-text", "class", "method")));
+                    socket.Send(0, "connection.close-ok", []);
+                    await socket.FlushAsync();
+                    await socket.KillAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    Forget(socket);
+                    return;
+                }
+
+                Dispatch(socket, method);
+            }
+
+            if (_connections.ContainsValue(socket))
+            {
+                await socket.FlushAsync();
+            }
+        }
+        catch (IOException)
+        {
+            _events.Add(new Method(0, "socket.closed", []));
+            Forget(socket);
+        }
+    }
+
+    private void Dispatch(AmqpSocket socket, Method method)
+    {
+        if (_channels.Find(each => each.Socket == socket && each.Number == method.Channel) is not { } channel)
+        {
+            _events.Add(method.With(method.Fields.With("on-closed-channel", true)));
+            return;
+        }
+
+        IEnumerable<Method> events = channel.Receive(method, _step);
+        if (channel.Number < FirstProbe && method.Name != "channel.open-ok" && method.Fields.Text("consumer-tag") != "barrier")
+        {
+            _events.AddRange(events);
+        }
+
+        if (method.Name == "channel.close")
+        {
+            socket.Send(channel.Number, "channel.close-ok", []);
+        }
+
+        if (method.Name is "channel.close" or "channel.close-ok")
+        {
+            _channels.Remove(channel);
+        }
+    }
+
+    private void Forget(AmqpSocket socket)
+    {
+        socket.Dispose();
+        _channels.RemoveAll(channel => channel.Socket == socket);
+        foreach (int connection in _connections.Keys.Where(key => _connections[key] == socket).ToList())
+        {
+            _connections.Remove(connection);
+        }
+    }
+
+    private sealed record Probe(int Connection, int Channel);
+}

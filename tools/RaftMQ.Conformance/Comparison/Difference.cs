@@ -1,0 +1,81 @@
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Comparison;
+
+/// <summary>A step after which RaftMQ shows something else than RabbitMQ did.</summary>
+internal sealed class Difference
+{
+    /// <param name="recording">The program with RabbitMQ's observations.</param>
+    /// <param name="index">The index of the step.</param>
+    /// <param name="actual">RaftMQ's observation.</param>
+    public Difference(Recording recording, int index, IReadOnlyList<Method> actual)
+    {
+        Recording = recording.FirstSteps(index + 1);
+        Actual = actual;
+        (Missing, Extra) = (Subtract(Expected, actual), Subtract(actual, Expected));
+        if (Missing.Count + Extra.Count == 0)
+        {
+            // Only the order differs.
+            Missing = [.. Expected.Where((seen, at) => seen != actual[at])];
+            Extra = [.. actual.Where((seen, at) => seen != Expected[at])];
+        }
+    }
+
+    /// <summary>The program up to the step.</summary>
+    public Recording Recording { get; }
+
+    public Method Step => Recording.Steps[^1];
+
+    public IReadOnlyList<Method> Expected => Recording.Observations[^1];
+
+    public IReadOnlyList<Method> Actual { get; }
+
+    /// <summary>The events that only RabbitMQ showed, or showed at another position.</summary>
+    public IReadOnlyList<Method> Missing { get; }
+
+    /// <summary>The events that only RaftMQ showed, or showed at another position.</summary>
+    public IReadOnlyList<Method> Extra { get; }
+
+    /// <summary>Differences with the same signature probably have the same cause.</summary>
+    public string Signature => (Missing.FirstOrDefault(), Extra.FirstOrDefault()) switch
+    {
+        ({ } missing, { } extra) when missing.Name == extra.Name =>
+            $"{(missing.IsDelivery ? "delivery" : $"{Step.Name}: {missing.Name}")}"
+            + $" with other {string.Join(", ", DifferentFields(missing.Fields, extra.Fields).Take(2))}",
+        var (missing, extra) => $"{Step.Name}: {Label(extra)} instead of {Label(missing)}",
+    };
+
+    /// <param name="withEvents">Whether to show what both brokers did after the earlier steps.</param>
+    public string Describe(bool withEvents) => string.Join('\n', (string[])
+    [
+        .. Recording.Steps.SelectMany((step, index) => NewEvents(index).Where(_ => withEvents).Prepend($"{step}")),
+        .. Missing.Select(seen => $"    only RabbitMQ: {seen}"),
+        .. Extra.Select(seen => $"    only RaftMQ:   {seen}"),
+    ]);
+
+    private static List<Method> Subtract(IEnumerable<Method> events, IEnumerable<Method> others)
+    {
+        List<Method> rest = [.. events];
+        foreach (Method other in others)
+        {
+            rest.Remove(other);
+        }
+
+        return rest;
+    }
+
+    private static string Label(Method? seen) =>
+        seen is null ? "nothing" : $"{seen.Name} {seen.Fields.GetValueOrDefault("reply-code")}".TrimEnd();
+
+    private static IEnumerable<string> DifferentFields(Table first, Table second) => first.Keys.Union(second.Keys)
+        .Where(key => Table.Format(first.GetValueOrDefault(key)) != Table.Format(second.GetValueOrDefault(key)))
+        .SelectMany(key => key == "headers" ? DifferentFields(first.Nested(key), second.Nested(key)).DefaultIfEmpty(key) : [key]);
+
+    private IEnumerable<string> NewEvents(int index) => Recording.Observations[index]
+        .Where(seen => seen.Name == Method.QueueState
+            ? index > 0
+                && Recording.Steps[index].Name != "queue.declare" && !Recording.Observations[index - 1].Contains(seen)
+            : seen.IsDelivery || seen.Fields.ContainsKey("messages") || !seen.Name.EndsWith("-ok", StringComparison.Ordinal))
+        .Except(index == Recording.Steps.Count - 1 ? Missing : [])
+        .Select(seen => $"    {seen}");
+}

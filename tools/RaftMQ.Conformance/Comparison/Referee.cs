@@ -1,0 +1,135 @@
+using RaftMQ.Conformance.Brokers;
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Comparison;
+
+/// <summary>Compares programs on RabbitMQ and on clusters of RaftMQ, and reports the result. Many may run at once.</summary>
+/// <param name="rabbit">Null if all programs are recorded. Then no difference is confirmed or shrunk.</param>
+/// <param name="timeout">See <see cref="Runner.ReplayAsync"/>.</param>
+internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster> clusters, TimeSpan timeout)
+{
+    /// <summary>The patience of each further run on RabbitMQ. A race needs speed to show, a late event needs time.</summary>
+    private static readonly int[] Repeats = [4, 1, 2, 1];
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<AllowedDifference, int> _hits = [];
+    private readonly List<(Difference Difference, LocalCluster Cluster)> _differences = [];
+    private int _cutShort;
+    private long _steps;
+    private long _comparedSteps;
+
+    public Coverage Coverage { get; } = new();
+
+    public int Compared { get; private set; }
+
+    /// <summary>The programs on which RabbitMQ disagreed with itself.</summary>
+    public int Discarded { get; private set; }
+
+    public IReadOnlyList<Difference> Differences => [.. _differences.Select(each => each.Difference)];
+
+    /// <summary>Records a program, and checks that RabbitMQ does the same again.</summary>
+    /// <returns>Null if RabbitMQ disagrees with itself.</returns>
+    public static async Task<Recording?> RecordRepeatablyAsync(BrokerAddress rabbit, Recording program, int repeats) =>
+        await Runner.RecordAsync(rabbit, program, patience: 2) is { } recording
+        && await IsRepeatableAsync(rabbit, recording, repeats)
+            ? recording
+            : null;
+
+    /// <returns>False if the program is discarded.</returns>
+    public async Task<bool> CompareAsync(Recording program)
+    {
+        Recording? recording = program.Observations.Count > 0 ? program : await Runner.RecordAsync(rabbit!, program, patience: 1);
+        List<(Verdict Verdict, LocalCluster Cluster)> results = [];
+        foreach (LocalCluster cluster in recording is null ? [] : clusters)
+        {
+            results.Add((await Runner.ReplayAsync(cluster.NextNode(), recording!, timeout), cluster));
+            if (results[^1].Verdict.Difference is { } difference)
+            {
+                bool isReal = rabbit is null || await IsRepeatableAsync(rabbit, difference.Recording, Repeats.Length);
+                recording = isReal ? recording : null;
+                break;
+            }
+        }
+
+        lock (_gate)
+        {
+            if (recording is null)
+            {
+                Discarded++;
+                return false;
+            }
+
+            Count(recording, [.. results.Select(result => result.Verdict)]);
+            _differences.AddRange(results[^1] is ({ Difference: { } found }, var where) ? [(found, where)] : []);
+            return true;
+        }
+    }
+
+    /// <summary>Prints the shortest programs of each signature.</summary>
+    /// <param name="examples">How many programs of each signature to print.</param>
+    /// <param name="shrink">Whether to shrink them first. That needs RabbitMQ.</param>
+    /// <param name="withEvents">See <see cref="Difference.Describe"/>.</param>
+    public Task PrintDifferencesAsync(TextWriter output, int examples, bool shrink, bool withEvents) => Parallel.ForEachAsync(
+        _differences.GroupBy(each => each.Difference.Signature).OrderByDescending(group => group.Count()),
+        new ParallelOptions { MaxDegreeOfParallelism = shrink ? 16 : 1 },
+        async (group, _) =>
+        {
+            string names = string.Join(' ', group.Take(8).Select(each => each.Difference.Recording.Name));
+            string text = $"== {group.Key} ({group.Count()} programs: {names})\n";
+            var shortest = group.OrderBy(each => each.Difference.Recording.Steps.Count).Take(examples);
+            foreach ((Difference found, LocalCluster cluster) in shortest)
+            {
+                Difference shown = shrink ? await Shrinker.ShrinkAsync(found, steps => CompareOnceAsync(steps, cluster)) : found;
+                text += $"program {found.Recording.Name} on {cluster.Name}\n{shown.Describe(withEvents)}\n\n";
+            }
+
+            await output.WriteAsync(text);
+        });
+
+    public void PrintSummary(TextWriter output)
+    {
+        output.WriteLine("Programs with each allowed difference:");
+        foreach (AllowedDifference allowed in AllowedDifference.All)
+        {
+            output.WriteLine($"{_hits.GetValueOrDefault(allowed),7}  {allowed.Name}");
+        }
+
+        double percent = 100.0 * _cutShort / Math.Max(Compared, 1);
+        output.WriteLine($"An allowed difference cut {_cutShort} programs short ({percent:0.0} %). "
+            + $"{_comparedSteps} of {_steps} steps were compared.");
+        output.WriteLine($"{Discarded} programs were discarded, because RabbitMQ disagreed with itself.");
+        string names = string.Join(" and ", clusters.Select(cluster => cluster.Name));
+        output.WriteLine($"{Compared} programs were compared on {names}: {_differences.Count} differ.");
+    }
+
+    private static async Task<bool> IsRepeatableAsync(BrokerAddress rabbit, Recording recording, int repeats)
+    {
+        for (int repeat = 0; repeat < repeats; repeat++)
+        {
+            if ((await Runner.RecordAsync(rabbit, recording, Repeats[repeat % Repeats.Length]))?.AgreesWith(recording) != true)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private async Task<Difference?> CompareOnceAsync(IReadOnlyList<Method> steps, LocalCluster cluster) =>
+        await Runner.RecordAsync(rabbit!, new Recording("shrunk", steps, []), patience: 2) is { } recording
+            ? (await Runner.ReplayAsync(cluster.NextNode(), recording, timeout / 4)).Difference
+            : null;
+
+    private void Count(Recording recording, Verdict[] verdicts)
+    {
+        int compared = verdicts.Min(verdict => verdict.ComparedSteps);
+        Compared++;
+        (_steps, _comparedSteps) = (_steps + recording.Steps.Count, _comparedSteps + compared);
+        _cutShort += compared < recording.Steps.Count && verdicts[^1].Difference is null ? 1 : 0;
+        Coverage.Add(recording.FirstSteps(compared));
+        foreach (AllowedDifference allowed in verdicts.SelectMany(verdict => verdict.Hits).Distinct())
+        {
+            _hits[allowed] = _hits.GetValueOrDefault(allowed) + 1;
+        }
+    }
+}

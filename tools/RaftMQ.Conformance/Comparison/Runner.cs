@@ -1,0 +1,134 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using RaftMQ.Conformance.Brokers;
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Comparison;
+
+/// <summary>What a replay has shown.</summary>
+/// <param name="ComparedSteps">Fewer than the program has, if a difference ended it.</param>
+/// <param name="Hits">The allowed differences that occurred.</param>
+/// <param name="Difference">The first difference that is not allowed.</param>
+internal sealed record Verdict(int ComparedSteps, IReadOnlySet<AllowedDifference> Hits, Difference? Difference);
+
+/// <summary>Runs programs. After each step it waits until the broker has settled, so that the steps do not race.</summary>
+internal static class Runner
+{
+    private const int MaxRounds = 60;
+
+    /// <summary>Runs a program on the reference broker. A step has settled when two observations in a row are equal.</summary>
+    /// <param name="patience">Multiplies the pause between two observations.</param>
+    /// <returns>Null if a step does not settle.</returns>
+    public static async Task<Recording?> RecordAsync(BrokerAddress broker, Recording program, int patience)
+    {
+        await using var client = new ProgramClient(broker);
+        await client.StartAsync();
+        List<IReadOnlyList<Method>> observations = [];
+        foreach (Method step in program.Steps)
+        {
+            await client.ExecuteAsync(step);
+            int pauseMs = patience * Math.Max(TimerPauseMs(program, observations.Count), 8);
+            IReadOnlyList<Method> seen = await client.ObserveAsync();
+            for (int round = 0; ; round++)
+            {
+                await Task.Delay(pauseMs);
+                (IReadOnlyList<Method> before, seen) = (seen, await client.ObserveAsync());
+                if (seen.SequenceEqual(before))
+                {
+                    break;
+                }
+
+                if (round == MaxRounds)
+                {
+                    return null;
+                }
+            }
+
+            observations.Add(seen);
+        }
+
+        return program with { Observations = observations };
+    }
+
+    /// <summary>Runs a recorded program. After each step it waits for the recorded observation, so load cannot fail it.</summary>
+    /// <param name="timeout">How long another observation must last to count as a difference.</param>
+    public static async Task<Verdict> ReplayAsync(BrokerAddress broker, Recording recording, TimeSpan timeout)
+    {
+        await using var client = new ProgramClient(broker);
+        await client.StartAsync();
+        HashSet<AllowedDifference> hits = [];
+        for (int index = 0; index < recording.Steps.Count; index++)
+        {
+            Difference? difference;
+            try
+            {
+                await client.ExecuteAsync(recording.Steps[index]);
+                difference = await AwaitObservationAsync(client, recording, index, timeout);
+            }
+            catch (Exception failure) when (failure is OperationCanceledException or IOException or InvalidDataException
+                or SocketException or HttpRequestException)
+            {
+                var seen = new Method(0, "failure", new Table { ["why"] = failure.Message });
+                difference = new Difference(recording, index, [seen]);
+            }
+
+            if (difference is null)
+            {
+                continue;
+            }
+
+            if (AllowedDifference.Explaining(difference) is not { } allowed)
+            {
+                return new Verdict(index, hits, difference);
+            }
+
+            hits.Add(allowed);
+            if (allowed.EndsProgram)
+            {
+                return new Verdict(index, hits, null);
+            }
+        }
+
+        return new Verdict(recording.Steps.Count, hits, null);
+    }
+
+    private static async Task<Difference?> AwaitObservationAsync(
+        ProgramClient client, Recording recording, int index, TimeSpan timeout)
+    {
+        int timerPauseMs = TimerPauseMs(recording, index);
+        var waited = Stopwatch.StartNew();
+        IReadOnlyList<Method> before = [];
+        for (int round = 0; ; round++)
+        {
+            IReadOnlyList<Method> seen = await client.ObserveAsync();
+            bool isStable = round > 0 && seen.SequenceEqual(before);
+            if (seen.SequenceEqual(recording.Observations[index]))
+            {
+                if (isStable || timerPauseMs == 0)
+                {
+                    return null;
+                }
+            }
+            else if (round >= 6)
+            {
+                var difference = new Difference(recording, index, seen);
+                if (waited.Elapsed > timeout || (isStable && AllowedDifference.Explaining(difference) is not null))
+                {
+                    return difference;
+                }
+            }
+
+            before = seen;
+            await Task.Delay(Math.Max(timerPauseMs, 1 << Math.Min(round, 8)));
+        }
+    }
+
+    /// <summary>A pause in which every short time to live ends; 0 if the program has had none up to this step.</summary>
+    private static int TimerPauseMs(Recording program, int index) =>
+        program.Steps.Take(index + 1).Any(step => HasShortTime(step.Fields)) ? 3 * Setting.ShortTimeMs : 0;
+
+    private static bool HasShortTime(Table fields) => fields.Any(field => field.Value is Table nested
+        ? HasShortTime(nested)
+        : field.Key is "expiration" or "x-message-ttl" or "message-ttl" or "x-expires" or "expires"
+            && (long.TryParse(field.Value as string, out long ms) ? ms : fields.Integer(field.Key)) <= Setting.ShortTimeMs);
+}

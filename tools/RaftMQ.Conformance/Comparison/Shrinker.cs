@@ -1,0 +1,51 @@
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Comparison;
+
+/// <summary>Removes steps and fields from a program for as long as it still shows a difference with the same signature.</summary>
+internal static class Shrinker
+{
+    /// <summary>Without these fields a step has another meaning, not a simpler one.</summary>
+    private static readonly string[] Essential = ["queue", "alias", "body", "consumer-tag", "name", "pattern", "type", "pick"];
+
+    /// <param name="difference">Where to begin.</param>
+    /// <param name="compare">Runs steps on both brokers. It returns null if they agree.</param>
+    public static async Task<Difference> ShrinkAsync(
+        Difference difference, Func<IReadOnlyList<Method>, Task<Difference?>> compare)
+    {
+        IReadOnlyList<Method> Steps() => difference.Recording.Steps;
+
+        async Task<bool> TryAsync(IEnumerable<Method> steps)
+        {
+            Difference? smaller = await compare([.. steps]);
+            bool isSame = smaller?.Signature == difference.Signature;
+            difference = isSame ? smaller! : difference;
+            return isSame;
+        }
+
+        // From the end, because a step needs only earlier steps. The last step shows the difference.
+        foreach (int size in (int[])[4, 1])
+        {
+            for (int end = Steps().Count - 1; end > 0; end = Math.Min(end - size, Steps().Count - 1))
+            {
+                await TryAsync(Steps().Where((_, at) => at < end - size || at >= end));
+            }
+        }
+
+        for (int index = 0; index < Steps().Count; index++)
+        {
+            for (int tried = 0; Simpler(Steps().ElementAtOrDefault(index)).ElementAtOrDefault(tried) is { } step;)
+            {
+                tried += await TryAsync(Steps().Select((old, at) => at == index ? step : old)) ? 0 : 1;
+            }
+        }
+
+        return difference;
+    }
+
+    private static IEnumerable<Method> Simpler(Method? step) => step is null ? [] : Simpler(step.Fields).Select(step.With);
+
+    private static IEnumerable<Table> Simpler(Table fields) => fields.Where(field => !Essential.Contains(field.Key))
+        .SelectMany(field => (field.Value is Table { Count: > 1 } nested ? Simpler(nested) : [])
+            .Select(smaller => fields.With(field.Key, smaller)).Prepend(fields.Without(field.Key)));
+}

@@ -1,0 +1,37 @@
+namespace RaftMQ.Conformance.Programs;
+
+/// <summary>
+/// One line of a recording: a step of the client, or an event from the broker. Most are AMQP methods, such as
+/// <c>1 basic.get queue=q0 no-ack</c>. A missing field is false, 0 or empty.
+/// </summary>
+/// <param name="Channel">0 for the management API and for the state of a queue.</param>
+internal sealed record Method(int Channel, string Name, Table Fields)
+{
+    /// <summary>The event with the counts of a queue after a step.</summary>
+    public const string QueueState = "queue.state";
+
+    private string? _text;
+
+    public bool IsDelivery => Name is "basic.deliver" or "basic.get-ok";
+
+    public string Queue => Fields.Text("queue");
+
+    public Table Arguments => Fields.Nested("arguments");
+
+    public Table Headers => Fields.Nested("headers");
+
+    /// <exception cref="FormatException">The line does not begin with a channel and a name, or a bracket is open.</exception>
+    public static Method Parse(string line) =>
+        line.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries) is [var channel, var name, .. var rest]
+        && int.TryParse(channel, out int number)
+            ? new Method(number, name, Table.Parse(rest.FirstOrDefault() ?? ""))
+            : throw new FormatException($"\"{line}\" does not begin with a channel number and a method");
+
+    public Method With(Table fields) => new(Channel, Name, fields);
+
+    public bool Equals(Method? other) => ToString() == other?.ToString();
+
+    public override int GetHashCode() => ToString().GetHashCode();
+
+    public override string ToString() => _text ??= $"{Channel} {Name} {Fields}".TrimEnd();
+}

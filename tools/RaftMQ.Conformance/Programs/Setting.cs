@@ -1,0 +1,59 @@
+namespace RaftMQ.Conformance.Programs;
+
+/// <summary>Where RabbitMQ 4.2 accepts a setting.</summary>
+[Flags]
+internal enum Places
+{
+    ClassicArgument = 1,
+    QuorumArgument = 2,
+    Policy = 4,
+    OperatorPolicy = 8,
+    Argument = ClassicArgument | QuorumArgument,
+    Everywhere = Argument | Policy | OperatorPolicy,
+}
+
+/// <summary>A queue argument or policy key of RabbitMQ 4.2. Those of streams are left out.</summary>
+/// <param name="Key">The policy key. The argument has the prefix <c>x-</c>.</param>
+/// <param name="Feature">The programs that use the setting.</param>
+/// <param name="Valid">Usual values, separated by spaces. A repeated value is more likely.</param>
+/// <param name="Odd">Values at and beyond the bounds, and of other types.</param>
+internal sealed record Setting(string Key, Feature Feature, Places Places, string Valid, string Odd)
+{
+    /// <summary>The only time between 0 and one hour in programs. A step ends only after this time has passed.</summary>
+    public const int ShortTimeMs = 20;
+
+    private const string OddCounts = "-1 two \"2\" 1.5 true null [1] 4294967296 9007199254740993";
+    private const string OddTimes = "-1 soon \"3600000\" 1.5 true null 4294967296 315360000000 315360000001";
+    private const string OddWords = "nonsense \"\" 1 true null";
+
+    public static IReadOnlyList<Setting> All { get; } =
+    [
+        new("max-length", Feature.Lengths, Places.Everywhere, "0 1 1 2 2 3 2:I 1:b 3:s", OddCounts),
+        new("max-length-bytes", Feature.Bytes, Places.Everywhere, "0 5 10 20 25 30:I", OddCounts),
+        new("overflow", Feature.Overflow, Places.Everywhere,
+            "drop-head reject-publish reject-publish reject-publish-dlx", OddWords),
+        new("message-ttl", Feature.Times, Places.Everywhere, $"0 0 {ShortTimeMs} {ShortTimeMs}:I 3600000", OddTimes),
+        new("expires", Feature.Expiry, Places.Everywhere, "3600000 7200000:I", "0 " + OddTimes),
+        new("dead-letter-exchange", Feature.DeadLetters, Places.Argument | Places.Policy,
+            "e0 e0 e0 e1 \"\" missing", "1 true null"),
+        new("dead-letter-routing-key", Feature.DeadLetters, Places.Argument | Places.Policy, "a b a.b q0 q1 q2 \"\"", "1 null"),
+        new("dead-letter-strategy", Feature.Strategy, Places.QuorumArgument | Places.Policy,
+            "at-least-once at-least-once at-most-once", OddWords),
+        new("delivery-limit", Feature.DeliveryLimit, Places.Everywhere & ~Places.ClassicArgument, "0 1 1 2 2:I -1", OddCounts),
+        new("max-priority", Feature.Priorities, Places.ClassicArgument, "0 1 2 5 5:b 10:I 20 255", "256 " + OddCounts),
+        new("single-active-consumer", Feature.SingleActive, Places.Argument, "true true true false", "1 yes \"true\" null"),
+        new("consumer-timeout", Feature.Inert, Places.Argument | Places.Policy, "3600000 7200000", "-1 soon 1.5"),
+        new("queue-mode", Feature.Inert, Places.ClassicArgument | Places.Policy, "default lazy", OddWords),
+        new("queue-version", Feature.Inert, Places.Everywhere & ~Places.QuorumArgument, "1 2", "0 3 two \"2\" true"),
+        new("queue-leader-locator", Feature.Inert, Places.Argument | Places.Policy, "client-local balanced",
+            "random least-leaders " + OddWords),
+        new("queue-master-locator", Feature.Inert, Places.ClassicArgument | Places.Policy, "client-local min-masters",
+            "random " + OddWords),
+        new("max-in-memory-length", Feature.Inert, Places.Everywhere & ~Places.ClassicArgument, "0 1 100", OddCounts),
+        new("max-in-memory-bytes", Feature.Inert, Places.Everywhere & ~Places.ClassicArgument, "0 1 100", OddCounts),
+        new("quorum-initial-group-size", Feature.Inert, Places.QuorumArgument, "1 3 5", "0 -1 two 1.5"),
+        new("target-group-size", Feature.Inert, Places.Policy | Places.OperatorPolicy, "1 3", "0 -1 two"),
+        new("alternate-exchange", Feature.Alternates, Places.Policy, "e0 e1 e2 missing", "1 true \"\""),
+        new("unknown", Feature.Inert, Places.Argument, "1 text", "null [1] {a=1}"),
+    ];
+}
