@@ -9,33 +9,32 @@ namespace RaftMQ.Broker;
 /// <summary>The properties of an AMQP message that mean something to its queue.</summary>
 public static class PropertyRules
 {
-    /// <summary>Sets the priority, the time to live and the delay that the properties ask
-    /// for.</summary>
-    /// <exception cref="ProblemException">The expiration is not a number.</exception>
+    /// <summary>Sets the priority, the time to live, the delay and the further routing keys that the properties name.</summary>
+    /// <exception cref="ProblemException">The expiration is no allowed number, or CC or BCC is no list.</exception>
     public static Publish Apply(Publish publish, MessageProperties properties)
     {
-        long? timeToLive = properties.Expiration is not { } text ? null
-            : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long milliseconds) ? milliseconds
-            : throw new ProblemException(Problem.Of(Reason.BadValue, $"invalid expiration '{text}'", "use whole milliseconds"));
-        return publish with
+        publish = publish with { Priority = properties.Priority ?? 0, TimeToLiveMs = TimeToLiveOf(properties.Expiration) };
+        foreach (Field header in properties.Headers ?? default)
         {
-            DelayMs = DelayOf(properties.Headers),
-            Priority = Math.Min(properties.Priority ?? 0, (byte)Position.MaxPriority),
-            TimeToLiveMs = timeToLive is { } ms ? Math.Min(ms, EngineLimits.MaxDelayMs) : null,
-        };
-    }
-
-    /// <summary>The header x-delay, as RabbitMQ's plugin for delayed messages has it.</summary>
-    private static long DelayOf(FieldTable? headers)
-    {
-        foreach (Field header in headers ?? default)
-        {
-            if (header.Name.Span.SequenceEqual("x-delay"u8) && header.ToObject() is long delay)
+            ReadOnlySpan<byte> name = header.Name.Span;
+            if (name.SequenceEqual(RoutingHeaders.Cc) || name.SequenceEqual(RoutingHeaders.Bcc))
             {
-                return Math.Clamp(delay, 0, EngineLimits.MaxDelayMs);
+                publish = header.Type == 'A' ? publish with { HasMoreKeys = true }
+                    : throw Refused($"invalid message: the header {new Utf8Text(header.Name)} is no list", "use a list of texts");
+            }
+            else if (name.SequenceEqual("x-delay"u8) && header.ToObject() is long delayMs and > 0 and <= EngineLimits.MaxDelayMs)
+            {
+                publish = publish with { DelayMs = delayMs, IsDelayByExchange = true };
             }
         }
 
-        return 0;
+        return publish;
     }
+
+    private static long? TimeToLiveOf(string? expiration) => expiration is null ? null
+        : long.TryParse(expiration, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long milliseconds)
+            && milliseconds is >= 0 and <= EngineLimits.MaxDelayMs ? milliseconds
+        : throw Refused($"invalid expiration '{expiration}'", $"use whole milliseconds from 0 to {EngineLimits.MaxDelayMs}");
+
+    private static ProblemException Refused(string what, string advice) => new(Problem.Of(Reason.BadValue, what, advice));
 }

@@ -14,4 +14,20 @@ public readonly record struct Death(
     int Count,
     long FirstSeconds,
     Utf8Text Exchange,
-    Utf8Text RoutingKey);
+    Utf8Text RoutingKey)
+{
+    /// <summary>Whether the headers CC and BCC were routing keys then, too.</summary>
+    public bool HadMoreKeys { get; init; }
+
+    /// <summary>Whether it includes the very first death of the message.</summary>
+    public bool IsFirst { get; init; }
+
+    /// <summary>The reason as RabbitMQ names it in the header <c>x-death</c>.</summary>
+    public string ReasonName => Reason switch
+    {
+        DeathReason.Expired => "expired",
+        DeathReason.Rejected => "rejected",
+        DeathReason.Failures => "delivery_limit",
+        _ => "maxlen",
+    };
+}

@@ -10,9 +10,9 @@ namespace RaftMQ.Queues;
 public sealed record EngineLimits
 {
     /// <summary>
-    /// The longest delay, lease, time to live or other duration: 365 days in milliseconds.
+    /// The longest delay, lease, time to live or other duration: ten years in milliseconds, as in RabbitMQ.
     /// </summary>
-    public const long MaxDelayMs = 365L * 24 * 60 * 60 * 1_000;
+    public const long MaxDelayMs = 3_650L * 24 * 60 * 60 * 1_000;
 
     /// <summary>
     /// How long a suspect message waits for an idle consumer before it becomes ready like others,

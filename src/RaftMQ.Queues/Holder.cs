@@ -1,7 +1,7 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Who holds a message: nobody, for one of four reasons; a consumer; or a take without a consumer.
+/// Who holds a message: nobody, for one of five reasons; a consumer; or a take without a consumer.
 /// The id of a consumer is (run &lt;&lt; 32 | number), and runs begin at 1, so the ids never meet.
 /// </summary>
 public static class Holder
@@ -18,8 +18,14 @@ public static class Holder
     /// <summary>Nobody: the message has failed too often and waits for a redrive.</summary>
     public const ulong Parked = 3;
 
-    /// <summary>Nobody: the message is a dead letter that waits for space or for its turn. Users see it as delayed.</summary>
+    /// <summary>Nobody: a dead letter that waits for space, its turn or its headers. Users see it as delayed.</summary>
     public const ulong DeadLetter = 4;
+
+    /// <summary>
+    /// Nobody: the message is a dead letter that found no queue with space, and is retried at its deadline
+    /// (<see cref="DeadLetterStrategy.AtLeastOnce"/>). Users see it as delayed.
+    /// </summary>
+    public const ulong Retried = 5;
 
     private const ulong TakeBit = 1UL << 63;
     private const int PlaceBits = 10;
@@ -38,7 +44,7 @@ public static class Holder
     public static bool IsTake(ulong holder) => (holder & TakeBit) != 0;
 
     /// <summary>Whether nobody has the message; also for 0, a ready one.</summary>
-    public static bool IsNobody(ulong holder) => holder <= DeadLetter;
+    public static bool IsNobody(ulong holder) => holder <= Retried;
 
     /// <summary>The run that a consumer or session belongs to.</summary>
     public static uint RunOf(ulong id) => (uint)(id >> 32);

@@ -12,27 +12,38 @@ public readonly record struct Message : IPageValue
     public const int MaxFailures = (1 << FailureBits) - 1;
 
     /// <summary>The highest number of a delivery. The next one has the number 1 again.</summary>
-    public const int MaxHandOuts = int.MaxValue;
+    public const int MaxHandOuts = (1 << HandOutBits) - 1;
+
+    /// <summary>The latest log time that fits, in milliseconds.</summary>
+    public const long MaxTimeMs = (1L << (64 - HandOutBits)) - 1;
+
+    /// <summary>The highest log index that fits. At 100,000 entries a second it is reached after 89 years.</summary>
+    internal const ulong MaxEntry = (1UL << (64 - PriorityBits - FlagBits)) - 1;
+
+    /// <summary>The highest offset and the largest body, in bytes. An entry has half as many.</summary>
+    internal const int MaxSize = (1 << SizeBits) - 1;
+
+    /// <summary>The most bytes of a content without its body.</summary>
+    internal const int MaxHeadLength = (1 << HeadBits) - 1;
 
     /// <summary>The bits of <see cref="FailuresAndFlags"/>.</summary>
     internal const int FailureAndFlagBits = FailureBits + FlagBits;
 
-    /// <summary>The latest log time that fits, in milliseconds.</summary>
-    public const long MaxTimeMs = (1L << TimeBits) - 1;
-
-    private const int TimeBits = 44;
-    private const int HandOutBits = 20;
-    private const int LowHandOuts = (1 << HandOutBits) - 1;
-    private const int HighHandOutBits = 11;
-    private const int ReasonShift = 6;
-    private const int FailureBits = 12;
+    private const int HandOutBits = 21;
+    private const int SizeBits = 25;
+    private const int HeadBits = 19;
+    private const int FailureBits = 20;
+    private const int PriorityBits = 8;
     private const int FlagBits = 8;
+    private const int ReasonShift = 6;
 
-    internal Message(ulong entry, uint offset, uint length, long publishedMs, long expiresMs)
+    /// <summary>A message without a time to live, deliveries or flags.</summary>
+    internal Message(ulong entry, uint offset, uint length, uint bodyLength, byte priority, long publishedMs)
     {
-        (EntryBits, Offset, Length) = (entry << HighHandOutBits, offset, length);
-        PublishedBits = (ulong)publishedMs << HandOutBits;
-        ExpiresBits = (ulong)expiresMs << FailureAndFlagBits;
+        EntryWord = ((entry << PriorityBits) | priority) << FlagBits;
+        PlaceWord = (((ulong)offset << HeadBits) | (length - bodyLength)) << FailureBits;
+        TimeWord = (ulong)publishedMs << HandOutBits;
+        BodyWord = bodyLength;
     }
 
     [Flags]
@@ -63,31 +74,37 @@ public readonly record struct Message : IPageValue
     }
 
     /// <summary>The log index of the entry with its content.</summary>
-    public ulong Entry => EntryBits >> HighHandOutBits;
+    public ulong Entry => EntryWord >> (PriorityBits + FlagBits);
 
     /// <summary>Where its content begins in the payload of that entry, in bytes.</summary>
-    public uint Offset { get; }
+    public uint Offset => (uint)(PlaceWord >> (HeadBits + FailureBits));
 
     /// <summary>The length of its content in bytes.</summary>
-    public uint Length { get; }
+    public uint Length => BodyLength + (uint)((PlaceWord >> FailureBits) & MaxHeadLength);
+
+    /// <summary>The length of its body in bytes.</summary>
+    public uint BodyLength => (uint)(BodyWord & MaxSize);
+
+    /// <summary>The priority that its publisher asked for. Its <see cref="Position"/> has the one that its queue obeys.</summary>
+    public byte Priority => (byte)(EntryWord >> FlagBits);
 
     /// <summary>
     /// The log time from which it could be handed out first, in milliseconds: its publish, or the
     /// end of its delay.
     /// </summary>
-    public long PublishedMs => (long)(PublishedBits >> HandOutBits);
+    public long PublishedMs => (long)(TimeWord >> HandOutBits);
 
     /// <summary>How often it has been handed out. This is the number of its last receipt.</summary>
-    public int HandOuts => (int)((EntryBits << HandOutBits) & MaxHandOuts) | (int)(PublishedBits & LowHandOuts);
+    public int HandOuts => (int)(TimeWord & MaxHandOuts);
 
     /// <summary>
     /// The log time after which it has expired by its own time to live, in milliseconds; 0 if it
     /// has none.
     /// </summary>
-    public long ExpiresMs => (long)(ExpiresBits >> FailureAndFlagBits);
+    public long ExpiresMs => PublishedMs + TimeToLiveMs ?? 0;
 
     /// <summary>How often it has failed since it was published or redriven.</summary>
-    public int Failures => (int)(ExpiresBits >> FlagBits) & MaxFailures;
+    public int Failures => (int)(PlaceWord & MaxFailures);
 
     /// <summary>Whether a consumer may have seen it before this hand-out.</summary>
     public bool IsRedelivered => Has(Flag.Redelivered);
@@ -110,72 +127,63 @@ public readonly record struct Message : IPageValue
     uint IPageValue.Bytes => Length;
 
     /// <summary>The failures and flags, for snapshots.</summary>
-    internal uint FailuresAndFlags => (uint)ExpiresBits & ((1 << FailureAndFlagBits) - 1);
+    internal uint FailuresAndFlags => ((uint)Failures << FlagBits) | (uint)Flags;
 
-    /// <summary>Why it died, if it waits as a <see cref="Holder.DeadLetter"/>.</summary>
-    internal DeathReason Reason => (DeathReason)((int)((Flag)ExpiresBits & Flag.Reason) >> ReasonShift) + 1;
+    /// <summary>Why it died, if it waits as a dead letter.</summary>
+    internal DeathReason Reason => (DeathReason)((int)(Flags & Flag.Reason) >> ReasonShift) + 1;
 
-    /// <summary>53 bits for the entry, 11 for the high bits of the number of deliveries.</summary>
-    private ulong EntryBits { get; init; }
+    /// <summary>Its own time to live from <see cref="PublishedMs"/> on, in milliseconds; null for none.</summary>
+    internal long? TimeToLiveMs => BodyWord <= MaxSize ? null : (long)(BodyWord >> SizeBits) - 1;
 
-    /// <summary>44 bits for the time of publishing, 20 for the low bits of the number of deliveries.</summary>
-    private ulong PublishedBits { get; init; }
+    private Flag Flags => (Flag)EntryWord;
 
-    /// <summary>44 bits for the time of expiry, 12 for the failures, 8 for the flags.</summary>
-    private ulong ExpiresBits { get; init; }
+    /// <summary>48 bits for the entry, 8 for the priority, 8 for the flags.</summary>
+    private ulong EntryWord { get; init; }
+
+    /// <summary>25 bits for the offset, 19 for the length without the body, 20 for the failures.</summary>
+    private ulong PlaceWord { get; init; }
+
+    /// <summary>43 bits for the time of publishing, 21 for the number of deliveries.</summary>
+    private ulong TimeWord { get; init; }
+
+    /// <summary>39 bits for the time to live plus one, 25 for the length of the body.</summary>
+    private ulong BodyWord { get; init; }
 
     /// <summary>A message that was just published, with what a snapshot has besides.</summary>
     internal Message Restored(int handOuts, uint failuresAndFlags) =>
-        WithHandOuts(handOuts) with { ExpiresBits = ExpiresBits | failuresAndFlags };
+        WithHandOuts(handOuts).WithFailures((int)(failuresAndFlags >> FlagBits)).WithFlags(Flag.None, (Flag)failuresAndFlags);
 
     /// <summary>The message as a dead letter that waits.</summary>
-    internal Message DeadOf(DeathReason reason) =>
-        this with { ExpiresBits = (ExpiresBits & ~(ulong)Flag.Reason) | ((ulong)(reason - 1) << ReasonShift) };
+    internal Message DeadOf(DeathReason reason) => WithFlags(Flag.Reason, (Flag)((int)(reason - 1) << ReasonShift));
 
     /// <summary>The message after one more hand-out, with a new receipt.</summary>
-    internal Message HandedOut(Flag flags) => WithHandOuts(HandOuts == MaxHandOuts ? 1 : HandOuts + 1) with
-    {
-        ExpiresBits = (ExpiresBits & ~(ulong)(Flag.ReceiptClosed | Flag.Alone | Flag.RemoveAtDeadline)) | (ulong)flags,
-    };
+    internal Message HandedOut(Flag flags) => WithHandOuts(HandOuts == MaxHandOuts ? 1 : HandOuts + 1)
+        .WithFlags(Flag.ReceiptClosed | Flag.Alone | Flag.RemoveAtDeadline, flags);
 
     /// <summary>The same content as a new message of another queue.</summary>
-    internal Message Renewed(long nowMs, bool hasOrigin) => new Message(Entry, Offset, Length, nowMs, expiresMs: 0)
+    internal Message Renewed(long nowMs, bool hasOrigin) => new Message(Entry, Offset, Length, BodyLength, Priority, nowMs)
         .Returned((hasOrigin ? Flag.HasOrigin : Flag.None) | (IsShared ? Flag.Shared : Flag.None));
 
-    /// <summary>The message without a time to live of its own, as if it was published
-    /// now.</summary>
-    internal Message PublishedAgain(long nowMs) => this with
-    {
-        PublishedBits = ((ulong)nowMs << HandOutBits) | (PublishedBits & LowHandOuts),
-        ExpiresBits = FailuresAndFlags,
-    };
+    /// <summary>The message without a time to live of its own, as if it was published now.</summary>
+    internal Message PublishedAgain(long nowMs) =>
+        this with { TimeWord = ((ulong)nowMs << HandOutBits) | (uint)HandOuts, BodyWord = BodyLength };
 
     /// <summary>The message after its hold has ended.</summary>
-    internal Message Returned(Flag flags) => this with
-    {
-        ExpiresBits = (ExpiresBits & ~(ulong)(Flag.Alone | Flag.RemoveAtDeadline)) | (ulong)flags,
-    };
+    internal Message Returned(Flag flags) => WithFlags(Flag.Alone | Flag.RemoveAtDeadline, flags);
 
-    internal Message WithFailures(int failures) => this with
-    {
-        ExpiresBits = (ExpiresBits & ~((ulong)MaxFailures << FlagBits)) | ((ulong)Math.Min(failures, MaxFailures) << FlagBits),
-    };
+    internal Message WithFailures(int failures) =>
+        this with { PlaceWord = (PlaceWord & ~(ulong)MaxFailures) | (uint)Math.Min(failures, MaxFailures) };
 
-    /// <summary>
-    /// The log time after which it has expired, in milliseconds; the earlier of its own and that of
-    /// the queue's setting.
-    /// </summary>
-    internal long DeadlineMs(long? timeToLiveMs)
-    {
-        long own = ExpiresMs == 0 ? long.MaxValue : ExpiresMs;
-        return timeToLiveMs is { } timeToLive ? Math.Min(own, PublishedMs + timeToLive) : own;
-    }
+    /// <summary>The message with the shorter of its own time to live and this one, in milliseconds; null for none.</summary>
+    internal Message ExpiringWithin(long? timeToLiveMs) => timeToLiveMs is not { } ms || TimeToLiveMs <= ms ? this
+        : this with { BodyWord = ((ulong)(ms + 1) << SizeBits) | BodyLength };
 
-    private Message WithHandOuts(int handOuts) => this with
-    {
-        EntryBits = (Entry << HighHandOutBits) | ((uint)handOuts >> HandOutBits),
-        PublishedBits = ((ulong)PublishedMs << HandOutBits) | ((uint)handOuts & LowHandOuts),
-    };
+    /// <summary>The log time after which it has expired by its own time to live or by this one, in milliseconds.</summary>
+    internal long DeadlineMs(long? timeToLiveMs) => PublishedMs + ExpiringWithin(timeToLiveMs).TimeToLiveMs ?? long.MaxValue;
 
-    private bool Has(Flag flag) => ((Flag)ExpiresBits & flag) != 0;
+    private Message WithHandOuts(int handOuts) => this with { TimeWord = (TimeWord & ~(ulong)MaxHandOuts) | (uint)handOuts };
+
+    private Message WithFlags(Flag cleared, Flag set) => this with { EntryWord = (EntryWord & ~(ulong)cleared) | (ulong)set };
+
+    private bool Has(Flag flag) => (Flags & flag) != 0;
 }

@@ -23,6 +23,8 @@ public sealed class Origin : IEquatable<Origin>
     {
         var reader = new PayloadReader(encoded);
         (Encoded, Exchange, RoutingKey) = (encoded, reader.Text(), reader.Text());
+        (HasMoreKeys, WasDelayed, OwedTo) = (reader.Flag(), reader.Flag(), reader.SmallNumber());
+        LastExchange = reader.Text();
         _deaths = new Death[reader.Byte()];
         for (int i = 0; i < _deaths.Length; i++)
         {
@@ -32,7 +34,11 @@ public sealed class Origin : IEquatable<Origin>
                 (int)reader.Number(int.MaxValue),
                 reader.Number(long.MaxValue),
                 reader.Text(),
-                reader.Text());
+                reader.Text())
+            {
+                HadMoreKeys = reader.Flag(),
+                IsFirst = reader.Flag(),
+            };
         }
 
         IsValid = reader.IsValid && reader.IsAtEnd;
@@ -48,6 +54,18 @@ public sealed class Origin : IEquatable<Origin>
     /// <summary>The queues that gave it up, the latest first.</summary>
     public IReadOnlyList<Death> Deaths => _deaths;
 
+    /// <summary>Whether the headers CC and BCC of the message are routing keys, too.</summary>
+    public bool HasMoreKeys { get; }
+
+    /// <summary>Whether an exchange has delayed the message because of its header <c>x-delay</c>.</summary>
+    public bool WasDelayed { get; }
+
+    /// <summary>For the copy of a dead letter that waits for one full queue: the number of that queue. Otherwise 0.</summary>
+    internal uint OwedTo { get; }
+
+    /// <summary>The exchange through which it had come before its latest death.</summary>
+    internal Utf8Text LastExchange { get; }
+
     /// <summary>Its bytes in a snapshot.</summary>
     internal ReadOnlyMemory<byte> Encoded { get; }
 
@@ -58,8 +76,23 @@ public sealed class Origin : IEquatable<Origin>
 
     private bool IsValid { get; }
 
-    /// <summary>The origin of a message that was published through an exchange.</summary>
-    internal static Origin Of(Utf8Text exchange, Utf8Text routingKey) => Of(exchange, routingKey, []);
+    /// <summary>RabbitMQ's headers <c>x-first-death-…</c> and <c>x-last-death-…</c>; none if the message has not died.</summary>
+    public IEnumerable<KeyValuePair<string, object?>> DeathHeaders()
+    {
+        Death first = Array.Find(_deaths, death => death.IsFirst);
+        return _deaths.Length == 0 ? [] : [.. Of("first", first), .. Of("last", _deaths[0] with { Exchange = LastExchange })];
+
+        static KeyValuePair<string, object?>[] Of(string which, Death death) =>
+        [
+            new($"x-{which}-death-reason", death.ReasonName),
+            new($"x-{which}-death-queue", death.Queue.ToString()),
+            new($"x-{which}-death-exchange", death.Exchange.ToString()),
+        ];
+    }
+
+    /// <summary>The origin of a message that was just published.</summary>
+    internal static Origin Of(Utf8Text exchange, Utf8Text routingKey, bool hasMoreKeys = false, bool wasDelayed = false) =>
+        Encode(exchange, routingKey, (hasMoreKeys, wasDelayed), owedTo: 0, lastExchange: default, []);
 
     /// <summary>Reads what a snapshot has; null if it is damaged.</summary>
     internal static Origin? Read(ReadOnlyMemory<byte> encoded) =>
@@ -72,7 +105,11 @@ public sealed class Origin : IEquatable<Origin>
     /// <param name="target">Where the message goes.</param>
     internal Origin After(Utf8Text queue, DeathReason reason, long nowMs, DeadLetterTarget target)
     {
-        var death = new Death(queue, reason, 1, nowMs / 1_000, Exchange, RoutingKey);
+        var death = new Death(queue, reason, 1, nowMs / 1_000, Exchange, RoutingKey)
+        {
+            HadMoreKeys = HasMoreKeys,
+            IsFirst = _deaths.Length == 0,
+        };
         var deaths = new List<Death>(_deaths.Length + 1) { death };
         foreach (Death earlier in _deaths)
         {
@@ -86,8 +123,13 @@ public sealed class Origin : IEquatable<Origin>
             }
         }
 
-        return Of(target.Exchange, target.RoutingKey ?? RoutingKey, deaths);
+        bool hasMoreKeys = HasMoreKeys && target.RoutingKey is null;
+        return Encode(target.Exchange, target.RoutingKey ?? RoutingKey, (hasMoreKeys, WasDelayed), owedTo: 0, Exchange, deaths);
     }
+
+    /// <summary>The same origin with another <see cref="OwedTo"/>.</summary>
+    internal Origin WithOwedTo(uint queue) =>
+        Encode(Exchange, RoutingKey, (HasMoreKeys, WasDelayed), queue, LastExchange, _deaths);
 
     /// <summary>
     /// Whether the message has been in this queue before, and no consumer has rejected it since.
@@ -121,11 +163,17 @@ public sealed class Origin : IEquatable<Origin>
     /// <inheritdoc/>
     public override int GetHashCode() => (int)Hash;
 
-    private static Origin Of(Utf8Text exchange, Utf8Text routingKey, IReadOnlyList<Death> deaths)
+    private static Origin Encode(
+        Utf8Text exchange, Utf8Text routingKey, (bool HasMoreKeys, bool WasDelayed) flags, uint owedTo, Utf8Text lastExchange,
+        IReadOnlyList<Death> deaths)
     {
         var writer = new PayloadWriter();
         writer.Text(exchange);
         writer.Text(routingKey);
+        writer.Flag(flags.HasMoreKeys);
+        writer.Flag(flags.WasDelayed);
+        writer.Number(owedTo);
+        writer.Text(lastExchange);
         writer.Byte((byte)deaths.Count);
         foreach (Death death in deaths)
         {
@@ -135,6 +183,8 @@ public sealed class Origin : IEquatable<Origin>
             writer.Number(death.FirstSeconds);
             writer.Text(death.Exchange);
             writer.Text(death.RoutingKey);
+            writer.Flag(death.HadMoreKeys);
+            writer.Flag(death.IsFirst);
         }
 
         return new Origin(writer.Written.ToArray());

@@ -1,18 +1,18 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The place of a message in its queue: (15 − priority) in the upper 4 bits, the sequence number in
+/// The place of a message in its queue: (255 − priority) in the upper 8 bits, the sequence number in
 /// the others. Lower positions are handed out first. A position never changes.
 /// </summary>
 public static class Position
 {
     /// <summary>The highest priority.</summary>
-    public const int MaxPriority = 15;
+    public const int MaxPriority = byte.MaxValue;
 
-    private const int SequenceBits = 60;
+    private const int SequenceBits = 56;
 
     /// <summary>The position of a message.</summary>
-    /// <param name="priority">0 to 15.</param>
+    /// <param name="priority">0 to 255.</param>
     /// <param name="sequence">Its number in the queue, from 1.</param>
     public static ulong Of(int priority, ulong sequence) => ((ulong)(MaxPriority - priority) << SequenceBits) | sequence;
 

@@ -91,6 +91,9 @@ public sealed class QueueEngine
 
     internal EngineState State => _state;
 
+    /// <summary>Whether <see cref="DeadLettersWithoutHeaders"/> lists any.</summary>
+    public bool HasDeadLettersWithoutHeaders => _state.Queues.NextWithoutHeaders(0) is not null;
+
     /// <summary>Applies the next entry of the log.</summary>
     /// <param name="entry">The entry.</param>
     /// <param name="results">Receives the results; what it held before is removed.</param>
@@ -100,6 +103,7 @@ public sealed class QueueEngine
     {
         results.Clear();
         Invariant.Require(entry.Index > _state.LastIndex, "entries are applied in the order of the log");
+        Invariant.Require(entry.Index <= Message.MaxEntry, "a message can name its entry");
         Invariant.Require(entry.TimeMs >= _state.NowMs && entry.TimeMs <= Message.MaxTimeMs, "log time never falls");
         if (!Batch.TryRead(entry.Payload, out Batch batch))
         {
@@ -185,6 +189,24 @@ public sealed class QueueEngine
 
     /// <summary>The last run of a node, or null if it never had one.</summary>
     public RunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);
+
+    /// <summary>
+    /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/>, queue by queue. Nothing may change meanwhile.
+    /// </summary>
+    /// <param name="afterQueue">The list begins after the queue with this number, so that queues take turns.</param>
+    public IEnumerable<Delivery> DeadLettersWithoutHeaders(uint afterQueue)
+    {
+        Queue? first = _state.Queues.NextWithoutHeaders(afterQueue);
+        for (Queue? queue = first; queue is not null;)
+        {
+            foreach (StoredMessage letter in queue.Messages.HeldBy(Holder.DeadLetter))
+            {
+                yield return new Delivery(letter.Holder, queue.Number, letter.Position, letter.Message);
+            }
+
+            queue = _state.Queues.NextWithoutHeaders(queue.Number) is var next && next != first ? next : null;
+        }
+    }
 
     /// <summary>The runs that have not ended, one for each node at most.</summary>
     public IEnumerable<RunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);

@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Batches;
 
 namespace RaftMQ.Replica;
 
@@ -11,7 +12,8 @@ namespace RaftMQ.Replica;
 /// messages that are due together do not keep others waiting. After an entry with many dead letters the timer rests.
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
-internal sealed class LogTimer(ReplicaContext context)
+/// <param name="headers">Its entries share the same turns.</param>
+internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource headers)
 {
     private static readonly byte[] Entry = BatchWriter.Alone(default(AdvanceTime));
 
@@ -19,6 +21,7 @@ internal sealed class LogTimer(ReplicaContext context)
     private LogPosition _proposed;
     private long? _proposedMs;
     private bool _mayPropose;
+    private bool _wasTimeLast;
 
     private bool IsUnderWay => _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
 
@@ -40,15 +43,23 @@ internal sealed class LogTimer(ReplicaContext context)
     /// <summary>Proposes the entry if this node leads and something is due.</summary>
     public void Update()
     {
-        if (!_mayPropose || !context.LeadsWithFullState || context.Machine.NextAdvanceMs > context.Clock.Now.Milliseconds)
+        if (!_mayPropose || !context.LeadsWithFullState)
         {
             return;
         }
 
-        ProposeResult result = context.Core.Propose(context.Clock.Now, Entry);
+        bool isDue = context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
+        byte[]? entry = _wasTimeLast || !isDue ? headers.NextEntry() : null;
+        entry ??= isDue ? Entry : null;
+        if (entry is null)
+        {
+            return;
+        }
+
+        ProposeResult result = context.Core.Propose(context.Clock.Now, entry);
         if (result.Outcome == ProposeOutcome.Proposed)
         {
-            (_proposed, _proposedMs, _mayPropose) = (result.Position, context.NowMs, false);
+            (_proposed, _proposedMs, _mayPropose, _wasTimeLast) = (result.Position, context.NowMs, false, entry == Entry);
         }
     }
 }

@@ -77,7 +77,7 @@ public sealed partial class QueueReplica
         _backups = new BackupReader(_context, _snapshots);
         var peers = new PeerDirectory(_context);
         _cutOff = new CutOffDetector(_context, peers);
-        _entries = new EntrySources(_context, _capacity, peers);
+        _entries = new EntrySources(_context, _capacity, peers, _contents);
         _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
         _apply = new ApplyLoop(_context, _snapshots, _requests.Operations);
         _idle = new IdleDetector(_context, _cutOff);

@@ -17,8 +17,8 @@ public sealed class ChangedFrames
     /// <summary>Where the properties begin in a content header.</summary>
     private const int PropertiesAt = 12;
 
-    private static readonly Death[] Deaths =
-        [new(Utf8Text.Of("work"), DeathReason.Rejected, 1, 0, Utf8Text.Of("shop"), Utf8Text.Of("key"))];
+    private static readonly Origin DeadLetter = Origin.Of(Utf8Text.Of("shop"), Utf8Text.Of("key"), hasMoreKeys: true, true)
+        .After(Utf8Text.Of("work"), DeathReason.Rejected, nowMs: 0, DeadLetterTarget.Queue("dead"));
 
     private readonly byte[] _valid = ValidFrames();
 
@@ -88,7 +88,7 @@ public sealed class ChangedFrames
         try
         {
             ReadOnlyMemory<byte> addressed = isValid ? PropertyBytes.With(encoded, PropertyBytes.ReplyTo, "me"u8) : encoded;
-            ReadOnlyMemory<byte> delivered = DeliveryHeaders.AddTo(addressed, Deaths, failures: 1);
+            ReadOnlyMemory<byte> delivered = PropertyBytes.Delivered(addressed, DeadLetter, failures: 1);
             Assert.Equal(isValid, MessageProperties.TryRead(delivered, out _));
         }
         catch (AmqpException refused)

@@ -13,7 +13,7 @@ public abstract class ChannelTest : IAsyncLifetime
 
     protected IConnection Connection { get; private set; } = null!;
 
-    protected IChannel Channel { get; private set; } = null!;
+    protected IChannel Channel { get; set; } = null!;
 
     /// <summary>The deliveries of all consumers, as "consumer:body".</summary>
     protected ConcurrentQueue<string> Delivered { get; } = new();

@@ -125,12 +125,12 @@ public sealed class Consumers : ChannelTest
     }
 
     [Fact]
-    public async Task A_dead_letter_that_is_published_again_keeps_its_count_and_has_no_expiration()
+    public async Task A_dead_letter_that_is_published_again_counts_anew_and_has_no_expiration()
     {
         await DeclareAsync("dead");
         await DeclareAsync("a", ("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", "dead"));
         var properties = new BasicProperties { Expiration = "600000", MessageId = "7" };
-        for (long count = 1; count <= 2; count++)
+        for (int round = 1; round <= 2; round++)
         {
             await Channel.BasicPublishAsync("", "a", mandatory: false, properties, default);
             await Channel.BasicRejectAsync((await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, requeue: false);
@@ -138,8 +138,8 @@ public sealed class Consumers : ChannelTest
             properties = new BasicProperties((await Channel.BasicGetAsync("dead", autoAck: true))!.BasicProperties);
 
             var death = (Dictionary<string, object>)((List<object>)properties.Headers!["x-death"]!).ShouldHaveSingleItem();
-            (death["count"], properties.Expiration, properties.MessageId).ShouldBe((count, null, "7"));
-            death.ContainsKey("original-expiration").ShouldBe(count == 1);
+            (death["count"], properties.Expiration, properties.MessageId).ShouldBe((1L, null, "7"));
+            death.ContainsKey("original-expiration").ShouldBe(round == 1);
         }
     }
 
@@ -188,7 +188,9 @@ public sealed class Consumers : ChannelTest
     public async Task A_message_counts_its_returns_and_becomes_a_dead_letter_above_the_delivery_limit()
     {
         await DeclareAsync("dead");
-        await DeclareAsync("a", ("x-delivery-limit", 1), ("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", "dead"));
+        await DeclareAsync(
+            "a", ("x-queue-type", "quorum"), ("x-delivery-limit", 1), ("x-dead-letter-exchange", ""),
+            ("x-dead-letter-routing-key", "dead"));
         await Channel.BasicPublishAsync("", "a", "one"u8.ToArray());
 
         await Channel.BasicRejectAsync((await Channel.BasicGetAsync("a", autoAck: false))!.DeliveryTag, requeue: true);

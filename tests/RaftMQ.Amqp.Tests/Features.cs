@@ -122,8 +122,11 @@ public sealed class Features
         await using IChannel channel = await connection.CreateChannelAsync();
         await channel.QueueDeclareAsync("later", durable: true, exclusive: false, autoDelete: false);
         var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-delay"] = 300 } };
+        await channel.ExchangeDeclareAsync(
+            "delays", "x-delayed-message", arguments: new Dictionary<string, object?> { ["x-delayed-type"] = "fanout" });
+        await channel.QueueBindAsync("later", "delays", "");
 
-        await channel.BasicPublishAsync("", "later", mandatory: false, properties, "1"u8.ToArray());
+        await channel.BasicPublishAsync("delays", "", mandatory: false, properties, "1"u8.ToArray());
 
         (await channel.BasicGetAsync("later", autoAck: true)).ShouldBeNull();
         (await GetAsync(channel, "later")).BasicProperties.Headers!["x-delay"].ShouldBe(-300);

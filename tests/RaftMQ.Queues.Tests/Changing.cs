@@ -66,7 +66,7 @@ public sealed class Changing
     {
         var settings = new SettingChanges();
         Should.Throw<ArgumentOutOfRangeException>(() => settings.Set(QueueSetting.RetryFactor, 0));
-        Should.Throw<ArgumentOutOfRangeException>(() => settings.Set(QueueSetting.MaxPriority, 16));
+        Should.Throw<ArgumentOutOfRangeException>(() => settings.Set(QueueSetting.MaxPriority, 256));
         Should.Throw<ArgumentOutOfRangeException>(() => settings.Set(QueueSetting.MaxFailures, null));
         Should.Throw<ArgumentOutOfRangeException>(() => settings.Set((QueueSetting)200, 0));
         Should.Throw<ArgumentOutOfRangeException>(() => new LimitChanges().Set(EngineLimit.WorkPerTurn, 0));

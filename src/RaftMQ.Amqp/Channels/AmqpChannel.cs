@@ -293,7 +293,7 @@ internal sealed class AmqpChannel
         bool requeues = (flags & (method == AmqpMethod.BasicReject ? 1 : 2)) != 0;
         SettleOutcome outcome = method == AmqpMethod.BasicAck ? SettleOutcome.Accept
             : !requeues ? SettleOutcome.Discard
-            : method == AmqpMethod.BasicReject ? SettleOutcome.Fail
+            : method == AmqpMethod.BasicReject ? SettleOutcome.Requeue
             : SettleOutcome.Release;
         if (!isMultiple && !_transaction.IsOn)
         {

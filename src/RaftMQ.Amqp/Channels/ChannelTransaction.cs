@@ -106,18 +106,16 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         [
             .. groups.Select(group =>
                 new Settle(
-                    group.Key.Queue, group.Key.Outcome, ReceiptList.Of([.. group.Select(settled => settled.Message.Receipt)]))
-                {
-                    DelayMs = group.Key.Outcome == SettleOutcome.Fail ? 0 : null,
-                }),
+                    group.Key.Queue, group.Key.Outcome, ReceiptList.Of([.. group.Select(settled => settled.Message.Receipt)]))),
         ];
         Publish[] publishes = [.. _publishes];
-        Publish[] optional = [.. publishes.Select(publish => publish with { MustRoute = false })];
+        Publish[] optional = [.. publishes.Select(publish => publish with { MustRoute = false, MayBePartial = false })];
         if (settles.Length + publishes.Length > 0)
         {
             IEnumerable<Utf8Text> exchanges = publishes.Select(publish => new Utf8Text(publish.Content.Exchange)).Distinct();
             OperationResult result = await channel.Session.DoAsync(
-                new Transaction(settles, optional), $"exchange '{string.Join("' or '", exchanges)}'");
+                new Transaction(settles, optional) { SkipsDeletedQueues = true },
+                $"exchange '{string.Join("' or '", exchanges)}'");
             Clear();
             foreach ((Publish publish, RequestResult reply) in publishes.Zip(result.Published))
             {

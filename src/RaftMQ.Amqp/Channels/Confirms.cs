@@ -137,6 +137,9 @@ internal sealed class Confirms(AmqpChannel channel)
         foreach (Request request in RequestList.Read(list.Request.Encoded))
         {
             RequestResult reply = result.Published.Count == 0 ? result.Reply : result.Published[place++];
+
+            // A nack says that one queue has refused the message. Others may have it.
+            reply = reply is { Refusal: Refusal.None, FullQueue: not null } ? reply with { Refusal = Refusal.QueueFull } : reply;
             Report(((Publish)request.ReadOperation()).Content, tag, result.Outcome, reply, ref confirmed);
             tag += tag == 0 ? 0UL : 1;
         }

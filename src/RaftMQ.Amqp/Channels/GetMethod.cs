@@ -76,7 +76,8 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         frames.ShortBytes((origin is null ? message.Content.RoutingKey : origin.RoutingKey.Bytes).Span);
         frames.Long((uint)Math.Min(left, uint.MaxValue));
         frames.EndFrame();
-        ReadOnlyMemory<byte> properties = DeliveryHeaders.AddTo(message.Content.Properties, message.Delivery);
+        ReadOnlyMemory<byte> properties =
+            PropertyBytes.Delivered(message.Content.Properties, message.Delivery.Origin, message.Delivery.Message.Failures);
         frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Session.MaxFrameBytes);
 
         if (!needsNoAck)

@@ -237,8 +237,10 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
         {
             VirtualHost = channel.Session.VirtualHost.Number,
             MustRoute = _isMandatory,
+            MayBePartial = true,
         };
-        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0;
+        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0
+            || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0;
         if (!isSpecial)
         {
             return operation;

@@ -172,7 +172,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
     private async ValueTask PurgeAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName name, byte flags) = ReadName(payload);
-        var purge = new PurgeQueue(name, channel.Session.Number);
+        var purge = new PurgeQueue(name, channel.Session.Number) { IncludesParked = true };
         long count = 0;
         RequestResult reply;
         do
@@ -188,7 +188,12 @@ internal sealed class QueueMethods(AmqpChannel channel)
     private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName name, byte flags) = ReadName(payload);
-        var delete = new DeleteQueue(name, channel.Session.Number) { IfUnused = (flags & 1) != 0, IfEmpty = (flags & 2) != 0 };
+        var delete = new DeleteQueue(name, channel.Session.Number)
+        {
+            IfUnused = (flags & 1) != 0,
+            IfEmpty = (flags & 2) != 0,
+            IgnoresDelivered = true,
+        };
         channel.Cancels.Hold();
         long count = (await channel.Session.DoIfFoundAsync(delete, $"queue '{name}'")).Count;
         ReplyWithCount((flags & 4) != 0, AmqpMethod.QueueDeleteOk, count);

@@ -69,10 +69,8 @@ internal sealed class Settlements(ClientSession session)
     {
         if (group.Receipts.Count > 0)
         {
-            // A message that a client returns is ready at once, as in RabbitMQ.
-            long? delayMs = group.Outcome == SettleOutcome.Fail ? 0 : null;
             var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(group.Receipts));
-            var settle = new Settle(queue, group.Outcome, receipts) { DelayMs = delayMs };
+            var settle = new Settle(queue, group.Outcome, receipts);
             Task done = session.DoOrRepeatAsync(QueueRequest.Of(settle));
             Returned = group.Outcome == SettleOutcome.Accept ? Returned : done;
             group.Receipts.Clear();

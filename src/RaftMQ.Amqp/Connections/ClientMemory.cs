@@ -191,10 +191,11 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         {
             lock (memory._gate)
             {
-                while (_host is { } host && memory._all.Total - earlierBytes > memory._limit / 16)
+                // Leases do not count: they end soon, and a publisher must not be refused for a consumer's turn.
+                while (_host is { } host && memory._all.Total - memory._all.Leased - earlierBytes > memory._limit / 16)
                 {
-                    bool isFarAbove = memory._all.Total + bytes > memory._limit + (memory._limit / 8);
-                    if (!isFarAbove && host.Use.Staying + bytes <= memory.ShareOf(host))
+                    bool isFarAbove = memory._all.Total - memory._all.Leased + bytes > memory._limit + (memory._limit / 8);
+                    if (!isFarAbove && host.Use.Staying - host.Use.Leased + bytes <= memory.ShareOf(host))
                     {
                         break;
                     }

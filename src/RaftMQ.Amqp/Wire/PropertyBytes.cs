@@ -1,3 +1,7 @@
+using RaftMQ.Broker;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>
@@ -14,10 +18,22 @@ internal static class PropertyBytes
     private const int First = 1 << 15;
     private const int DeliveryMode = 1 << 12;
 
+    /// <summary>The published properties of a message as its consumer gets them. Invalid ones stay as they are.</summary>
+    public static ReadOnlyMemory<byte> Delivered(ReadOnlyMemory<byte> properties, Origin? origin, int failures)
+    {
+        if (!DeliveryHeaders.MayChange(origin, failures) || !MessageProperties.TryRead(properties, out MessageProperties read))
+        {
+            return properties;
+        }
+
+        properties = origin is { Deaths.Count: > 0 } ? With(properties, Expiration, []) : properties;
+        return With(properties, Headers, DeliveryHeaders.Of(read, origin, failures).Encoded.Span);
+    }
+
     /// <param name="properties">Valid properties; empty for none.</param>
     /// <param name="flag"><see cref="Headers"/>, <see cref="ReplyTo"/> or
     /// <see cref="Expiration"/>.</param>
-    /// <param name="value">The new value without its length; empty to remove the property.</param>
+    /// <param name="value">The new value without its length; empty to remove a text.</param>
     public static ReadOnlyMemory<byte> With(ReadOnlyMemory<byte> properties, int flag, ReadOnlySpan<byte> value)
     {
         var reader = new ArgumentReader(properties);
@@ -29,9 +45,9 @@ internal static class PropertyBytes
         }
 
         var writer = new FrameWriter();
-        writer.Short((ushort)(value.IsEmpty ? flags & ~flag : flags | flag));
+        writer.Short((ushort)(value.IsEmpty && flag != Headers ? flags & ~flag : flags | flag));
         writer.Bytes(values[..^reader.Rest.Length]);
-        if (!value.IsEmpty && flag == Headers)
+        if (flag == Headers)
         {
             writer.LongBytes(value);
         }

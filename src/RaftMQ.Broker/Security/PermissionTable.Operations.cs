@@ -18,8 +18,9 @@ public static partial class PermissionTable
     /// none.</param>
     internal static string? Missing(Rights rights, IOperation operation, Func<uint, QueueName?> queueNames) => operation switch
     {
-        Publish publish => MissingToSend(
-            rights, publish.VirtualHost, new(publish.Content.Exchange), new(publish.Content.RoutingKey)),
+        // Further routing keys may name any queue.
+        Publish { Content: var content } publish => MissingToSend(
+            rights, publish.VirtualHost, new(content.Exchange), publish.HasMoreKeys ? default : new(content.RoutingKey)),
         Take take => OnQueue(rights, Read, take.Queue),
         Subscribe subscribe => OnQueue(rights, Read, subscribe.Queue),
         Settle settle => queueNames(settle.Queue) is { } queue ? OnQueue(rights, Read, queue) : null,

@@ -43,5 +43,7 @@ public sealed class SendPermissions(Caller caller)
     }
 
     private static (Utf8Text Exchange, Utf8Text Queue) TargetOf(in Publish publish) =>
-        (new(publish.Content.Exchange), new(publish.Content.Exchange.IsEmpty ? publish.Content.RoutingKey : default));
+    (
+        new(publish.Content.Exchange),
+        new(publish.Content.Exchange.IsEmpty && !publish.HasMoreKeys ? publish.Content.RoutingKey : default));
 }

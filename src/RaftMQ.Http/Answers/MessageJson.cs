@@ -98,7 +98,7 @@ internal sealed class MessageJson
         if (properties.Headers is { } headers)
         {
             writer.WritePropertyName("headers");
-            FieldJson.Write(writer, headers);
+            FieldJson.Write(writer, RoutingHeaders.WithoutHidden(headers));
         }
 
         WriteIfSet("messageId", properties.MessageId);

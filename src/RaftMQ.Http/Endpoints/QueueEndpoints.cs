@@ -109,8 +109,10 @@ internal sealed class QueueEndpoints(HttpService service)
 
     private Task PurgeAsync(HttpContext context)
     {
-        QueryFields.Read(context.Request);
-        return TreatAllAsync(context, (name, last) => new PurgeQueue(name) { Number = last.Number, Below = last.ContinueBelow });
+        bool parked = QueryFields.Read(context.Request, "parked").Flag("parked");
+        return TreatAllAsync(
+            context,
+            (name, last) => new PurgeQueue(name) { Number = last.Number, Below = last.ContinueBelow, IncludesParked = parked });
     }
 
     private Task RedriveAsync(HttpContext context)

@@ -12,6 +12,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Management;
@@ -55,8 +56,15 @@ internal sealed class MessageRoutes(ClusterState cluster)
         {
             Properties = properties.Encode(),
         };
-        Publish publish = PropertyRules.Apply(new Publish(content) { VirtualHost = host.Number }, properties);
+        Publish publish =
+            PropertyRules.Apply(new Publish(content) { VirtualHost = host.Number, MayBePartial = true }, properties);
         OperationResult result = await cluster.DoWithExchangeAsync(context, publish, exchange.ToString());
+        if (result.Reply.FullQueue is { } full)
+        {
+            Problem refusal = Outcomes.ProblemOf(result.Reply with { Refusal = Refusal.QueueFull }, full)!;
+            throw new ProblemException(Problem.Of(Reason.QueueFull, $"other queues may have the message, but {refusal.Text}"));
+        }
+
         ManagementAnswer.Write(context, new JsonObject { ["routed"] = result.Reply.Count > 0 });
     }
 
@@ -68,7 +76,7 @@ internal sealed class MessageRoutes(ClusterState cluster)
         {
             "ack_requeue_true" => SettleOutcome.Release,
             "ack_requeue_false" => SettleOutcome.Accept,
-            "reject_requeue_true" => SettleOutcome.Fail,
+            "reject_requeue_true" => SettleOutcome.Requeue,
             "reject_requeue_false" => SettleOutcome.Discard,
             _ => throw new ProblemException(Problem.Of(
                 Reason.BadValue, "the ackmode is wrong",
@@ -92,8 +100,7 @@ internal sealed class MessageRoutes(ClusterState cluster)
 
         if (taken.Messages.Count > 0)
         {
-            Settle settle = taken.ToSettle(outcome) with { DelayMs = outcome == SettleOutcome.Fail ? 0 : null };
-            await cluster.DoAsync(context, settle, name.ToString());
+            await cluster.DoAsync(context, taken.ToSettle(outcome), name.ToString());
         }
 
         context.Response.ContentType = MediaType.Json;
@@ -127,6 +134,12 @@ internal sealed class MessageRoutes(ClusterState cluster)
     {
         Origin? origin = message.Delivery.Origin;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
+        int failures = message.Delivery.Message.Failures;
+        properties = !DeliveryHeaders.MayChange(origin, failures) ? properties : properties with
+        {
+            Headers = DeliveryHeaders.Of(properties, origin, failures),
+            Expiration = origin is { Deaths.Count: > 0 } ? null : properties.Expiration,
+        };
         return new JsonObject
         {
             ["payload_bytes"] = message.Content.Body.Length,

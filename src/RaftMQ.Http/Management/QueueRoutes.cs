@@ -75,7 +75,7 @@ internal sealed class QueueRoutes(ClusterState cluster)
         RequestResult last = default;
         do
         {
-            var purge = new PurgeQueue(name) { Number = last.Number, Below = last.ContinueBelow };
+            var purge = new PurgeQueue(name) { Number = last.Number, Below = last.ContinueBelow, IncludesParked = true };
             last = (await cluster.DoAsync(context, purge, name.ToString())).Reply;
         }
         while (last.ContinueBelow != 0);
@@ -128,6 +128,7 @@ internal sealed class QueueRoutes(ClusterState cluster)
         {
             IfEmpty = context.Request.Query["if-empty"] == "true",
             IfUnused = context.Request.Query["if-unused"] == "true",
+            IgnoresDelivered = true,
         };
         await cluster.DoAsync(context, delete, name.ToString());
         ManagementAnswer.Done(context);

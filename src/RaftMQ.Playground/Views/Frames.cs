@@ -68,7 +68,7 @@ internal static class Frames
         string state = stored.Holder switch
         {
             0 or Holder.Isolated => "ready",
-            Holder.Delayed or Holder.DeadLetter => "delayed",
+            Holder.Delayed or Holder.DeadLetter or Holder.Retried => "delayed",
             Holder.Parked => "parked",
             _ => "held",
         };

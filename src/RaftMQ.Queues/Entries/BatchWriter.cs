@@ -91,7 +91,7 @@ public sealed class BatchWriter
 
     /// <summary>The payload of an entry that belongs to no run.</summary>
     /// <param name="operation">An <see cref="OpenRun"/>, <see cref="EndRun"/>,
-    /// <see cref="AdvanceTime"/> or <see cref="ChangeLimits"/>.</param>
+    /// <see cref="AdvanceTime"/>, <see cref="RouteDeadLetters"/> or <see cref="ChangeLimits"/>.</param>
     public static byte[] Alone<T>(in T operation)
         where T : IOperation
     {

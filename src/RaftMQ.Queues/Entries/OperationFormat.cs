@@ -9,7 +9,7 @@ internal static class OperationFormat
     /// Whether it belongs to no run, so that it must stand alone in an entry of run 0.
     /// </summary>
     public static bool MustStandAlone(OperationKind kind) =>
-        kind is OperationKind.OpenRun or OperationKind.EndRun or OperationKind.AdvanceTime;
+        kind is OperationKind.OpenRun or OperationKind.EndRun or OperationKind.AdvanceTime or OperationKind.RouteDeadLetters;
 
     /// <summary>
     /// Whether it may stand alone in an entry of run 0. The first entry of a cluster sets its
@@ -72,6 +72,7 @@ internal static class OperationFormat
         OperationKind.OpenRun => OpenRun.Read(ref reader),
         OperationKind.EndRun => EndRun.Read(ref reader),
         OperationKind.AdvanceTime => default(AdvanceTime),
+        OperationKind.RouteDeadLetters => RouteDeadLetters.Read(ref reader),
         OperationKind.DeclareQueue => DeclareQueue.Read(ref reader),
         OperationKind.ChangeQueue => ChangeQueue.Read(ref reader),
         OperationKind.DeleteQueue => DeleteQueue.Read(ref reader),

@@ -23,7 +23,7 @@ internal static class Footprint
     public const int SharedBody = 48;
 
     /// <summary>A queue without its names.</summary>
-    public const int Queue = 2_600;
+    public const int Queue = 2_700;
 
     /// <summary>What a queue of AMQP derives from its arguments. Their bytes count besides.</summary>
     public const int QueueArguments = 640;

@@ -14,6 +14,9 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
     /// <summary>Whether it is refused if the queue has messages, in any state.</summary>
     public bool IfEmpty { get; init; }
 
+    /// <summary>Whether <see cref="IfEmpty"/> and the result leave out unacknowledged messages, as in AMQP.</summary>
+    public bool IgnoresDelivered { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteQueue;
 
@@ -23,11 +26,17 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
         writer.Number(Session);
         writer.Flag(IfUnused);
         writer.Flag(IfEmpty);
+        writer.Flag(IgnoresDelivered);
     }
 
     internal static DeleteQueue Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
-        return new DeleteQueue(queue, reader.SmallNumber()) { IfUnused = reader.Flag(), IfEmpty = reader.Flag() };
+        return new DeleteQueue(queue, reader.SmallNumber())
+        {
+            IfUnused = reader.Flag(),
+            IfEmpty = reader.Flag(),
+            IgnoresDelivered = reader.Flag(),
+        };
     }
 }

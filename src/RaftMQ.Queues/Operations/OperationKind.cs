@@ -95,4 +95,7 @@ public enum OperationKind : byte
 
     /// <summary><see cref="Operations.ChangeVirtualHostLimits"/>.</summary>
     ChangeVirtualHostLimits = 31,
+
+    /// <summary><see cref="Operations.RouteDeadLetters"/>.</summary>
+    RouteDeadLetters = 32,
 }

@@ -13,11 +13,15 @@ public readonly record struct Publish(MessageContent Content) : IOperation
     private const byte HasDelay = 2;
     private const byte HasId = 4;
     private const byte HasMustRoute = 8;
+    private const byte HasPriority = 16;
+    private const byte HasMayBePartial = 32;
+    private const byte HasHeaderKeys = 64;
+    private const byte HasDelayByExchange = 128;
 
     /// <summary>The number of the virtual host.</summary>
     public uint VirtualHost { get; init; }
 
-    /// <summary>0 to 15. A queue lowers it to its own highest one.</summary>
+    /// <summary>Higher ones are delivered first. A queue treats those above its own highest one as that.</summary>
     public byte Priority { get; init; }
 
     /// <summary>
@@ -38,15 +42,34 @@ public readonly record struct Publish(MessageContent Content) : IOperation
     /// <summary>Whether the publish is refused if it leads to no queue.</summary>
     public bool MustRoute { get; init; }
 
+    /// <summary>
+    /// Whether the other queues get the message if one is full, unless that one has <see cref="QueueSettings.AllOrNone"/>. The
+    /// result then names the <see cref="Results.RequestResult.FullQueue"/>. Not in a transaction.
+    /// </summary>
+    public bool MayBePartial { get; init; }
+
+    /// <summary>Whether the headers CC and BCC are routing keys, too; see <see cref="Properties.RoutingHeaders"/>.</summary>
+    public bool HasMoreKeys { get; init; }
+
+    /// <summary>Whether <see cref="DelayMs"/> is the header <c>x-delay</c>, which only a delaying exchange obeys.</summary>
+    public bool IsDelayByExchange { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Publish;
 
     void IOperation.Write(PayloadWriter writer)
     {
         int flags = (TimeToLiveMs is null ? 0 : HasTimeToLive) | (DelayMs == 0 ? 0 : HasDelay)
-            | (Id.IsEmpty ? 0 : HasId) | (MustRoute ? HasMustRoute : 0) | (Priority << 4);
+            | (Id.IsEmpty ? 0 : HasId) | (MustRoute ? HasMustRoute : 0) | (Priority == 0 ? 0 : HasPriority)
+            | (MayBePartial ? HasMayBePartial : 0) | (HasMoreKeys ? HasHeaderKeys : 0)
+            | (IsDelayByExchange ? HasDelayByExchange : 0);
         writer.Byte((byte)flags);
         writer.Number(VirtualHost);
+        if (Priority != 0)
+        {
+            writer.Byte(Priority);
+        }
+
         if (TimeToLiveMs is { } timeToLive)
         {
             writer.Number(timeToLive);
@@ -70,17 +93,21 @@ public readonly record struct Publish(MessageContent Content) : IOperation
     {
         byte flags = reader.Byte();
         uint virtualHost = reader.SmallNumber();
+        byte priority = (flags & HasPriority) != 0 ? reader.Byte() : (byte)0;
         long? timeToLive = (flags & HasTimeToLive) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : null;
         long delay = (flags & HasDelay) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : 0;
         ReadOnlyMemory<byte> id = (flags & HasId) != 0 ? reader.ShortBytes() : default;
         return new Publish(MessageContent.Read(ref reader))
         {
             VirtualHost = virtualHost,
-            Priority = (byte)(flags >> 4),
+            Priority = priority,
             TimeToLiveMs = timeToLive,
             DelayMs = delay,
             Id = id,
             MustRoute = (flags & HasMustRoute) != 0,
+            MayBePartial = (flags & HasMayBePartial) != 0,
+            HasMoreKeys = (flags & HasHeaderKeys) != 0,
+            IsDelayByExchange = (flags & HasDelayByExchange) != 0,
         };
     }
 }

@@ -3,7 +3,7 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Removes messages that nobody holds: ready, delayed and isolated ones, but not parked ones. One
+/// Removes messages that nobody holds: ready, delayed and isolated ones. One
 /// request removes a limited number; see <see cref="Results.RequestResult.ContinueBelow"/>.
 /// </summary>
 /// <param name="Queue">Its name.</param>
@@ -21,6 +21,9 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
     /// </summary>
     public ulong Below { get; init; }
 
+    /// <summary>Whether parked messages are removed, too.</summary>
+    public bool IncludesParked { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.PurgeQueue;
 
@@ -30,6 +33,7 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
         writer.Number(Session);
         writer.Number(Number);
         writer.Number((long)Below);
+        writer.Flag(IncludesParked);
     }
 
     internal static PurgeQueue Read(ref PayloadReader reader)
@@ -39,6 +43,7 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
         {
             Number = reader.SmallNumber(),
             Below = (ulong)reader.Number(long.MaxValue),
+            IncludesParked = reader.Flag(),
         };
     }
 }

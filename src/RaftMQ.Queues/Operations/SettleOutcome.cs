@@ -11,7 +11,7 @@ public enum SettleOutcome : byte
     /// <summary>The hold gets a new deadline. A hold without a deadline keeps none.</summary>
     Extend = 2,
 
-    /// <summary>The message returns to its place. No failure is counted.</summary>
+    /// <summary>The message returns to its place. It has not failed, unless its queue counts all returns.</summary>
     Release = 3,
 
     /// <summary>
@@ -33,4 +33,10 @@ public enum SettleOutcome : byte
     /// The message is removed, although nobody has accepted it: an AMQP reject without requeue.
     /// </summary>
     Discard = 7,
+
+    /// <summary>
+    /// An AMQP reject with requeue. It is a <see cref="Fail"/>, but without a delay if the queue counts only
+    /// <see cref="FailureCounting.Failures"/>.
+    /// </summary>
+    Requeue = 8,
 }

@@ -22,6 +22,9 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
     /// </summary>
     public const int MaxRoutedMessages = 100_000;
 
+    /// <summary>Whether a settle for a queue that was deleted is left out. Otherwise it refuses the transaction.</summary>
+    public bool SkipsDeletedQueues { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Transaction;
 
@@ -39,6 +42,8 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
             Write(publish);
         }
 
+        writer.Flag(SkipsDeletedQueues);
+
         void Write<T>(in T operation)
             where T : IOperation => operation.Write(writer);
     }
@@ -55,8 +60,9 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
         for (int i = 0; i < publishes.Length && reader.IsValid; i++)
         {
             publishes[i] = Publish.Read(ref reader);
+            reader.Require(!publishes[i].MayBePartial);
         }
 
-        return new Transaction(settles, publishes);
+        return new Transaction(settles, publishes) { SkipsDeletedQueues = reader.Flag() };
     }
 }

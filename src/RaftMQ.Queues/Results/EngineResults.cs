@@ -117,11 +117,20 @@ internal enum DeadLetterOutcome : byte
 {
     Sent,
 
-    /// <summary>It has no route, would go round, or a target queue is full. It is parked.</summary>
+    /// <summary>It has no route, would go round, or its targets are full. The <see cref="DeadLetterStrategy"/> decides.</summary>
     Refused,
+
+    /// <summary>The queue that it was kept for is gone, and the other targets have it. It is dropped.</summary>
+    TargetGone,
 
     /// <summary>Routing it takes more than <see cref="EngineLimits.MaxWorkPerRequest"/>. It is parked.</summary>
     TooMuchWork,
+
+    /// <summary>It has more than <see cref="Origin.MaxDeaths"/> different deaths. It is parked.</summary>
+    TooManyDeaths,
+
+    /// <summary>Its route depends on its headers. It waits for <see cref="Operations.RouteDeadLetters"/>.</summary>
+    NeedsHeaders,
 
     /// <summary>Its virtual host or the cluster is at a limit of messages or memory. It waits.</summary>
     NoSpace,

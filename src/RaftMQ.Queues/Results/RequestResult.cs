@@ -22,7 +22,10 @@ public readonly record struct RequestResult
     /// <summary>With <see cref="Refusal.LimitReached"/>: whose limit it is. For a share, the limit is the cluster's.</summary>
     public LimitScope Scope { get; init; }
 
-    /// <summary>If a message does not fit into a queue: the name of this queue.</summary>
+    /// <summary>
+    /// If a message does not fit into a queue: the name of this queue. Without a refusal, other queues have got the message;
+    /// see <see cref="Operations.Publish.MayBePartial"/>.
+    /// </summary>
     public string? FullQueue { get; init; }
 
     /// <summary>

@@ -7,14 +7,31 @@ namespace RaftMQ.Queues.Routing;
 /// The way of one message through the exchanges, and the work that the search has taken. The sum of the work does not depend on
 /// the order of the bindings, so all nodes agree on whether the search is too long.
 /// </summary>
-/// <param name="routingKey">The routing key of the message.</param>
-/// <param name="properties">The properties of the message, in AMQP's encoding. They are decoded only if a binding asks.</param>
-/// <param name="maxSteps">The work after which the search is given up.</param>
-internal sealed class RouteSearch(Utf8Text routingKey, ReadOnlyMemory<byte> properties, long maxSteps)
+internal sealed class RouteSearch
 {
+    private readonly Envelope _envelope;
+    private readonly long _maxSteps;
+    private FieldTable? _table;
     private Dictionary<Utf8Text, Field>? _headers;
 
-    public Utf8Text RoutingKey => routingKey;
+    /// <param name="envelope">The message. Its properties are decoded only if a binding or its routing keys need them.</param>
+    /// <param name="maxSteps">The work after which the search is given up.</param>
+    public RouteSearch(in Envelope envelope, long maxSteps)
+    {
+        (_envelope, _maxSteps) = (envelope, maxSteps);
+        RoutingKeys = [envelope.RoutingKey];
+        if (envelope.HasMoreKeys)
+        {
+            RoutingKeys.AddRange(RoutingHeaders.KeysIn(Table, RoutingHeaders.Cc));
+            RoutingKeys.AddRange(RoutingHeaders.KeysIn(Table, RoutingHeaders.Bcc));
+            TrySpend(Table.Encoded.Length);
+        }
+    }
+
+    public List<Utf8Text> RoutingKeys { get; }
+
+    /// <summary>The one of them that the current exchange is asked for.</summary>
+    public Utf8Text RoutingKey { get; private set; }
 
     /// <summary>The matching bindings of the current exchange.</summary>
     public List<Binding> Found { get; } = [];
@@ -22,11 +39,35 @@ internal sealed class RouteSearch(Utf8Text routingKey, ReadOnlyMemory<byte> prop
     public long Steps { get; private set; }
 
     /// <summary>Whether the result depends on the headers.</summary>
-    public bool HasReadHeaders => _headers is not null;
+    public bool HasReadHeaders => _table is not null;
+
+    private FieldTable Table => _table ??= MessageProperties.TryRead(_envelope.Properties ?? default, out MessageProperties read)
+        ? read.Headers ?? default
+        : default;
 
     /// <summary>Counts work.</summary>
     /// <returns>False if the search must be given up.</returns>
-    public bool TrySpend(long steps) => (Steps += steps) <= maxSteps;
+    public bool TrySpend(long steps) => (Steps += steps) <= _maxSteps;
+
+    /// <summary>Sets <see cref="Found"/> to the bindings of an exchange that match. One may be there several times.</summary>
+    /// <returns>False if the search must be given up.</returns>
+    public bool TryFindBindings(Exchange exchange)
+    {
+        Found.Clear();
+        int keys = exchange.Settings.Type is ExchangeType.Direct or ExchangeType.Topic ? RoutingKeys.Count : 1;
+        for (int i = 0; i < keys; i++)
+        {
+            (RoutingKey, int before) = (RoutingKeys[i], Found.Count);
+            exchange.Index.Find(this);
+            int bytes = i == 0 ? 0 : RoutingKey.Bytes.Length;
+            if (!TrySpend(Work.Visit + (bytes / Work.BytesPerStep) + ((Found.Count - before) * Work.Comparison)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     /// <summary>Whether there is a header of this name with an equal value, or any value if the field is of type V.</summary>
     public bool HasHeader(Field field)
@@ -50,12 +91,15 @@ internal sealed class RouteSearch(Utf8Text routingKey, ReadOnlyMemory<byte> prop
     private Dictionary<Utf8Text, Field> Read()
     {
         var fields = new Dictionary<Utf8Text, Field>();
-        if (MessageProperties.TryRead(properties, out MessageProperties read) && read.Headers is { } headers)
+        foreach (FieldTable table in (FieldTable[])[FieldTable.Of(_envelope.DeadLetter?.DeathHeaders() ?? []), Table])
         {
-            foreach (Field field in headers)
+            foreach (Field field in table)
             {
                 TrySpend(Work.Comparison);
-                fields.TryAdd(new Utf8Text(field.Name), field);
+                if (!RoutingHeaders.IsHidden(field))
+                {
+                    fields.TryAdd(new Utf8Text(field.Name), field);
+                }
             }
         }
 

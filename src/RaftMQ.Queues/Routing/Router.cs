@@ -6,7 +6,19 @@ namespace RaftMQ.Queues.Routing;
 /// <param name="HasExchange">False if there is no such exchange.</param>
 /// <param name="Steps">The work of the search, also if its result was cached. If this is above the allowed work, the search was
 /// given up and has found no queue.</param>
-internal readonly record struct Route(bool HasExchange, long Steps);
+/// <param name="NeedsHeaders">Whether the route depends on headers that are not known. Then it has no queue.</param>
+internal readonly record struct Route(bool HasExchange, long Steps, bool NeedsHeaders = false);
+
+/// <summary>What decides the route of a published message or a dead letter.</summary>
+/// <param name="VirtualHost">The number of the virtual host.</param>
+/// <param name="Exchange">The first exchange; empty for the default one.</param>
+/// <param name="RoutingKey">The routing key.</param>
+/// <param name="Properties">The properties in AMQP's encoding; null if they are not known.</param>
+/// <param name="HasMoreKeys">Whether the headers CC and BCC are routing keys, too.</param>
+/// <param name="DeadLetter">The origin of a dead letter, whose deaths count as headers.</param>
+internal readonly record struct Envelope(
+    uint VirtualHost, Utf8Text Exchange, Utf8Text RoutingKey, ReadOnlyMemory<byte>? Properties, bool HasMoreKeys,
+    Origin? DeadLetter = null);
 
 /// <summary>
 /// Finds the queues that get a message. Most messages have a routing key that was used before, so the results are cached until an
@@ -26,18 +38,12 @@ internal sealed class Router(EngineState state)
     private long _cacheBytes;
     private ulong _version;
 
-    /// <summary>Finds the queues.</summary>
-    /// <param name="virtualHost">The number of the virtual host.</param>
-    /// <param name="exchange">The exchange; empty for the default one.</param>
-    /// <param name="routingKey">The routing key.</param>
-    /// <param name="properties">The properties of the message; empty if they are not known.</param>
-    /// <param name="queues">Receives the queues, in the order of their numbers.</param>
-    public Route Find(
-        uint virtualHost, Utf8Text exchange, Utf8Text routingKey, ReadOnlyMemory<byte> properties, List<Queue> queues)
+    /// <summary>Adds the queues that get a message to a list, in the order of their numbers.</summary>
+    public Route Find(in Envelope envelope, List<Queue> queues)
     {
-        if (exchange.IsEmpty)
+        if (envelope is { Exchange.IsEmpty: true, HasMoreKeys: false })
         {
-            if (state.Queues.Find(new QueueName(routingKey.Bytes, virtualHost)) is { } queue)
+            if (state.Queues.Find(new QueueName(envelope.RoutingKey.Bytes, envelope.VirtualHost)) is { } queue)
             {
                 queues.Add(queue);
             }
@@ -45,7 +51,8 @@ internal sealed class Router(EngineState state)
             return new Route(HasExchange: true, Steps: 0);
         }
 
-        if (state.Topology.Find(virtualHost, exchange) is not { } first)
+        Exchange? first = state.Topology.Find(envelope.VirtualHost, envelope.Exchange);
+        if (first is null && !envelope.Exchange.IsEmpty)
         {
             return default;
         }
@@ -56,21 +63,37 @@ internal sealed class Router(EngineState state)
             (_cacheBytes, _version) = (0, state.Topology.Version);
         }
 
-        long maxSteps = state.Limits.MaxWorkPerRequest;
-        if (!_cache.TryGetValue((first.Number, routingKey), out (Queue[] Queues, long Steps) found))
+        (long maxSteps, bool needsHeaders) = (state.Limits.MaxWorkPerRequest, false);
+        if (envelope.HasMoreKeys || !_cache.TryGetValue((first!.Number, envelope.RoutingKey), out var found))
         {
-            var search = new RouteSearch(routingKey, properties, maxSteps);
-            found = (Search(first, search), search.Steps);
+            var search = new RouteSearch(envelope, maxSteps);
+            found = (first is null ? FindByName(envelope.VirtualHost, search) : Search(first, search), search.Steps);
+            needsHeaders = search.HasReadHeaders && envelope.Properties is null && found.Steps <= maxSteps;
             if (!search.HasReadHeaders && found.Steps <= maxSteps)
             {
-                _cache.Add((first.Number, routingKey.Copy()), found);
-                _cacheBytes += RouteBytes + routingKey.Bytes.Length + (found.Queues.Length * sizeof(long));
+                _cache.Add((first!.Number, envelope.RoutingKey.Copy()), found);
+                _cacheBytes += RouteBytes + envelope.RoutingKey.Bytes.Length + (found.Queues.Length * sizeof(long));
             }
         }
 
         // Where a search is given up depends on the order of the bindings, so its steps are not reported.
-        queues.AddRange(found.Steps <= maxSteps ? found.Queues : []);
-        return new Route(HasExchange: true, Math.Min(found.Steps, maxSteps + 1));
+        queues.AddRange(found.Steps <= maxSteps && !needsHeaders ? found.Queues : []);
+        return new Route(HasExchange: true, Math.Min(found.Steps, maxSteps + 1), needsHeaders);
+    }
+
+    private static Queue[] InOrder(HashSet<Queue> queues)
+    {
+        Queue[] sorted = [.. queues];
+        Array.Sort(sorted, ByNumber);
+        return sorted;
+    }
+
+    /// <summary>The default exchange with several routing keys.</summary>
+    private Queue[] FindByName(uint virtualHost, RouteSearch search)
+    {
+        search.TrySpend(search.RoutingKeys.Count * Work.Visit);
+        IEnumerable<Queue?> named = search.RoutingKeys.Select(key => state.Queues.Find(new QueueName(key.Bytes, virtualHost)));
+        return InOrder([.. named.OfType<Queue>()]);
     }
 
     private Queue[] Search(Exchange first, RouteSearch search)
@@ -80,9 +103,7 @@ internal sealed class Router(EngineState state)
         var waiting = new Queue<Exchange>([first]);
         while (waiting.TryDequeue(out Exchange? exchange))
         {
-            search.Found.Clear();
-            exchange.Index.Find(search);
-            if (!search.TrySpend(Work.Visit + (search.Found.Count * Work.Comparison)))
+            if (!search.TryFindBindings(exchange))
             {
                 return [];
             }
@@ -108,8 +129,6 @@ internal sealed class Router(EngineState state)
             }
         }
 
-        Queue[] sorted = [.. queues];
-        Array.Sort(sorted, ByNumber);
-        return sorted;
+        return InOrder(queues);
     }
 }

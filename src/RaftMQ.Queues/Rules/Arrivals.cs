@@ -5,24 +5,34 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Adds new messages to queues.</summary>
 internal sealed class Arrivals(RequestScope scope)
 {
+    /// <summary>A quorum queue has two priorities. Messages above this one have the high one.</summary>
+    private const int HighestNormalPriority = 4;
+
     /// <summary>Adds a message at the end of a queue.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="message">The message.</param>
-    /// <param name="priority">Its priority. The queue lowers it to its highest one.</param>
     /// <param name="origin">How it came here; null if by the name of the queue.</param>
-    /// <param name="isDelayed">Whether it waits for its time.</param>
-    public void Add(Queue queue, in Message message, int priority, Origin? origin, bool isDelayed = false)
+    /// <param name="holder">0 if it is ready. <see cref="Holder.DeadLetter"/> if the full queue gives it up at once.</param>
+    /// <param name="untilMs">The log time until which it is delayed or retried.</param>
+    public void Add(Queue queue, Message message, Origin? origin, ulong holder = 0, long untilMs = 0)
     {
-        ulong position = Position.Of(Math.Min(priority, queue.Settings.MaxPriority), queue.NextSequence++);
+        int priority = queue.Settings.Type != QueueType.Quorum ? Math.Min(message.Priority, queue.Settings.MaxPriority)
+            : message.Priority > HighestNormalPriority ? 1 : 0;
+        ulong position = Position.Of(priority, queue.NextSequence++);
+        message = queue.IsNative ? message : message.ExpiringWithin(queue.Settings.TimeToLiveMs);
         queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
         queue.Messages.CountNew(message);
-        if (isDelayed)
+        switch (holder)
         {
-            queue.Messages.AddHeld(position, message, Holder.Delayed, message.PublishedMs);
-        }
-        else
-        {
-            queue.Messages.AddReady(position, message);
+            case 0:
+                queue.Messages.AddReady(position, message);
+                break;
+            case Holder.DeadLetter:
+                queue.AddDeadLetter(position, message, DeathReason.QueueFull);
+                break;
+            default:
+                queue.Messages.AddHeld(position, message, holder, untilMs);
+                break;
         }
 
         if (origin is not null)

@@ -69,28 +69,45 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
 
         if (queue.Messages.Ready > 0 && queue.Consumers.Next(queue, idle: false) is not 0 and var free)
         {
-            queue.Messages.TryGetFirstReady(out StoredMessage ready);
+            queue.TryGetHead(out StoredMessage ready);
             HandOut(queue, ready, free, Message.Flag.None);
             return true;
         }
 
-        if (queue.IsOverfull && queue.Messages.TryGetLeastReady(out StoredMessage least))
+        return TryGiveUpOne(queue);
+    }
+
+    private bool TryGiveUpOne(Queue queue)
+    {
+        if (queue.IsOverfull)
         {
-            moves.Detach(queue, least);
+            // RabbitMQ gives up the message that is next, even if it has the highest priority.
+            _ = queue.IsNative ? queue.Messages.TryGetLeastReady(out StoredMessage victim) : queue.TryGetHead(out victim);
+            moves.Detach(queue, victim);
             if (queue.Settings.Overflow == QueueOverflow.DeadLetterOldest)
             {
-                moves.GiveUp(queue, least.Position, least.Message, DeathReason.QueueFull);
+                moves.GiveUp(queue, victim.Position, victim.Message, DeathReason.QueueFull);
             }
             else
             {
-                QueueCounters counters = queue.Counters;
-                MessageMoves.Remove(queue, least.Position, least.Message, counters with { Dropped = counters.Dropped + 1 });
+                MessageMoves.Drop(queue, victim.Position, victim.Message);
             }
-
-            return true;
+        }
+        else if (queue.NextDeadLetterMs == 0)
+        {
+            moves.SendNextDeadLetter(queue);
+        }
+        else if (queue.HasTooManyParked && queue.Messages.TryGetFirstOf(Holder.Parked, 0, out StoredMessage parked))
+        {
+            moves.Detach(queue, parked);
+            MessageMoves.Drop(queue, parked.Position, parked.Message);
+        }
+        else
+        {
+            return false;
         }
 
-        return false;
+        return true;
     }
 
     private void HandOut(Queue queue, in StoredMessage stored, ulong to, Message.Flag flags)
@@ -114,7 +131,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
         }
         else
         {
-            moves.Return(queue, stored.Position, message);
+            moves.Release(queue, stored.Position, message, delayMs: 0);
         }
     }
 }

@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.State;
 
@@ -9,8 +10,6 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLetters deadLetters)
 {
-    private const int SpaceRetryMs = 1_000;
-
     /// <summary>
     /// Removes a message from where it is. The caller puts it elsewhere, or counts why it is gone.
     /// </summary>
@@ -18,6 +17,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     {
         scope.Work += Work.Message;
         queue.Messages.Remove(stored);
+        queue.CountTurn(stored);
         if (Holder.IsNobody(stored.Holder))
         {
             return;
@@ -99,7 +99,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     /// </summary>
     public void Return(Queue queue, ulong position, in Message message)
     {
-        if (message.Failures > 0 && message.Failures * 2 >= queue.Settings.MaxFailures && queue.Settings.MaxFailures > 0)
+        if (queue.Settings is { IsolatePoison: true, MaxFailures: > 0 and var max } && message.Failures * 2 >= max)
         {
             queue.Messages.AddHeld(position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);
         }
@@ -122,8 +122,22 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
     }
 
+    /// <summary>Returns a detached message that has not failed, unless its queue counts all returns.</summary>
+    /// <inheritdoc cref="Fail"/>
+    public void Release(Queue queue, ulong position, in Message message, long? delayMs)
+    {
+        if (queue.Settings.CountedFailures == FailureCounting.AllReturns)
+        {
+            Fail(queue, position, message, delayMs);
+        }
+        else
+        {
+            Return(queue, position, message, delayMs ?? 0);
+        }
+    }
+
     /// <summary>
-    /// Counts a failure of a detached message. Then it dies, or returns after a delay.
+    /// Counts a failure of a detached message, if its queue counts any. Then it dies, or returns after a delay.
     /// </summary>
     /// <param name="queue">Its queue.</param>
     /// <param name="position">Its position.</param>
@@ -132,7 +146,11 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     public void Fail(Queue queue, ulong position, in Message message, long? delayMs)
     {
         Message failed = message.WithFailures(message.Failures + 1);
-        if (queue.Settings.MaxFailures > 0 && failed.Failures >= queue.Settings.MaxFailures)
+        if (queue.Settings.CountedFailures == FailureCounting.None)
+        {
+            Return(queue, position, message, delayMs ?? 0);
+        }
+        else if (queue.Settings.MaxFailures > 0 && failed.Failures >= queue.Settings.MaxFailures)
         {
             GiveUp(queue, position, failed, DeathReason.Failures);
         }
@@ -148,23 +166,51 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     /// </summary>
     public void GiveUp(Queue queue, ulong position, in Message message, DeathReason reason, bool isDiscarded = false)
     {
-        if (queue.Settings.DeadLetters is not null && queue.Messages.DeadLetters > 0)
+        if (queue.Settings.DeadLetters is not null && queue.HasDeadLetterBacklog)
         {
-            queue.Messages.AddHeld(position, message.DeadOf(reason), Holder.DeadLetter, long.MaxValue);
+            queue.AddDeadLetter(position, message, reason);
         }
         else
         {
-            GiveUpNow(queue, position, message, reason, isDiscarded);
+            GiveUpNow(queue, position, message.DeadOf(reason), isDiscarded, properties: null);
         }
     }
 
-    /// <summary>Tries again to send the first dead letter that waits in a queue.</summary>
-    public void RetryDeadLetter(Queue queue)
+    /// <summary>Tries to send the first dead letter that waits in a queue.</summary>
+    public void SendNextDeadLetter(Queue queue)
     {
         queue.Messages.TryGetFirstOf(Holder.DeadLetter, 0, out StoredMessage first);
-        Detach(queue, first);
-        GiveUpNow(queue, first.Position, first.Message, first.Message.Reason, isDiscarded: false);
+        SendDeadLetter(queue, first);
     }
+
+    /// <summary>Tries to send a dead letter that waits or is retried, with its properties if they are known.</summary>
+    public void SendDeadLetter(Queue queue, in StoredMessage letter, ReadOnlyMemory<byte>? properties = null)
+    {
+        Detach(queue, letter);
+        GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, properties);
+    }
+
+    /// <summary>Sends the dead letters that wait for these headers, as far as there is work left for them.</summary>
+    public RequestResult Execute(in RouteDeadLetters route)
+    {
+        foreach (DeadLetterHeaders letter in route.Letters)
+        {
+            scope.Work += Work.Visit;
+            if (state.Queues.Find(letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
+                && queue.Messages.TryGetFirstOf(Holder.DeadLetter, 0, out StoredMessage first)
+                && first.Position == letter.Position)
+            {
+                SendDeadLetter(queue, first, letter.Properties);
+                scope.Change(queue);
+            }
+        }
+
+        return default;
+    }
+
+    /// <summary>Removes a detached message that its queue has no space or no target for.</summary>
+    public static void Drop(Queue queue, ulong position, in Message message) =>
+        Remove(queue, position, message, queue.Counters with { Dropped = queue.Counters.Dropped + 1 });
 
     /// <summary>Ends the stay of a detached message.</summary>
     /// <param name="queue">Its queue.</param>
@@ -177,10 +223,12 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         queue.Messages.Forget(position, message);
     }
 
-    private void GiveUpNow(Queue queue, ulong position, in Message message, DeathReason reason, bool isDiscarded)
+    private void GiveUpNow(Queue queue, ulong position, in Message message, bool isDiscarded, ReadOnlyMemory<byte>? properties)
     {
+        DeadLetterStrategy strategy = queue.Settings.DeadLetterStrategy;
+        bool mayDrop = strategy == DeadLetterStrategy.AtMostOnce && message.Reason != DeathReason.Failures;
         DeadLetterOutcome? outcome =
-            queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, reason);
+            queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, properties);
 
         // The counters are read after sending: the queue may have got its own dead letter.
         QueueCounters counters = queue.Counters;
@@ -189,19 +237,26 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             case DeadLetterOutcome.Sent:
                 Remove(queue, position, message, counters with { Moved = counters.Moved + 1 });
                 break;
-            case DeadLetterOutcome.NoSpace or DeadLetterOutcome.NoWorkLeft:
-                // All queues that wait for space try again in the same entry.
-                long waitMs = outcome == DeadLetterOutcome.NoWorkLeft ? 1 : SpaceRetryMs - (state.NowMs % SpaceRetryMs);
-                queue.DeadLettersDueMs = state.NowMs + waitMs;
-                queue.Messages.AddHeld(position, message.DeadOf(reason), Holder.DeadLetter, long.MaxValue);
+            case DeadLetterOutcome.NoSpace or DeadLetterOutcome.NoWorkLeft or DeadLetterOutcome.NeedsHeaders:
+                queue.AddDeadLetter(position, message, message.Reason);
+                queue.DeadLettersDueMs = outcome == DeadLetterOutcome.NeedsHeaders ? long.MaxValue
+                    : outcome == DeadLetterOutcome.NoSpace ? deadLetters.NextRetryMs()
+                    : state.NowMs + 1;
+                break;
+            case DeadLetterOutcome.Refused when strategy == DeadLetterStrategy.AtLeastOnce:
+                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(properties is not null));
+                break;
+            case DeadLetterOutcome.Refused when mayDrop:
+            case DeadLetterOutcome.TargetGone:
+                Drop(queue, position, message);
                 break;
             case null when isDiscarded:
                 Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
                 break;
-            case null when reason == DeathReason.Expired:
+            case null when message.Reason == DeathReason.Expired:
                 Remove(queue, position, message, counters with { Expired = counters.Expired + 1 });
                 break;
-            case null or DeadLetterOutcome.Refused or DeadLetterOutcome.TooMuchWork:
+            case null or DeadLetterOutcome.Refused or DeadLetterOutcome.TooMuchWork or DeadLetterOutcome.TooManyDeaths:
                 Park(queue, position, message);
                 break;
         }
@@ -211,5 +266,5 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     private static void Park(Queue queue, ulong position, in Message message) =>
         queue.Messages.AddHeld(position, message, Holder.Parked, long.MaxValue);
 
-    public bool IsExpired(Queue queue, in Message message) => state.NowMs > message.DeadlineMs(queue.Settings.TimeToLiveMs);
+    public bool IsExpired(Queue queue, in Message message) => state.NowMs > message.DeadlineMs(queue.StoredTimeToLiveMs);
 }

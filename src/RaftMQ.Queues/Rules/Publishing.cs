@@ -15,6 +15,12 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// <summary>What the first queue that knows the id remembers.</summary>
     private KeyResult? _first;
 
+    /// <summary>The refusal of the first full queue, if others get the message.</summary>
+    private RequestResult _full;
+
+    /// <summary>How long the message is delayed, in milliseconds.</summary>
+    private long _delayMs;
+
     /// <summary>The client that gets the message as a reply, if one does.</summary>
     private DirectReply? _reply;
 
@@ -39,6 +45,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);
+        refused = refused.Refusal == Refusal.None ? CheckQueues(publish) : refused;
         if (refused.Refusal != Refusal.None)
         {
             return refused;
@@ -52,8 +59,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     public RequestResult Plan(in Publish publish)
     {
         _targets.Clear();
-        _first = null;
-        _reply = null;
+        (_first, _reply, _full) = (null, null, default);
         MemoryBytes = 0;
         if (publish.Content.Body.Length > state.Limits.MaxMessageBytes)
         {
@@ -67,7 +73,8 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
 
         var exchange = new Utf8Text(publish.Content.Exchange);
         var routingKey = new Utf8Text(publish.Content.RoutingKey);
-        Route route = router.Find(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, _targets);
+        Route route = router.Find(
+            new Envelope(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, publish.HasMoreKeys), _targets);
         scope.Work += route.Steps + (_targets.Count * Work.Comparison);
         if (!route.HasExchange)
         {
@@ -80,7 +87,9 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             return tooMuch;
         }
 
-        if (!exchange.IsEmpty && state.Topology.Find(publish.VirtualHost, exchange)!.Settings.IsInternal)
+        ExchangeSettings? settings = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!.Settings;
+        _delayMs = !publish.IsDelayByExchange || settings is { IsDelayed: true } ? publish.DelayMs : 0;
+        if (settings is { IsInternal: true })
         {
             return new RequestResult { Refusal = Refusal.InternalExchange };
         }
@@ -113,37 +122,67 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
                 : new RequestResult { Message = id };
         }
 
-        long published = Math.Min(state.NowMs + publish.DelayMs, Message.MaxTimeMs);
-        long expires = publish.TimeToLiveMs is { } timeToLive ? Math.Min(published + timeToLive, Message.MaxTimeMs) : 0;
-        var message = new Message(entry, id.Offset, (uint)publish.Content.EncodedBytes, published, expires);
+        long published = Math.Min(state.NowMs + _delayMs, Message.MaxTimeMs);
+        (uint length, uint bodyLength) = ((uint)publish.Content.EncodedBytes, (uint)publish.Content.Body.Length);
+        Message message = new Message(entry, id.Offset, length, bodyLength, publish.Priority, published)
+            .ExpiringWithin(publish.TimeToLiveMs);
         Origin? origin = OriginOf(publish);
         message = origin is null ? message : message.Returned(Message.Flag.HasOrigin);
         message = _targets.Count == 1 ? message : message.Returned(Message.Flag.Shared);
         foreach (Queue queue in _targets)
         {
-            arrivals.Add(queue, message, publish.Priority, origin, isDelayed: publish.DelayMs > 0);
-            if (!publish.Id.IsEmpty && queue.Settings.DeduplicationWindowMs > 0)
+            bool isRefused = _full.FullQueue is not null && space.CheckQueue(queue, length, bodyLength).FullQueue is not null;
+            arrivals.Add(queue, message, origin, isRefused ? Holder.DeadLetter : _delayMs > 0 ? Holder.Delayed : 0, published);
+            if (!isRefused && !publish.Id.IsEmpty && queue.Settings.DeduplicationWindowMs > 0)
             {
                 KeyResult result = KeyResult.OfPublish(new RequestResult { Message = id });
                 queue.Ids.Put(queue.Host, _id, result, request: 0, state.NowMs, queue.Settings.DeduplicationWindowMs);
             }
         }
 
-        return new RequestResult { Message = id, Count = _targets.Count };
+        return _full with { Refusal = Refusal.None, Message = id, Count = _targets.Count };
+    }
+
+    /// <summary>Removes the full queues from the plan, except those that make a dead letter of the message.</summary>
+    /// <returns>The refusal of a full queue if no queue may get the message.</returns>
+    private RequestResult CheckQueues(in Publish publish)
+    {
+        int kept = 0;
+        for (int i = 0; i < _targets.Count; i++)
+        {
+            Queue queue = _targets[i];
+            RequestResult full = space.CheckQueue(queue, publish.Content.EncodedBytes, publish.Content.Body.Length);
+            if (full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone))
+            {
+                return full;
+            }
+
+            _full = _full.FullQueue is null ? full : _full;
+            if (full.FullQueue is null || Space.DeadLettersRefused(queue))
+            {
+                _targets[kept++] = queue;
+            }
+        }
+
+        _targets.RemoveRange(kept, _targets.Count - kept);
+        return kept == 0 ? _full : default;
     }
 
     /// <summary>How the message comes into its queues; null if by the name of the queue.</summary>
     private Origin? OriginOf(in Publish publish)
     {
         var exchange = new Utf8Text(publish.Content.Exchange);
-        if (exchange.IsEmpty)
+        if (exchange.IsEmpty && !publish.HasMoreKeys)
         {
             return null;
         }
 
         var routingKey = new Utf8Text(publish.Content.RoutingKey);
-        return _origin is { } last && last.Exchange == exchange && last.RoutingKey == routingKey ? last
-            : _origin = Origin.Of(exchange, routingKey);
+        bool wasDelayed = publish.IsDelayByExchange && _delayMs > 0;
+        return _origin is { } last && (last.Exchange, last.RoutingKey) == (exchange, routingKey)
+            && (last.HasMoreKeys, last.WasDelayed) == (publish.HasMoreKeys, wasDelayed)
+            ? last
+            : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys, wasDelayed);
     }
 
     /// <summary>Removes the queues that know the id from the plan.</summary>

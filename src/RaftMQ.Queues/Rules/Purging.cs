@@ -13,11 +13,13 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
     private enum Treatment
     {
         Purge,
+        PurgeWithParked,
         Redrive,
         SendBack,
     }
 
-    public RequestResult Execute(in PurgeQueue purge) => Treat(purge.Queue, purge.Number, purge.Below, 0, Treatment.Purge);
+    public RequestResult Execute(in PurgeQueue purge) =>
+        Treat(purge.Queue, purge.Number, purge.Below, 0, purge.IncludesParked ? Treatment.PurgeWithParked : Treatment.Purge);
 
     public RequestResult Execute(in RedriveQueue redrive) => Treat(
         redrive.Queue,
@@ -46,7 +48,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
                     Number = queue.Number,
                     Count = count,
                     ContinueBelow = below,
-                    ContinueFrom = treatment == Treatment.Purge ? 0 : from,
+                    ContinueFrom = treatment is Treatment.Purge or Treatment.PurgeWithParked ? 0 : from,
                 };
             }
 
@@ -67,7 +69,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
         }
 
         // It would return as one of the oldest messages, and the queue would give it up at once.
-        if (treatment == Treatment.Redrive && Space.WouldDisplace(queue, stored.Message.Length))
+        if (treatment == Treatment.Redrive && !queue.Rejects && !Space.HasSpaceFor(queue, stored.Message))
         {
             return false;
         }
@@ -83,6 +85,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
         {
             QueueCounters counters = queue.Counters;
             MessageMoves.Remove(queue, stored.Position, stored.Message, counters with { Purged = counters.Purged + 1 });
+            queue.PriorityTurn = 0;
         }
 
         return true;
@@ -127,17 +130,21 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
 
     private static bool TryGetFrom(Queue queue, Treatment treatment, ulong from, out StoredMessage stored) => treatment switch
     {
-        Treatment.Purge => TryGetWaiting(queue, from, out stored),
+        Treatment.Purge => TryGetWaiting(queue, from, includesParked: false, out stored),
+        Treatment.PurgeWithParked => TryGetWaiting(queue, from, includesParked: true, out stored),
         Treatment.Redrive => queue.Messages.TryGetFirstOf(Holder.Parked, from, out stored),
         _ => queue.Messages.TryGetReadyFrom(from, out stored),
     };
 
-    private static bool TryGetWaiting(Queue queue, ulong from, out StoredMessage stored)
+    /// <summary>For RabbitMQ a dead letter has left its queue, so a purge of its types leaves those that still wait.</summary>
+    private static bool TryGetWaiting(Queue queue, ulong from, bool includesParked, out StoredMessage stored)
     {
         bool found = queue.Messages.TryGetReadyFrom(from, out stored);
-        foreach (ulong holder in (ReadOnlySpan<ulong>)[Holder.Delayed, Holder.Isolated, Holder.DeadLetter])
+        for (ulong holder = Holder.Delayed; holder <= Holder.Retried; holder++)
         {
-            if (queue.Messages.TryGetFirstOf(holder, from, out StoredMessage held) && (!found || held.Position < stored.Position))
+            bool isPurged = holder == Holder.Parked ? includesParked : holder < Holder.DeadLetter || queue.IsNative;
+            if (isPurged && queue.Messages.TryGetFirstOf(holder, from, out StoredMessage held)
+                && (!found || held.Position < stored.Position))
             {
                 (found, stored) = (true, held);
             }

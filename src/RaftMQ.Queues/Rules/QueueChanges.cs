@@ -114,7 +114,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         return new RequestResult
         {
             Refusal = delete.IfUnused && queue.Consumers.Subscribed > 0 ? Refusal.InUse
-                : delete.IfEmpty && queue.Messages.Count > 0 ? Refusal.NotEmpty
+                : delete.IfEmpty && queue.Messages.Count > (delete.IgnoresDelivered ? queue.Messages.Held : 0) ? Refusal.NotEmpty
                 : Refusal.None,
         };
     }
@@ -122,7 +122,8 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     public RequestResult Execute(in DeleteQueue delete)
     {
         Queue queue = state.Queues.Find(delete.Queue)!;
-        var result = new RequestResult { Number = queue.Number, Count = (int)Math.Min(queue.Messages.Count, int.MaxValue) };
+        long messages = delete.IgnoresDelivered ? queue.Messages.Waiting : queue.Messages.Count;
+        var result = new RequestResult { Number = queue.Number, Count = int.CreateSaturating(messages) };
         removal.Remove(queue);
         return result;
     }

@@ -29,13 +29,14 @@ internal sealed class RequestRules
     private readonly Cleanup _cleanup;
     private readonly KeyedRequests _keys;
     private readonly Assignment _assignment;
+    private readonly MessageMoves _moves;
 
     public RequestRules(EngineState state, RequestScope scope)
     {
         (_state, _scope) = (state, scope);
         (var router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(scope));
         var deadLetters = new DeadLetters(state, scope, router, space, arrivals);
-        var moves = new MessageMoves(state, scope, deadLetters);
+        MessageMoves moves = _moves = new MessageMoves(state, scope, deadLetters);
         var removal = new QueueRemoval(state, scope);
         _assignment = new Assignment(state, scope, moves, removal);
         _publishing = new Publishing(state, scope, router, space, arrivals);
@@ -150,6 +151,7 @@ internal sealed class RequestRules
             ChangeQueue change => _changes.Execute(change),
             PurgeQueue purge => _purging.Execute(purge),
             RedriveQueue redrive => _purging.Execute(redrive),
+            RouteDeadLetters route => _moves.Execute(route),
             Transaction transaction => _transactions.Apply(transaction),
             DeclareExchange declare => _topology.Apply(declare),
             DeleteExchange delete => _topology.Apply(delete),

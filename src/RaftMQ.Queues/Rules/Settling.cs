@@ -92,8 +92,14 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             case SettleOutcome.Fail:
                 moves.Fail(queue, position, returned, settle.DelayMs);
                 break;
+            case SettleOutcome.Requeue:
+                moves.Fail(queue, position, returned, queue.Settings.CountedFailures == FailureCounting.Failures ? 0 : null);
+                break;
+            case SettleOutcome.Release:
+                moves.Release(queue, position, returned, settle.DelayMs);
+                break;
             default:
-                moves.Return(queue, position, returned, settle.DelayMs ?? 0);
+                moves.Return(queue, position, returned);
                 break;
         }
     }

@@ -30,12 +30,31 @@ internal sealed class Space(EngineState state)
         return bytes;
     }
 
-    /// <summary>Checks a new message: the limits of its queues, and then the shared ones.</summary>
+    /// <summary>Whether a full queue makes a dead letter of the message that it refuses.</summary>
+    public static bool DeadLettersRefused(Queue queue) =>
+        queue.Settings is { Overflow: QueueOverflow.RejectAndDeadLetter, DeadLetters: not null };
+
+    /// <summary>Checks whether the limits of a queue admit a message with these lengths of its content and its body.</summary>
+    public RequestResult CheckQueue(Queue queue, long length, long bodyLength)
+    {
+        if (queue.IsNative && length > queue.Settings.MaxBytes)
+        {
+            return Full(queue, Refusal.MessageTooLarge, QueueSetting.MaxBytes);
+        }
+
+        // A quorum queue refuses messages only when it is over its limit already.
+        (long messages, long bytes) = _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue);
+        QueueSetting limit = !queue.Rejects ? QueueSetting.None
+            : queue.Settings.Type == QueueType.Quorum ? queue.ExceededLimit(messages, bytes)
+            : queue.ExceededLimit(messages + 1, bytes + queue.SizeOf(length, bodyLength));
+        return limit == QueueSetting.None ? default : Full(queue, Refusal.QueueFull, limit);
+    }
+
+    /// <summary>Checks the shared limits for a new message.</summary>
     /// <param name="queues">The queues that get it, all of one virtual host. Without any, no space is needed.</param>
     /// <param name="bytes">Its length. It is stored once.</param>
     /// <param name="memoryBytes">What it adds to the state.</param>
     public RequestResult Check(List<Queue> queues, long bytes, long memoryBytes) => queues.Count == 0 ? default
-        : CheckQueues(queues, bytes, mayDisplace: true) is { Refusal: not Refusal.None } full ? full
         : state.Check(queues[0].Host, Resource.Messages, _plannedInAll.Messages + queues.Count)
             is { Refusal: not Refusal.None } tooMany ? tooMany
         : state.Check(queues[0].Host, Resource.Bytes, _plannedInAll.Bytes + bytes) is { Refusal: not Refusal.None } large ? large
@@ -44,32 +63,31 @@ internal sealed class Space(EngineState state)
             memoryBytes + _plannedMemory.Added - _plannedMemory.Freed,
             _plannedMemory.Freed > 0 ? Growth.Move : Growth.Publish);
 
-    /// <summary>Checks a message that leaves one queue for others. It keeps its body, so only further copies count.</summary>
+    /// <summary>Checks the shared limits for a message that leaves one queue for others. Only further copies count.</summary>
     /// <param name="queues">The queues that get it, at least one.</param>
     /// <param name="message">The message as it was.</param>
     /// <param name="origin">Its origin in these queues.</param>
-    /// <param name="mayDisplace">Whether a full queue that does not reject may give up other messages for it.</param>
-    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, bool mayDisplace = true) =>
-        CheckQueues(queues, message.Length, mayDisplace) is { Refusal: not Refusal.None } full ? full
-            : queues[0].Host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
+    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin) =>
+        queues[0].Host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
             : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1) is { Refusal: not Refusal.None } tooMany ? tooMany
             : CheckMemoryOfMove(queues, message, origin);
 
-    /// <summary>Whether one more message of this length makes a queue give one up.</summary>
-    public static bool WouldDisplace(Queue queue, long bytes) => queue.Settings.Overflow != QueueOverflow.Reject
-        && (queue.Messages.Waiting >= queue.Settings.MaxMessages
-            || queue.Messages.WaitingBytes + bytes > queue.Settings.MaxBytes);
+    /// <summary>Whether a queue is within its limits with one more message, whatever its overflow mode.</summary>
+    public static bool HasSpaceFor(Queue queue, in Message message) =>
+        queue.ExceededLimit(1, queue.SizeOf(message.Length, message.BodyLength)) == QueueSetting.None;
 
     /// <summary>Counts a message that a transaction will add to a queue, or remove.</summary>
     /// <param name="queue">The queue.</param>
-    /// <param name="messages">1 or −1.</param>
-    /// <param name="bytes">Its length; negative if it is removed.</param>
+    /// <param name="messages">1 or −1. In the types of RabbitMQ, a settled message frees no space of its queue.</param>
+    /// <param name="length">The length of its content.</param>
+    /// <param name="bodyLength">The length of its body.</param>
     /// <param name="countsBody">Whether the bytes also count for the virtual host.</param>
-    public void Plan(Queue queue, int messages, long bytes, bool countsBody)
+    public void Plan(Queue queue, int messages, long length, long bodyLength, bool countsBody)
     {
         (long Messages, long Bytes) planned = _planned.GetValueOrDefault(queue);
-        _planned[queue] = (planned.Messages + messages, planned.Bytes + bytes);
-        _plannedInAll = (_plannedInAll.Messages + messages, _plannedInAll.Bytes + (countsBody ? bytes : 0));
+        int inQueue = queue.IsNative ? messages : Math.Max(messages, 0);
+        _planned[queue] = (planned.Messages + inQueue, planned.Bytes + (inQueue * queue.SizeOf(length, bodyLength)));
+        _plannedInAll = (_plannedInAll.Messages + messages, _plannedInAll.Bytes + (countsBody ? messages * length : 0));
     }
 
     /// <summary>Counts memory that a transaction will add, or free if it is negative.</summary>
@@ -94,36 +112,15 @@ internal sealed class Space(EngineState state)
     {
         long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
         long bytes = MemoryBytesOf(queues, origin) - freed + _plannedMemory.Added;
-        bool isIdle = queues is [{ Messages: var target }] && target.Count == target.DeadLetters + target.Parked;
+        bool isIdle = queues is [{ Messages: var target }] && target.Count == target.DeadLetters + target.Retried + target.Parked;
         return state.CheckMemory(queues[0].Host, bytes, isIdle ? Growth.Definition : Growth.Move);
     }
 
-    private RequestResult CheckQueues(List<Queue> queues, long bytes, bool mayDisplace)
+    private static RequestResult Full(Queue queue, Refusal refusal, QueueSetting setting) => new()
     {
-        foreach (Queue queue in queues)
-        {
-            if (Check(queue, bytes, mayDisplace) is { Refusal: not Refusal.None } full)
-            {
-                return full with { FullQueue = queue.Name.ToString() };
-            }
-        }
-
-        return default;
-    }
-
-    private RequestResult Check(Queue queue, long bytes, bool mayDisplace)
-    {
-        QueueSettings settings = queue.Settings;
-        bool rejects = !mayDisplace || settings.Overflow == QueueOverflow.Reject;
-        (long Messages, long Bytes) planned = _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue);
-        return bytes > settings.MaxBytes ? Full(Refusal.MessageTooLarge, QueueSetting.MaxBytes, settings.MaxBytes.Value)
-            : rejects && queue.Messages.Waiting + planned.Messages >= settings.MaxMessages
-                ? Full(Refusal.QueueFull, QueueSetting.MaxMessages, settings.MaxMessages.Value)
-            : rejects && queue.Messages.WaitingBytes + planned.Bytes + bytes > settings.MaxBytes
-                ? Full(Refusal.QueueFull, QueueSetting.MaxBytes, settings.MaxBytes.Value)
-            : default;
-    }
-
-    private static RequestResult Full(Refusal refusal, QueueSetting setting, long limit) =>
-        new() { Refusal = refusal, Setting = setting, Limit = limit };
+        Refusal = refusal,
+        Setting = setting,
+        Limit = (setting == QueueSetting.MaxMessages ? queue.Settings.MaxMessages : queue.Settings.MaxBytes)!.Value,
+        FullQueue = queue.Name.ToString(),
+    };
 }

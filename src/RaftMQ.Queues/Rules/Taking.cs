@@ -55,7 +55,7 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
         }
 
         (int count, long bytes) = (0, 0);
-        for (; work > 0 && count < take.MaxMessages && queue.Messages.TryGetFirstReady(out StoredMessage ready); work--)
+        for (; work > 0 && count < take.MaxMessages && queue.TryGetHead(out StoredMessage ready); work--)
         {
             if (count > 0 && take.MaxBytes > 0 && bytes + ready.Message.Length > take.MaxBytes)
             {

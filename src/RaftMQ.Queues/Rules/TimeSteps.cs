@@ -73,11 +73,11 @@ internal sealed class TimeSteps(
             {
                 EndHold(queue, held);
             }
-            else if (queue.Messages.DeadLetters > 0 && queue.DeadLettersDueMs <= state.NowMs)
+            else if (queue.NextDeadLetterMs <= state.NowMs)
             {
-                moves.RetryDeadLetter(queue);
+                moves.SendNextDeadLetter(queue);
             }
-            else if (queue.Messages.TryGetFirstReady(out StoredMessage ready) && moves.IsExpired(queue, ready.Message))
+            else if (queue.TryGetHead(out StoredMessage ready) && moves.IsExpired(queue, ready.Message))
             {
                 moves.Detach(queue, ready);
                 moves.GiveUp(queue, ready.Position, ready.Message, DeathReason.Expired);
@@ -99,6 +99,12 @@ internal sealed class TimeSteps(
 
     private void EndHold(Queue queue, in StoredMessage held)
     {
+        if (held.Holder == Holder.Retried)
+        {
+            moves.SendDeadLetter(queue, held);
+            return;
+        }
+
         moves.Detach(queue, held);
         Message message = held.Message;
         if (held.Holder == Holder.Isolated && queue.Consumers.Subscribed == 0)

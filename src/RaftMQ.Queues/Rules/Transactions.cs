@@ -46,7 +46,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         int place = 0;
         foreach (Settle settle in transaction.Settles)
         {
-            if (!Check(settle))
+            if (!Check(settle) && !(transaction.SkipsDeletedQueues && state.Queues.Find(settle.Queue) is null))
             {
                 return new RequestResult { Refusal = Refusal.StaleReceipt, First = place };
             }
@@ -76,7 +76,8 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             space.PlanMemory(publishing.MemoryBytes);
             foreach (Queue queue in publishing.Targets)
             {
-                space.Plan(queue, 1, publish.Content.EncodedBytes, countsBody: queue == publishing.Targets[0]);
+                bool isFirst = queue == publishing.Targets[0];
+                space.Plan(queue, 1, publish.Content.EncodedBytes, publish.Content.Body.Length, countsBody: isFirst);
             }
 
             steps += publishing.Steps;
@@ -108,7 +109,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
 
             if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
             {
-                space.Plan(queue, -1, -(long)stored.Message.Length, countsBody: !stored.Message.IsShared);
+                space.Plan(queue, -1, stored.Message.Length, stored.Message.BodyLength, countsBody: !stored.Message.IsShared);
                 space.PlanMemory(settle.Outcome == SettleOutcome.Accept ? -Footprint.Message : 0);
             }
         }

@@ -13,10 +13,9 @@ internal struct MessageDifference
     /// neighbours rarely differ by more than 17 billion. <see cref="SnapshotEncoder.MaxBytesOf"/>
     /// has space for that with each queue.
     /// </summary>
-    public const int MaxBytes = 5 + 5 + 3 + 4 + 6 + 5 + 4 + 5;
+    public const int MaxBytes = 5 + 5 + 4 + 4 + 6 + 4 + 6 + 4 + 3 + 3;
 
-    private const int PriorityBits = 4;
-    private const int AttributeBits = Message.FailureAndFlagBits + PriorityBits;
+    private const int PriorityBits = 8;
 
     private ulong _position;
     private Message _message;
@@ -26,11 +25,22 @@ internal struct MessageDifference
         writer.SignedNumber((long)(Position.SequenceOf(position) - Position.SequenceOf(_position)));
         writer.SignedNumber((long)(message.Entry - _message.Entry));
         writer.SignedNumber((long)message.Offset - ExpectedOffset(message.Entry));
-        writer.SignedNumber((long)message.Length - _message.Length);
+        writer.SignedNumber((long)message.BodyLength - _message.BodyLength);
         writer.SignedNumber(message.PublishedMs - _message.PublishedMs);
-        writer.Number(message.HandOuts);
-        writer.Number(((long)message.FailuresAndFlags << PriorityBits) | (uint)Position.PriorityOf(position));
-        writer.Number(message.ExpiresMs == 0 ? 0 : message.ExpiresMs - message.PublishedMs + 1);
+        writer.Number(message.FailuresAndFlags);
+        writer.Number(message.TimeToLiveMs + 1 ?? 0);
+
+        // Most messages have no priority, and as many bytes before the body as their neighbour. One bit says so.
+        long head = HeadLengthOf(message) - HeadLengthOf(_message);
+        int priorities = (message.Priority << PriorityBits) | Position.PriorityOf(position);
+        bool isPlain = head == 0 && priorities == 0;
+        writer.Number((message.HandOuts << 1) | (isPlain ? 0 : 1));
+        if (!isPlain)
+        {
+            writer.SignedNumber(head);
+            writer.Number(priorities);
+        }
+
         (_position, _message) = (position, message);
     }
 
@@ -39,22 +49,28 @@ internal struct MessageDifference
         ulong sequence = Position.SequenceOf(_position) + (ulong)reader.SignedNumber();
         ulong entry = _message.Entry + (ulong)reader.SignedNumber();
         long offset = reader.SignedNumber() + ExpectedOffset(entry);
-        long length = reader.SignedNumber() + _message.Length;
+        long body = reader.SignedNumber() + _message.BodyLength;
         long published = reader.SignedNumber() + _message.PublishedMs;
-        long handOuts = reader.Number(Message.MaxHandOuts);
-        long attributes = reader.Number((1 << AttributeBits) - 1);
+        long failuresAndFlags = reader.Number((1 << Message.FailureAndFlagBits) - 1);
         long timeToLive = reader.Number(EngineLimits.MaxDelayMs + 1);
-        long expires = timeToLive == 0 ? 0 : published + timeToLive - 1;
+        (long handOuts, long isUnusual) = Math.DivRem(reader.Number((Message.MaxHandOuts << 1) | 1), 2);
+        long head = HeadLengthOf(_message) + (isUnusual == 0 ? 0 : reader.SignedNumber());
+        long priorities = isUnusual == 0 ? 0 : reader.Number(ushort.MaxValue);
         reader.Require(
-            offset is >= 0 and <= uint.MaxValue
-                && length is >= 0 and <= uint.MaxValue
-                && published is >= 0 and <= Message.MaxTimeMs
-                && expires <= Message.MaxTimeMs);
-        _message = new Message(entry, (uint)offset, (uint)length, published, expires)
-            .Restored((int)handOuts, (uint)(attributes >> PriorityBits));
-        _position = position = Position.Of((int)attributes & Position.MaxPriority, sequence);
+            entry <= Message.MaxEntry
+                && offset is >= 0 and <= Message.MaxSize
+                && body is >= 0 and <= Message.MaxSize
+                && head is >= 0 and <= Message.MaxHeadLength
+                && published is >= 0 and <= Message.MaxTimeMs);
+        byte priority = (byte)(priorities >> PriorityBits);
+        _message = new Message(entry, (uint)offset, (uint)(head + body), (uint)body, priority, published)
+            .ExpiringWithin(timeToLive == 0 ? null : timeToLive - 1)
+            .Restored((int)handOuts, (uint)failuresAndFlags);
+        _position = position = Position.Of((byte)priorities, sequence);
         return _message;
     }
+
+    private static long HeadLengthOf(in Message message) => message.Length - message.BodyLength;
 
     /// <summary>
     /// In the same entry the content follows that of the message before; in the next entry it often

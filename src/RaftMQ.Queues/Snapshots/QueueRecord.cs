@@ -14,6 +14,8 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
 
     public long DeadLettersDueMs { get; private init; }
 
+    public byte PriorityTurn { get; private init; }
+
     public bool HadConsumer { get; private init; }
 
     /// <summary>Whether it is one of <see cref="QueueTable.Remains"/>.</summary>
@@ -25,6 +27,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
         LastServed = queue.LastServed,
         UsedAtMs = queue.UsedAtMs,
         DeadLettersDueMs = queue.DeadLettersDueMs,
+        PriorityTurn = queue.PriorityTurn,
         HadConsumer = queue.HadConsumer,
         IsDeleted = queue.IsDeleted,
     };
@@ -40,6 +43,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
         writer.UInt64(LastServed);
         writer.Number(UsedAtMs);
         writer.Number(DeadLettersDueMs);
+        writer.Byte(PriorityTurn);
         writer.Flag(HadConsumer);
         writer.Flag(IsDeleted);
     }
@@ -55,6 +59,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
             LastServed = reader.UInt64(),
             UsedAtMs = reader.Number(long.MaxValue),
             DeadLettersDueMs = reader.Number(long.MaxValue),
+            PriorityTurn = reader.Byte(),
             HadConsumer = reader.Flag(),
             IsDeleted = reader.Flag(),
         };
@@ -73,6 +78,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
             LastServed = LastServed,
             UsedAtMs = UsedAtMs,
             DeadLettersDueMs = DeadLettersDueMs,
+            PriorityTurn = PriorityTurn,
             HadConsumer = HadConsumer,
             IsDeleted = IsDeleted,
         };

@@ -5,6 +5,12 @@ namespace RaftMQ.Queues.State;
 /// <summary>A queue with all that belongs to it.</summary>
 internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint number, QueueName name, ulong owner)
 {
+    /// <summary>How many refused dead letters a queue retries before further ones wait untried, as in RabbitMQ.</summary>
+    private const int MaxRetried = 32;
+
+    /// <summary>A quorum queue delivers so many messages of high priority for each normal one.</summary>
+    private const int HighPriorityTurns = 2;
+
     public uint Number => number;
 
     public QueueName Name => name;
@@ -42,8 +48,14 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// </summary>
     public long UsedAtMs { get; set; }
 
-    /// <summary>When its waiting dead letters are tried again, in milliseconds of log time.</summary>
+    /// <summary>
+    /// When its waiting dead letters are tried again, in milliseconds of log time. 0 means when the queue is served, and
+    /// <see cref="long.MaxValue"/> when their headers come.
+    /// </summary>
     public long DeadLettersDueMs { get; set; }
+
+    /// <summary>How many new messages have left a quorum queue, modulo 3. At 2, a normal message has its turn.</summary>
+    public byte PriorityTurn { get; set; }
 
     /// <summary>Whether a consumer has subscribed since it was declared.</summary>
     public bool HadConsumer { get; set; }
@@ -84,22 +96,105 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// <summary>The ids of published messages.</summary>
     public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, number), Resource.DeduplicationIds);
 
+    /// <summary>Whether it follows our own rules, and not those of one of RabbitMQ's types.</summary>
+    public bool IsNative => Settings.Type == QueueType.Native;
+
+    /// <summary>Whether it refuses messages when it is full, instead of giving up older ones.</summary>
+    public bool Rejects => Settings.Overflow is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter;
+
+    /// <summary>The messages and bytes that count towards its limits. The types of RabbitMQ count only bodies.</summary>
+    public (long Messages, long Bytes) Load
+    {
+        get
+        {
+            if (IsNative)
+            {
+                return (Messages.Waiting, Messages.WaitingBytes);
+            }
+
+            (long count, long bytes) = (Messages.Ready, Messages.BodyBytesOf(0));
+            (count, bytes) = (count + Messages.Isolated, bytes + Messages.BodyBytesOf(Holder.Isolated));
+            if (Rejects)
+            {
+                // Delayed messages may keep new ones out, but they never push ready ones out.
+                (count, bytes) = (count + Messages.Delayed, bytes + Messages.BodyBytesOf(Holder.Delayed));
+            }
+
+            return Settings.DeadLetterStrategy != DeadLetterStrategy.AtLeastOnce ? (count, bytes) : (
+                count + Messages.DeadLetters + Messages.Retried,
+                bytes + Messages.BodyBytesOf(Holder.DeadLetter) + Messages.BodyBytesOf(Holder.Retried));
+        }
+    }
+
     /// <summary>Whether it has to give up ready messages.</summary>
-    public bool IsOverfull => Settings.Overflow != QueueOverflow.Reject
-        && Messages.Ready > 0
-        && (Messages.Waiting > Settings.MaxMessages || Messages.WaitingBytes > Settings.MaxBytes);
+    public bool IsOverfull => !Rejects && Messages.Ready > 0 && ExceededLimit(0, 0) != QueueSetting.None;
 
     /// <summary>Whether it refuses a further message of the mean size of those that wait.</summary>
-    public bool IsFull => Settings.Overflow == QueueOverflow.Reject
-        && (Messages.Waiting >= Settings.MaxMessages
-            || (Settings.MaxBytes is { } most
-                && Messages.WaitingBytes + Math.Max(1, Messages.WaitingBytes / Math.Max(1, Messages.Waiting)) > most));
+    public bool IsFull =>
+        Rejects && ExceededLimit(1, Math.Max(1, Load.Bytes / Math.Max(1, Load.Messages))) != QueueSetting.None;
+
+    /// <summary>Whether it has to drop a parked message. In the types of RabbitMQ, the limits bound those, too.</summary>
+    public bool HasTooManyParked => Messages.Parked > 0 && (Messages.Parked > Settings.MaxParked
+        || (!IsNative && (Messages.Parked > Settings.MaxMessages || Messages.BodyBytesOf(Holder.Parked) > Settings.MaxBytes)));
+
+    /// <summary>Whether a message that dies now has to wait behind others.</summary>
+    public bool HasDeadLetterBacklog => Messages.DeadLetters > 0 || Messages.Retried >= MaxRetried;
+
+    /// <summary><see cref="DeadLettersDueMs"/>, or null if no waiting dead letter may be tried.</summary>
+    public long? NextDeadLetterMs => Messages.DeadLetters > 0 && Messages.Retried < MaxRetried ? DeadLettersDueMs : null;
+
+    /// <summary>The time to live for stored messages. The types of RabbitMQ give it only to a message that arrives.</summary>
+    public long? StoredTimeToLiveMs => IsNative ? Settings.TimeToLiveMs : null;
 
     /// <summary>Whether serving it would change something.</summary>
     public bool HasWork => Consumers.FirstEnded != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
         || (Messages.Ready > 0 && Consumers.Next(this, idle: false) != 0)
-        || IsOverfull;
+        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked;
+
+    /// <summary>What a message of these lengths counts towards <see cref="QueueSettings.MaxBytes"/>.</summary>
+    public long SizeOf(long length, long bodyLength) => IsNative ? length : bodyLength;
+
+    /// <summary>The limit that its <see cref="Load"/> would exceed with so much more, or none.</summary>
+    public QueueSetting ExceededLimit(long messages, long bytes) =>
+        Settings.MaxMessages is { } maxMessages && Load.Messages + messages > maxMessages ? QueueSetting.MaxMessages
+        : Settings.MaxBytes is { } maxBytes && Load.Bytes + bytes > maxBytes ? QueueSetting.MaxBytes
+        : QueueSetting.None;
+
+    /// <summary>
+    /// Finds the ready message that leaves next: the first one, except in a quorum queue. There an older message of normal
+    /// priority has every third turn, and returned messages come before new ones.
+    /// </summary>
+    public bool TryGetHead(out StoredMessage head)
+    {
+        bool found = Messages.TryGetFirstReady(out head);
+        if (found && Settings.Type == QueueType.Quorum && Position.PriorityOf(head.Position) > 0
+            && Messages.TryGetReadyFrom(Position.Of(0, 0), out StoredMessage normal))
+        {
+            (bool isHighNew, bool isNormalNew) = (head.Message.HandOuts == 0, normal.Message.HandOuts == 0);
+            bool isOlder = Position.SequenceOf(normal.Position) < Position.SequenceOf(head.Position);
+            bool hasTurn = isNormalNew ? isHighNew && isOlder && PriorityTurn == HighPriorityTurns : isHighNew || isOlder;
+            head = hasTurn ? normal : head;
+        }
+
+        return found;
+    }
+
+    /// <summary>A message leaves its place.</summary>
+    public void CountTurn(in StoredMessage stored)
+    {
+        if (Settings.Type == QueueType.Quorum && stored is { Holder: 0, Message.HandOuts: 0 })
+        {
+            PriorityTurn = (byte)((PriorityTurn + 1) % (HighPriorityTurns + 1));
+        }
+    }
+
+    /// <summary>Keeps a detached message as a dead letter behind the others.</summary>
+    public void AddDeadLetter(ulong position, in Message message, DeathReason reason)
+    {
+        DeadLettersDueMs = Messages.DeadLetters == 0 ? 0 : DeadLettersDueMs;
+        Messages.AddHeld(position, message.DeadOf(reason), Holder.DeadLetter, long.MaxValue);
+    }
 
     /// <summary>Whether it belongs to another session than this one.</summary>
     /// <param name="run">The run of the session.</param>
@@ -116,16 +211,15 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     {
         get
         {
-            long due = Math.Min(UnusedAtMs, Messages.DeadLetters > 0 ? DeadLettersDueMs : long.MaxValue);
+            long due = Math.Min(UnusedAtMs, NextDeadLetterMs ?? long.MaxValue);
             if (Messages.TryGetFirstDeadline(out StoredMessage held))
             {
                 due = Math.Min(due, held.UntilMs);
             }
 
             // A message has expired when log time is after its deadline.
-            return
-                Messages.TryGetFirstReady(out StoredMessage ready)
-                && ready.Message.DeadlineMs(Settings.TimeToLiveMs) is < long.MaxValue and var expiry
+            return TryGetHead(out StoredMessage head)
+                && head.Message.DeadlineMs(StoredTimeToLiveMs) is < long.MaxValue and var expiry
                 ? Math.Min(due, expiry + 1)
                 : due;
         }
@@ -138,7 +232,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
         Consumers = Consumers.Subscribed,
         Ready = Messages.Ready + Messages.Isolated,
         Held = Messages.Held,
-        Delayed = Messages.Delayed + Messages.DeadLetters,
+        Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
         Delivered = Delivered,
@@ -149,7 +243,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     {
         Ready = Messages.Ready,
         Held = Messages.Held,
-        Delayed = Messages.Delayed + Messages.DeadLetters,
+        Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
         Isolated = Messages.Isolated,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,

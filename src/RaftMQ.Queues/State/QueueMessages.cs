@@ -17,7 +17,10 @@ internal sealed class QueueMessages
     private readonly VirtualHostState _host;
 
     /// <summary>The number of messages of each holder that is nobody.</summary>
-    private readonly long[] _heldByNobody = new long[Holder.DeadLetter + 1];
+    private readonly long[] _heldByNobody = new long[Holder.Retried + 1];
+
+    /// <summary>The bytes of their bodies. Place 0 has those of the ready messages.</summary>
+    private readonly long[] _bodyBytes = new long[Holder.Retried + 1];
 
     /// <summary>The bytes of delayed and isolated messages.</summary>
     private long _waitingHeldBytes;
@@ -50,7 +53,10 @@ internal sealed class QueueMessages
     /// <summary>How many dead letters wait to be sent.</summary>
     public long DeadLetters => _heldByNobody[Holder.DeadLetter];
 
-    public long Held => _held.Count - Delayed - Isolated - Parked - DeadLetters;
+    /// <summary>How many dead letters have found no queue with space, and are retried.</summary>
+    public long Retried => _heldByNobody[Holder.Retried];
+
+    public long Held => _held.Count - Delayed - Isolated - Parked - DeadLetters - Retried;
 
     /// <summary>The <see cref="Footprint"/> of one more message, without its origin and its body.</summary>
     public int BytesOfNext => Footprint.Message + (_counted < Footprint.EarlyMessages ? Footprint.EarlyMessage : 0);
@@ -66,7 +72,14 @@ internal sealed class QueueMessages
 
     public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash;
 
-    public void AddReady(ulong position, in Message message) => _ready.Add(position, message);
+    /// <summary>The bytes of the bodies of the messages of a holder that is nobody; 0 stands for the ready ones.</summary>
+    public long BodyBytesOf(ulong holder) => _bodyBytes[holder];
+
+    public void AddReady(ulong position, in Message message)
+    {
+        _ready.Add(position, message);
+        _bodyBytes[0] += message.BodyLength;
+    }
 
     /// <param name="position">The position of the message.</param>
     /// <param name="message">The message.</param>
@@ -92,6 +105,7 @@ internal sealed class QueueMessages
         if (stored.Holder == 0)
         {
             _ready.Remove(stored.Position);
+            _bodyBytes[0] -= stored.Message.BodyLength;
             return;
         }
 
@@ -143,6 +157,7 @@ internal sealed class QueueMessages
         _byHolder.Clear();
         _origins.Clear();
         Array.Clear(_heldByNobody);
+        Array.Clear(_bodyBytes);
         (_waitingHeldBytes, _counted) = (0, 0);
     }
 
@@ -173,16 +188,15 @@ internal sealed class QueueMessages
     /// <summary>Finds the oldest ready message of the lowest priority.</summary>
     public bool TryGetLeastReady(out StoredMessage stored)
     {
-        for (int priority = 0; priority <= Position.MaxPriority; priority++)
+        // A binary search: from the first position of a priority on, there is a message if one has this priority or a lower one.
+        (int low, int high) = (0, TryGetFirstReady(out stored) ? Position.PriorityOf(stored.Position) : 0);
+        while (low < high)
         {
-            if (TryGetReadyFrom(Position.Of(priority, 0), out stored))
-            {
-                return true;
-            }
+            int middle = (low + high) / 2;
+            (low, high) = TryGetReadyFrom(Position.Of(middle, 0), out _) ? (low, middle) : (middle + 1, high);
         }
 
-        stored = default;
-        return false;
+        return TryGetReadyFrom(Position.Of(low, 0), out stored);
     }
 
     /// <summary>Finds the first ready message at or after a position.</summary>
@@ -227,7 +241,7 @@ internal sealed class QueueMessages
     /// <summary>The messages in one state. Nothing may change meanwhile.</summary>
     public IEnumerable<StoredMessage> In(MessageState state) => state switch
     {
-        MessageState.Delayed => HeldBy(Holder.DeadLetter).Concat(HeldBy(Holder.Delayed)),
+        MessageState.Delayed => HeldBy(Holder.Retried).Concat(HeldBy(Holder.DeadLetter)).Concat(HeldBy(Holder.Delayed)),
         MessageState.Parked => HeldBy(Holder.Parked),
         MessageState.Held => HeldByOthers(),
         _ => HeldBy(Holder.Isolated).Concat(InReadyOrder()),
@@ -236,7 +250,8 @@ internal sealed class QueueMessages
     /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash();
 
-    private IEnumerable<StoredMessage> HeldBy(ulong holder)
+    /// <summary>The messages of one holder by position. Nothing may change meanwhile.</summary>
+    public IEnumerable<StoredMessage> HeldBy(ulong holder)
     {
         for (ulong from = 0; TryGetFirstOf(holder, from, out StoredMessage next); from = next.Position + 1)
         {
@@ -255,7 +270,7 @@ internal sealed class QueueMessages
     /// <summary>The messages that a consumer or a take holds.</summary>
     private IEnumerable<StoredMessage> HeldByOthers()
     {
-        for (ulong holder = Holder.DeadLetter + 1; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)
+        for (ulong holder = Holder.Retried + 1; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)
         {
             foreach (StoredMessage stored in HeldBy(pair.First))
             {
@@ -296,6 +311,7 @@ internal sealed class QueueMessages
     private void CountHeldByNobody(ulong holder, in Message message, int sign)
     {
         _heldByNobody[holder] += sign;
-        _waitingHeldBytes += holder is Holder.Parked or Holder.DeadLetter ? 0 : sign * (long)message.Length;
+        _bodyBytes[holder] += sign * (long)message.BodyLength;
+        _waitingHeldBytes += holder is Holder.Delayed or Holder.Isolated ? sign * (long)message.Length : 0;
     }
 }

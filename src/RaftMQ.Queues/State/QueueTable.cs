@@ -19,6 +19,7 @@ internal sealed class QueueTable(EngineMemory memory)
     private readonly PairSet _due = new(memory.Indexes);
     private readonly PairSet _oldIds = new(memory.Indexes);
     private readonly PairSet _withWork = new(memory.Indexes);
+    private readonly PairSet _withoutHeaders = new(memory.Indexes);
 
     /// <summary>The queues that changed since the hash was read last.</summary>
     private readonly HashSet<Queue> _changed = [];
@@ -134,7 +135,8 @@ internal sealed class QueueTable(EngineMemory memory)
     public void Reindex(Queue queue)
     {
         MarkChanged(queue);
-        Reindex(queue, new QueueIndexEntry(queue.NextDeadlineMs, queue.Ids.NextDropMs, queue.HasWork));
+        bool needsHeaders = queue.NextDeadLetterMs == long.MaxValue;
+        Reindex(queue, new QueueIndexEntry(queue.NextDeadlineMs, queue.Ids.NextDropMs, queue.HasWork, needsHeaders));
     }
 
     /// <summary>
@@ -188,6 +190,12 @@ internal sealed class QueueTable(EngineMemory memory)
             ? _byNumber[(uint)pair.Second]
             : null;
 
+    /// <summary>The next queue after this number whose dead letters wait for their headers, round and round.</summary>
+    public Queue? NextWithoutHeaders(uint after) =>
+        _withoutHeaders.TryGetFrom(0, after + 1UL, out Pair pair) || _withoutHeaders.TryGetFirst(out pair)
+            ? _byNumber[(uint)pair.Second]
+            : null;
+
     /// <summary>The <see cref="Footprint"/> of a queue.</summary>
     public static int MemoryBytesOf(QueueName name, QueueDeclaration declared) =>
         Footprint.Queue + NameBytesOf(name, declared) + (declared.Durable is null ? 0 : Footprint.QueueArguments);
@@ -227,6 +235,7 @@ internal sealed class QueueTable(EngineMemory memory)
         Move(_due, before.DueMs, now.DueMs, queue.Number);
         Move(queue.Host.Due ??= new PairSet(memory.Indexes), before.DueMs, now.DueMs, queue.Number);
         Move(_oldIds, before.OldIdsMs, now.OldIdsMs, queue.Number);
+        Move(_withoutHeaders, before.NeedsHeaders ? 0 : long.MaxValue, now.NeedsHeaders ? 0 : long.MaxValue, queue.Number);
         if (now.HasWork != before.HasWork)
         {
             if (now.HasWork)

@@ -1,3 +1,4 @@
+using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Members;
 using RaftMQ.Replica.Peers;
@@ -13,10 +14,10 @@ internal sealed class EntrySources
     private readonly BatchIntake _intake;
     private readonly LogTimer _timer;
 
-    public EntrySources(ReplicaContext context, DiskCapacity capacity, PeerDirectory peers)
+    public EntrySources(ReplicaContext context, DiskCapacity capacity, PeerDirectory peers, ContentLoader contents)
     {
         _intake = new BatchIntake(context, capacity);
-        _timer = new LogTimer(context);
+        _timer = new LogTimer(context, new DeadLetterHeaderSource(context, contents));
         LostRuns = new LostRuns(context, peers);
         MemoryLimit = new MemoryLimit(context);
         Own = new BatchClient(context, _intake);

@@ -66,7 +66,8 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     public void OnTick()
     {
         bool areOthersIdle = context.Core.Role == Role.Leader ? MayLeaderIdle() : IsIdle(context.Core.Leader);
-        bool isDueSoon = context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds + TimerLeadMs;
+        bool isDueSoon = context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds + TimerLeadMs
+            || context.Machine.HasDeadLettersWithoutHeaders;
         if (!context.IsCaughtUp || isDueSoon || cutOff.IsOverdue || (IsClusterIdle && !areOthersIdle))
         {
             _busyMs = context.NowMs;

@@ -295,7 +295,7 @@ internal sealed class OperationTracker(
         bool isRefused = false;
         foreach (ref readonly RequestResult reply in replies)
         {
-            isRefused |= reply.Refusal != Refusal.None;
+            isRefused |= reply.Refusal != Refusal.None || reply.FullQueue is not null;
         }
 
         End(list, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)

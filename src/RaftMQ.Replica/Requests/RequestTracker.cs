@@ -103,6 +103,10 @@ internal sealed class RequestTracker
             {
                 Operations.OnLoaded(take, messages);
             }
+            else if (request is DeadLetterHeaderSource headers)
+            {
+                headers.OnLoaded(messages);
+            }
             else
             {
                 End((PendingMessages)request, messages);

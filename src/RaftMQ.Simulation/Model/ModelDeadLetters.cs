@@ -1,4 +1,6 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
@@ -8,6 +10,11 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
 {
     private const int MaxDeaths = 32;
     private const string NoSpace = "no space";
+    private const string NoWorkLeft = "no work left";
+    private const string NoHeaders = "no headers";
+    private const string TooMuchWork = "too much work";
+    private const string TooManyDeaths = "too many deaths";
+    private const string TargetGone = "its queue is gone";
 
     /// <summary>Whether a dead letter had to wait for its turn.</summary>
     public bool HasPostponed { get; set; }
@@ -16,18 +23,23 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// <param name="message">The message.</param>
     /// <param name="reason">Why.</param>
     /// <param name="isDiscarded">Whether the message is removed if the queue has no target.</param>
-    /// <param name="isRetry">Whether it is the first of the dead letters that wait.</param>
-    public void Die(ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false, bool isRetry = false)
+    /// <param name="isRetry">Whether it has waited already.</param>
+    /// <param name="properties">Its properties, if they are known.</param>
+    public void Die(
+        ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false, bool isRetry = false,
+        ReadOnlyMemory<byte>? properties = null)
     {
-        bool hasOthers = queue.HeldBy(Holder.DeadLetter).Any(other => !ReferenceEquals(other, message));
-        if (queue.Settings.DeadLetters is not null && hasOthers && !isRetry)
+        // A parked message is in nobody's way. It stays parked unless something else becomes of it.
+        queue.Depart(message);
+        queue.Park(message);
+        if (queue.Settings.DeadLetters is not null && !isRetry && (queue.HeldBy(Holder.DeadLetter).Any() || queue.IsRetryingMany))
         {
             engine.Record("queues a dead letter");
             queue.Postpone(message, reason);
         }
-        else if (queue.Settings.DeadLetters is { } target)
+        else if (queue.Settings.DeadLetters is not null)
         {
-            Send(queue, message, reason, target, engine.NextDeadLetter());
+            Send(queue, message, reason, properties);
         }
         else if (reason == DeathReason.Expired)
         {
@@ -39,61 +51,120 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             queue.Messages.Remove(message);
             queue.Counters = queue.Counters with { Removed = queue.Counters.Removed + 1 };
         }
-        else
-        {
-            queue.Park(message);
-        }
     }
 
-    /// <summary>
-    /// Sends a dead letter back to the end of the queue that gave it up last, if that has space.
-    /// </summary>
+    public RequestResult Do(RouteDeadLetters route)
+    {
+        foreach (DeadLetterHeaders letter in route.Letters)
+        {
+            if (engine.Queues.Find(each => each.Number == letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
+                && queue.HeldBy(Holder.DeadLetter).First().Position == letter.Position)
+            {
+                queue.SendNextDeadLetter(letter.Properties);
+                engine.MarkChanged(queue);
+            }
+        }
+
+        return default;
+    }
+
+    /// <summary>Sends a dead letter back to the end of the queue that gave it up last, if that has space.</summary>
     public bool TryReturn(ModelQueue queue, ModelMessage message)
     {
+        queue.Depart(message);
         Death death = message.Origin!.Deaths[0];
         ModelQueue? source = engine.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost));
-        ModelOrigin? origin = death.Exchange.IsEmpty ? null : new ModelOrigin(death.Exchange, death.RoutingKey);
+        ModelOrigin? origin = death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys ? null
+            : new ModelOrigin(death.Exchange, death.RoutingKey) { HasMoreKeys = death.HadMoreKeys };
         DeadLetterOutcome outcome = source is null ? default : engine.NextDeadLetter();
-        return source is not null && source.HasSpaceFor(message) && Move(queue, message, [source], origin, outcome) is null;
-    }
-
-    private void Send(
-        ModelQueue queue, ModelMessage message, DeathReason reason, DeadLetterTarget target, DeadLetterOutcome outcome)
-    {
-        string? obstacle = outcome == DeadLetterOutcome.NoWorkLeft ? "no work left"
-            : outcome == DeadLetterOutcome.TooMuchWork ? "too much work"
-            : TrySend(queue, message, reason, target, outcome);
-        if (obstacle == NoSpace || outcome == DeadLetterOutcome.NoWorkLeft)
+        if (source is null || !source.HasSpaceFor(message) || SharedObstacle(queue, 1, outcome) is not null)
         {
-            engine.Record($"postpones a dead letter: {obstacle}");
-            HasPostponed |= obstacle != NoSpace;
-            queue.DeadLettersDueMs = obstacle == NoSpace ? ((engine.NowMs / 1_000) + 1) * 1_000 : engine.NowMs + 1;
-            queue.Postpone(message, reason);
-            return;
+            return false;
         }
 
-        engine.Record(obstacle is null ? "sends a dead letter" : $"parks a dead letter: {obstacle}");
-        if (obstacle is not null)
+        source.Add(Leave(queue, message, copies: 1) with { Origin = origin });
+        return true;
+    }
+
+    private long NextSecondMs => ((engine.NowMs / 1_000) + 1) * 1_000;
+
+    private void Send(ModelQueue queue, ModelMessage message, DeathReason reason, ReadOnlyMemory<byte>? properties)
+    {
+        DeadLetterOutcome outcome = engine.NextDeadLetter();
+        DeadLetterStrategy strategy = queue.Settings.DeadLetterStrategy;
+        string? obstacle = outcome == DeadLetterOutcome.NoWorkLeft ? NoWorkLeft
+            : outcome == DeadLetterOutcome.TooMuchWork ? TooMuchWork
+            : TrySend(queue, message, reason, properties, outcome);
+        switch (obstacle)
         {
-            queue.Park(message);
+            case null:
+                engine.Record("sends a dead letter");
+                break;
+            case NoSpace or NoWorkLeft or NoHeaders:
+                engine.Record($"postpones a dead letter: {obstacle}");
+                HasPostponed |= obstacle == NoWorkLeft;
+                queue.Postpone(message, reason);
+                queue.DeadLettersDueMs = obstacle == NoSpace ? NextSecondMs
+                    : obstacle == NoHeaders ? long.MaxValue
+                    : engine.NowMs + 1;
+                break;
+            case not (TooMuchWork or TooManyDeaths or TargetGone) when strategy == DeadLetterStrategy.AtLeastOnce:
+                engine.Record($"keeps a dead letter: {obstacle}");
+                queue.RetryLater(message, reason, NextSecondMs + (properties is null ? 0 : 9_000));
+                break;
+            case TargetGone:
+            case not (TooMuchWork or TooManyDeaths)
+                when strategy == DeadLetterStrategy.AtMostOnce && reason != DeathReason.Failures:
+                engine.Record($"drops a dead letter: {obstacle}");
+                queue.Drop(message);
+                break;
+            default:
+                engine.Record($"parks a dead letter: {obstacle}");
+                break;
         }
     }
 
     /// <summary>Sends a message to the dead-letter target. Returns null, or why it cannot go.</summary>
     private string? TrySend(
-        ModelQueue queue, ModelMessage message, DeathReason reason, DeadLetterTarget target, DeadLetterOutcome outcome)
+        ModelQueue queue, ModelMessage message, DeathReason reason, ReadOnlyMemory<byte>? properties, DeadLetterOutcome outcome)
     {
+        if (message.Origin is { OwedTo: not 0 and var owedTo })
+        {
+            ModelQueue[] target = [.. engine.Queues.Where(each => each.Number == owedTo)];
+            return target.Length == 0 ? TargetGone
+                : Move(queue, message, reason, target, message.Origin with { OwedTo = 0 }, outcome);
+        }
+
         var name = new Utf8Text(queue.Name.Utf8);
-        ModelOrigin origin = message.Origin ?? new ModelOrigin(default, name);
-        Death[] deaths = WithDeath(origin, name, reason);
-        Utf8Text routingKey = target.RoutingKey ?? origin.RoutingKey;
-        ModelQueue[] queues = engine.Exchanges.Route(queue.Name.VirtualHost, target.Exchange, routingKey, default);
-        Death[] sinceRejected = [.. deaths.TakeWhile(death => death.Reason != DeathReason.Rejected)];
-        return queues.Length == 0 ? "no queue"
-            : deaths.Length > MaxDeaths ? "too many deaths"
-            : queues.Any(to => sinceRejected.Any(death => death.Queue == new Utf8Text(to.Name.Utf8))) ? "a cycle"
-            : ObstacleOf(queue, message, queues)
-                ?? Move(queue, message, queues, new ModelOrigin(target.Exchange, routingKey, deaths), outcome);
+        ModelOrigin before = message.Origin ?? new ModelOrigin(default, name);
+        DeadLetterTarget to = queue.Settings.DeadLetters!;
+        var origin = new ModelOrigin(to.Exchange, to.RoutingKey ?? before.RoutingKey, WithDeath(before, name, reason))
+        {
+            HasMoreKeys = before.HasMoreKeys && to.RoutingKey is null,
+            WasDelayed = before.WasDelayed,
+            LastExchange = before.Exchange,
+        };
+        FieldTable own = ModelPatterns.HeadersIn(properties ?? default);
+        Utf8Text[] keys = ModelPatterns.RoutingKeys(origin.RoutingKey, origin.HasMoreKeys ? own : default);
+        (ModelQueue[] queues, bool hasReadHeaders) =
+            engine.Exchanges.Route(queue.Name.VirtualHost, to.Exchange, keys, FieldTable.Join([.. DeathHeaders(origin), .. own]));
+        bool hasExchange = to.Exchange.IsEmpty || engine.Exchanges.Find(queue.Name.VirtualHost, to.Exchange) is not null;
+        return origin.Deaths.Count > MaxDeaths ? TooManyDeaths
+            : properties is null && (hasReadHeaders || (hasExchange && origin.HasMoreKeys)) ? NoHeaders
+            : queues.Length == 0 ? "no queue"
+            : Move(queue, message, reason, queues, origin, outcome);
+    }
+
+    private static FieldTable DeathHeaders(ModelOrigin origin)
+    {
+        Death last = origin.Deaths[0] with { Exchange = origin.LastExchange };
+        (string Which, Death Death)[] both = [("first", origin.Deaths.First(death => death.IsFirst)), ("last", last)];
+        return FieldTable.Of(both.SelectMany(each => new Dictionary<string, object?>
+        {
+            [$"x-{each.Which}-death-reason"] = each.Death.ReasonName,
+            [$"x-{each.Which}-death-queue"] = $"{each.Death.Queue}",
+            [$"x-{each.Which}-death-exchange"] = $"{each.Death.Exchange}",
+        }));
     }
 
     /// <summary>The deaths of a message after one more.</summary>
@@ -101,50 +172,73 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     {
         ILookup<bool, Death> isSame = origin.Deaths.ToLookup(death => (death.Queue, death.Reason) == (queue, reason));
         Death latest = isSame[true].FirstOrDefault(
-            new Death(queue, reason, 0, engine.NowMs / 1_000, origin.Exchange, origin.RoutingKey));
+            new Death(queue, reason, 0, engine.NowMs / 1_000, origin.Exchange, origin.RoutingKey)
+            {
+                HadMoreKeys = origin.HasMoreKeys,
+                IsFirst = origin.Deaths.Count == 0,
+            });
         return [latest with { Count = latest.Count + 1 }, .. isSame[false]];
     }
 
-    /// <summary>Why the limits of queues and of messages forbid a move, or null.</summary>
-    private string? ObstacleOf(ModelQueue from, ModelMessage message, ModelQueue[] to)
+    /// <summary>Moves a letter to the queues of its route that may have it. Returns null, or why it cannot go.</summary>
+    private string? Move(
+        ModelQueue from, ModelMessage message, DeathReason reason, ModelQueue[] routed, ModelOrigin origin,
+        DeadLetterOutcome outcome)
     {
-        var leaves = new ModelChange(from.Waiting.Contains(message) ? from : null, -1, -message.Length, 0);
-        return ModelPublishing.CheckQueues(to, message.Length, [leaves]).Refusal != Refusal.None ? "a full queue"
-            : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, to.Length - 1).Refusal switch
-            {
-                Refusal.None => null,
-                Refusal.LimitReached => NoSpace,
-                _ => "a deleted virtual host",
-            };
-    }
-
-    /// <summary>Moves a message, unless the engine found no memory for it. Returns null, or why it cannot go.</summary>
-    private string? Move(ModelQueue from, ModelMessage message, ModelQueue[] to, ModelOrigin? origin, DeadLetterOutcome outcome)
-    {
-        if (!engine.Exchanges.HasVirtualHost(from.Name.VirtualHost))
+        DeadLetterStrategy strategy = from.Settings.DeadLetterStrategy;
+        Utf8Text[] visited =
+            [.. origin.Deaths.TakeWhile(death => death.Reason != DeathReason.Rejected).Select(each => each.Queue)];
+        ModelQueue[] open = [.. routed.Where(to => !visited.Contains(new Utf8Text(to.Name.Utf8)))];
+        ModelQueue[] full = [.. open.Where(to => ModelPublishing.CheckSpace(to, message, []).Refusal != Refusal.None)];
+        ModelQueue[] takers = [.. open.Where(to => !full.Contains(to) || (strategy == DeadLetterStrategy.AtMostOnce
+            && (to.Settings.Type == QueueType.Quorum || ModelPublishing.DeadLettersRefused(to))))];
+        ModelQueue[] owed = strategy == DeadLetterStrategy.AtLeastOnce ? full : [];
+        if (takers.Length == 0 || (strategy == DeadLetterStrategy.Park && takers.Length < routed.Length))
         {
-            return "a deleted virtual host";
+            return open.Length < routed.Length ? "a cycle" : "a full queue";
         }
 
-        if (outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit)
+        if (SharedObstacle(from, takers.Length + owed.Length, outcome) is { } obstacle)
         {
-            return NoSpace;
+            return obstacle;
         }
 
-        from.Messages.Remove(message);
-        from.Counters = from.Counters with { Moved = from.Counters.Moved + 1 };
-        foreach (ModelQueue queue in to)
+        ModelMessage letter = Leave(from, message, takers.Length + owed.Length) with { Origin = origin };
+        foreach (ModelQueue to in takers)
         {
-            queue.Add(Position.PriorityOf(message.Position), new ModelMessage
-            {
-                Id = message.Id,
-                Length = message.Length,
-                PublishedMs = engine.NowMs,
-                IsShared = message.IsShared || to.Length > 1,
-                Origin = origin,
-            });
+            to.Add(letter with { Holder = full.Contains(to) && ModelPublishing.DeadLettersRefused(to) ? Holder.DeadLetter : 0 });
+        }
+
+        foreach (ModelQueue to in owed)
+        {
+            engine.Record("keeps a copy for a full queue");
+            ModelOrigin owing = origin with { OwedTo = to.Number };
+            from.Add(letter with { Origin = owing, Holder = Holder.Retried, UntilMs = NextSecondMs }, reason);
         }
 
         return null;
+    }
+
+    /// <summary>Why the shared limits forbid to replace a message by so many copies, or null.</summary>
+    private string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome) =>
+        !engine.Exchanges.HasVirtualHost(from.Name.VirtualHost) ? "a deleted virtual host"
+        : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, copies - 1).Refusal != Refusal.None ? NoSpace
+        : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace
+        : null;
+
+    /// <summary>Takes a message out of its queue. Returns it as a new one.</summary>
+    private ModelMessage Leave(ModelQueue from, ModelMessage message, int copies)
+    {
+        from.Messages.Remove(message);
+        from.Counters = from.Counters with { Moved = from.Counters.Moved + 1 };
+        return new ModelMessage
+        {
+            Id = message.Id,
+            Length = message.Length,
+            BodyLength = message.BodyLength,
+            Priority = message.Priority,
+            PublishedMs = engine.NowMs,
+            IsShared = message.IsShared || copies > 1,
+        };
     }
 }

@@ -161,6 +161,7 @@ internal sealed class ModelEngine
         OpenRun open => _runs.Do(open),
         EndRun end => _runs.Do(end),
         AdvanceTime => _time.Advance(),
+        RouteDeadLetters route => DeadLetters.Do(route),
         ChangeLimits change => Do(change),
         _ => throw new ArgumentOutOfRangeException(nameof(operation), operation, "the model does not know it"),
     };

@@ -41,19 +41,18 @@ internal sealed class ModelExchanges(ModelEngine engine)
     /// <summary>The queues that get a message, in the order of their numbers.</summary>
     /// <param name="virtualHost">The virtual host.</param>
     /// <param name="exchange">The name of the exchange; empty for the default one.</param>
-    /// <param name="routingKey">The routing key.</param>
+    /// <param name="keys">The routing keys. One that matches is enough.</param>
     /// <param name="headers">The headers of the message. A dead letter shows none.</param>
-    public ModelQueue[] Route(uint virtualHost, Utf8Text exchange, Utf8Text routingKey, FieldTable headers)
+    public (ModelQueue[] Queues, bool HasReadHeaders) Route(
+        uint virtualHost, Utf8Text exchange, Utf8Text[] keys, FieldTable headers)
     {
-        if (exchange.IsEmpty)
-        {
-            return engine.Find(new QueueName(routingKey.Bytes, virtualHost)) is { } named ? [named] : [];
-        }
-
         var passed = new List<ModelExchange>();
-        var queues = new HashSet<ModelQueue>();
+        Utf8Text[] names = exchange.IsEmpty ? keys : [];
+        HashSet<ModelQueue> queues = [.. names.Select(key => engine.Find(new(key.Bytes, virtualHost))).OfType<ModelQueue>()];
         Pass(Find(virtualHost, exchange));
-        return [.. queues.OrderBy(queue => queue.Number)];
+        bool hasReadHeaders = passed.Where(each => each.Settings.Type == ExchangeType.Headers)
+            .SelectMany(BindingsFrom).Any(ModelPatterns.AsksForHeaders);
+        return ([.. queues.OrderBy(queue => queue.Number)], hasReadHeaders);
 
         void Pass(ModelExchange? through)
         {
@@ -64,7 +63,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
 
             passed.Add(through);
             BindingInfo[] fitting = [.. BindingsFrom(through)
-                .Where(binding => ModelPatterns.Fits(binding, through.Settings.Type, routingKey, headers))];
+                .Where(binding => keys.Any(key => ModelPatterns.Fits(binding, through.Settings.Type, key, headers)))];
             foreach (BindingInfo binding in fitting)
             {
                 if (binding.ToExchange)
@@ -167,7 +166,8 @@ internal sealed class ModelExchanges(ModelEngine engine)
         ModelExchange? existing = Find(declare.VirtualHost, declare.Exchange);
         var exchange = new ModelExchange(declare.VirtualHost, declare.Exchange, declare.Settings);
         ExchangeSettings compared = existing?.Settings.Durable is null || declare.Settings.Durable is null
-            ? declare.Settings with { Durable = existing?.Settings.Durable } : declare.Settings;
+            ? declare.Settings with { Durable = existing?.Settings.Durable, IsDelayed = existing?.Settings.IsDelayed == true }
+            : declare.Settings;
         Refusal refusal = !IsValid(declare.Exchange) ? Refusal.InvalidName
             : !HasVirtualHost(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
             : existing is not null && existing.Settings != compared with { Arguments = existing.Settings.Arguments } ? Refusal.SettingsDiffer

@@ -36,7 +36,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
         RequestResult result = engine.Do(operation);
         bool isSuccess = result.Refusal == Refusal.None
             && (operation is not Take || result.Count > 0)
-            && engine.Results.Settled.Skip(settled).All(one => one == SettleResult.Done);
+            && (operation is not Settle || engine.Results.Settled.Skip(settled).All(one => one == SettleResult.Done));
         if (isSuccess)
         {
             _keys.Add(new ModelKey(name, host, engine.NowMs, engine.Limits.IdempotencyKeyWindowMs)

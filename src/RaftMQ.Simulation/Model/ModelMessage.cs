@@ -16,6 +16,10 @@ internal sealed record ModelMessage
 
     public uint Length { get; init; }
 
+    public uint BodyLength { get; init; }
+
+    public byte Priority { get; init; }
+
     public long PublishedMs { get; set; }
 
     public long ExpiresMs { get; set; }
@@ -62,6 +66,8 @@ internal sealed record ModelMessage
         Position = position,
         Id = new MessageId(message.Entry, message.Offset),
         Length = message.Length,
+        BodyLength = message.BodyLength,
+        Priority = message.Priority,
         PublishedMs = message.PublishedMs,
         ExpiresMs = message.ExpiresMs,
         HandOuts = message.HandOuts,

@@ -8,13 +8,30 @@ namespace RaftMQ.Simulation.Model;
 /// <param name="Deaths">The latest first.</param>
 internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, params IReadOnlyList<Death> Deaths)
 {
-    public static ModelOrigin? Of(Origin? origin) =>
-        origin is null ? null : new ModelOrigin(origin.Exchange, origin.RoutingKey, origin.Deaths);
+    public bool HasMoreKeys { get; init; }
 
-    public bool Equals(ModelOrigin? other) => other is not null
-        && (Exchange, RoutingKey) == (other.Exchange, other.RoutingKey) && Deaths.SequenceEqual(other.Deaths);
+    public bool WasDelayed { get; init; }
+
+    /// <summary>The full queue that this copy of a dead letter waits for, or 0.</summary>
+    public uint OwedTo { get; init; }
+
+    /// <summary>The exchange before the latest death.</summary>
+    public Utf8Text LastExchange { get; init; }
+
+    private object Values => (Exchange, RoutingKey, HasMoreKeys, WasDelayed, OwedTo, LastExchange);
+
+    public static ModelOrigin? Of(Origin? from) => from is null ? null : new(from.Exchange, from.RoutingKey, from.Deaths)
+    {
+        HasMoreKeys = from.HasMoreKeys,
+        WasDelayed = from.WasDelayed,
+        OwedTo = from.OwedTo,
+        LastExchange = from.LastExchange,
+    };
+
+    public bool Equals(ModelOrigin? other) =>
+        other is not null && Values.Equals(other.Values) && Deaths.SequenceEqual(other.Deaths);
 
     public override int GetHashCode() => RoutingKey.GetHashCode();
 
-    public override string ToString() => $"'{Exchange}' '{RoutingKey}' [{string.Join(", ", Deaths)}]";
+    public override string ToString() => $"{Values} [{string.Join(", ", Deaths)}]";
 }

@@ -16,6 +16,20 @@ internal static class ModelPatterns
         _ => FitsHeaders(binding.Arguments, headers),
     };
 
+    public static FieldTable HeadersIn(ReadOnlyMemory<byte> properties) =>
+        MessageProperties.TryRead(properties, out MessageProperties read) ? read.Headers ?? default : default;
+
+    /// <summary>A routing key, and the texts in the lists CC and BCC of these headers.</summary>
+    public static Utf8Text[] RoutingKeys(Utf8Text first, FieldTable headers) =>
+    [
+        first,
+        .. Fields(headers).Where(header => NameOf(header) is "CC" or "BCC")
+            .SelectMany(header => (header.ToObject() as List<object?> ?? []).OfType<string>(), (_, key) => Utf8Text.Of(key)),
+    ];
+
+    /// <summary>Whether the binding of a headers exchange asks for any header.</summary>
+    public static bool AsksForHeaders(BindingInfo binding) => Asked(binding.Arguments).Any();
+
     /// <summary>Whether a policy fits a name. In its pattern, * stands for any bytes.</summary>
     public static bool FitsName(Utf8Text pattern, QueueName name) =>
         FitsBytes(pattern.Bytes.Span, name.Utf8.Span);
@@ -23,19 +37,23 @@ internal static class ModelPatterns
     /// <summary>Whether headers fit what the binding of a headers exchange asks for.</summary>
     private static bool FitsHeaders(FieldTable arguments, FieldTable headers)
     {
-        Field[] all = [.. Fields(arguments)];
-        Field match = Array.Find(all, argument => NameOf(argument) == "x-match");
-        string how = match.Type == 'S' ? (string)match.ToObject()! : "all";
-        bool[] fits = [.. all
-            .Where(argument => NameOf(argument) != "x-match")
-            .Where(argument => how.EndsWith("-with-x", StringComparison.Ordinal)
-                || !NameOf(argument).StartsWith("x-", StringComparison.Ordinal))
+        bool[] fits = [.. Asked(arguments)
             .Select(argument => Fields(headers)
-                .Where(header => NameOf(header) == NameOf(argument))
+                .Where(header => NameOf(header) == NameOf(argument) && (NameOf(header), header.Type) != ("BCC", 'A'))
                 .Take(1)
                 .Any(header => argument.Type == 'V' || AreEqual(argument, header)))];
-        return how.StartsWith("any", StringComparison.Ordinal) ? fits.Contains(true) : !fits.Contains(false);
+        return MatchOf(arguments).StartsWith("any", StringComparison.Ordinal) ? fits.Contains(true) : !fits.Contains(false);
     }
+
+    private static string MatchOf(FieldTable arguments) =>
+        Fields(arguments).FirstOrDefault(argument => NameOf(argument) == "x-match") is { Type: 'S' } match
+            ? (string)match.ToObject()!
+            : "all";
+
+    private static IEnumerable<Field> Asked(FieldTable arguments) => Fields(arguments)
+        .Where(argument => NameOf(argument) != "x-match")
+        .Where(argument => MatchOf(arguments).EndsWith("-with-x", StringComparison.Ordinal)
+            || !NameOf(argument).StartsWith("x-", StringComparison.Ordinal));
 
     private static bool AreEqual(Field one, Field other)
     {

@@ -51,12 +51,21 @@ internal sealed class ModelPublishing(ModelEngine engine)
             return new RequestResult { Refusal = refusal, Limit = limit };
         }
 
-        RequestResult space = newIds > 0 && Ids.Check(publish.VirtualHost, newIds, place) is { Refusal: not Refusal.None } full
-            ? full
-            : CheckSpace(queues, length, changes);
+        if (newIds > 0 && Ids.Check(publish.VirtualHost, newIds, place) is { Refusal: not Refusal.None } tooManyIds)
+        {
+            return tooManyIds;
+        }
+
+        ModelMessage message = MessageOf(publish);
+        ModelQueue[] full = [.. queues.Where(queue => CheckSpace(queue, message, changes).Refusal != Refusal.None)];
+        ModelQueue[] takers = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
+        ModelQueue? refusing = Array.Find(full, queue => !publish.MayBePartial || queue.Settings.AllOrNone)
+            ?? (takers.Length == 0 ? full.FirstOrDefault() : null);
+        RequestResult space = refusing is null ? CheckShared(takers, length, changes) : CheckSpace(refusing, message, changes);
         if (space.Refusal == Refusal.None)
         {
-            changes.AddRange(queues.Select(queue => new ModelChange(queue, 1, length, queue == queues[0] ? length : 0)));
+            changes.AddRange(
+                takers.Select(queue => new ModelChange(queue, 1, queue.SizeOf(message), queue == takers[0] ? length : 0)));
         }
 
         return space;
@@ -65,7 +74,6 @@ internal sealed class ModelPublishing(ModelEngine engine)
     /// <summary>Stores a message in each target queue in which it is not a duplicate.</summary>
     public RequestResult Store(Publish publish)
     {
-        MessageContent content = publish.Content;
         MessageId id = IdOf(publish);
         ModelQueue[] all = Route(publish);
         ModelQueue[] queues = [.. all.Where(queue => FindId(queue, publish) is null)];
@@ -79,68 +87,87 @@ internal sealed class ModelPublishing(ModelEngine engine)
             engine.Record("knows the id in some queues");
         }
 
-        long publishedMs = engine.NowMs + publish.DelayMs;
+        ModelMessage message = MessageOf(publish);
+        ModelQueue[] full =
+            [.. queues.Where(queue => publish.MayBePartial && CheckSpace(queue, message, []).Refusal != Refusal.None)];
+        RequestResult firstFull = full.Length > 0 ? CheckSpace(full[0], message, []) : default;
+        queues = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
         foreach (ModelQueue queue in queues)
         {
-            if (Deduplicates(queue, publish))
+            if (Deduplicates(queue, publish) && !full.Contains(queue))
             {
                 Ids.Add(new ModelKey(
                     NameOf(queue, publish), publish.VirtualHost, engine.NowMs, queue.Settings.DeduplicationWindowMs)
                 { Result = new RequestResult { Message = id } });
             }
 
-            queue.Add(publish.Priority, new ModelMessage
+            queue.Add(message with
             {
-                Id = id,
-                Length = (uint)content.EncodedBytes,
                 IsShared = queues.Length > 1,
-                PublishedMs = publishedMs,
-                ExpiresMs = publishedMs + publish.TimeToLiveMs ?? 0,
-                Holder = publish.DelayMs > 0 ? Holder.Delayed : 0,
-                UntilMs = publish.DelayMs > 0 ? publishedMs : 0,
-                Origin = content.Exchange.IsEmpty ? null
-                    : new ModelOrigin(new Utf8Text(content.Exchange), new Utf8Text(content.RoutingKey)),
+                Holder = full.Contains(queue) ? Holder.DeadLetter : message.Holder,
             });
         }
 
-        return new RequestResult { Message = id, Count = queues.Length };
+        return firstFull with { Refusal = Refusal.None, Message = id, Count = queues.Length };
     }
 
-    /// <summary>Checks that one more message fits into each of the queues. Returns the refusal if it does not.</summary>
-    public static RequestResult CheckQueues(IReadOnlyList<ModelQueue> queues, long length, IReadOnlyList<ModelChange> changes) =>
-        queues.Select(queue => CheckSpace(queue, length, changes)).FirstOrDefault(result => result.Refusal != Refusal.None);
+    /// <summary>Whether a full queue makes a dead letter of the message that it refuses.</summary>
+    public static bool DeadLettersRefused(ModelQueue queue) =>
+        queue.Settings.Overflow == QueueOverflow.RejectAndDeadLetter && queue.Settings.DeadLetters is not null;
 
-    /// <summary>Checks the queues, and then that the virtual host may have all copies and one body more.</summary>
-    private RequestResult CheckSpace(ModelQueue[] queues, long length, IReadOnlyList<ModelChange> changes) =>
+    /// <summary>Checks that a queue admits one more message. Returns the refusal if it does not.</summary>
+    public static RequestResult CheckSpace(ModelQueue queue, ModelMessage message, IReadOnlyList<ModelChange> changes)
+    {
+        QueueSettings settings = queue.Settings;
+        ModelChange[] own = [.. changes.Where(change => change.Queue == queue)];
+        ModelMessage[] counted = settings.Type == QueueType.Quorum ? [.. queue.Counted] : [.. queue.Counted, message];
+        long messages = counted.Length + own.Sum(change => change.Messages);
+        long bytes = counted.Sum(queue.SizeOf) + own.Sum(change => change.Bytes);
+        (Refusal refusal, QueueSetting setting, long? limit) =
+            queue.IsNative && message.Length > settings.MaxBytes
+                ? (Refusal.MessageTooLarge, QueueSetting.MaxBytes, settings.MaxBytes)
+            : queue.Rejects && messages > settings.MaxMessages
+                ? (Refusal.QueueFull, QueueSetting.MaxMessages, settings.MaxMessages)
+            : queue.Rejects && bytes > settings.MaxBytes ? (Refusal.QueueFull, QueueSetting.MaxBytes, settings.MaxBytes)
+            : default;
+        return refusal == Refusal.None ? default
+            : new RequestResult { Refusal = refusal, Setting = setting, Limit = limit!.Value, FullQueue = queue.Name.ToString() };
+    }
+
+    private ModelMessage MessageOf(Publish publish)
+    {
+        MessageContent content = publish.Content;
+        bool exchangeDelays = engine.Exchanges.Find(publish.VirtualHost, new(content.Exchange))?.Settings.IsDelayed == true;
+        long delayMs = publish.IsDelayByExchange && !exchangeDelays ? 0 : publish.DelayMs;
+        long publishedMs = engine.NowMs + delayMs;
+        return new ModelMessage
+        {
+            Id = IdOf(publish),
+            Length = (uint)content.EncodedBytes,
+            BodyLength = (uint)content.Body.Length,
+            Priority = publish.Priority,
+            PublishedMs = publishedMs,
+            ExpiresMs = publishedMs + publish.TimeToLiveMs ?? 0,
+            Holder = delayMs > 0 ? Holder.Delayed : 0,
+            UntilMs = delayMs > 0 ? publishedMs : 0,
+            Origin = content.Exchange.IsEmpty && !publish.HasMoreKeys ? null
+                : new ModelOrigin(new Utf8Text(content.Exchange), new Utf8Text(content.RoutingKey))
+                {
+                    HasMoreKeys = publish.HasMoreKeys,
+                    WasDelayed = publish.IsDelayByExchange && delayMs > 0,
+                },
+        };
+    }
+
+    /// <summary>Checks that the virtual host may have all copies and one body more.</summary>
+    private RequestResult CheckShared(ModelQueue[] queues, long length, IReadOnlyList<ModelChange> changes) =>
         queues.Length == 0 ? default : Array.Find(
             [
-                CheckQueues(queues, length, changes),
                 engine.Shared.Check(
                     queues[0].Name.VirtualHost, Resource.Messages, changes.Sum(change => change.Messages) + queues.Length),
                 engine.Shared.Check(queues[0].Name.VirtualHost, Resource.Bytes, changes.Sum(change => change.BodyBytes) + length),
             ],
             result => result.Refusal != Refusal.None);
-
-    private static RequestResult CheckSpace(ModelQueue queue, long length, IReadOnlyList<ModelChange> changes)
-    {
-        QueueSettings settings = queue.Settings;
-        bool rejects = settings.Overflow == QueueOverflow.Reject;
-        ModelChange[] own = [.. changes.Where(change => change.Queue == queue)];
-        long messages = queue.Waiting.Count() + own.Sum(change => change.Messages) + 1;
-        long bytes = queue.Waiting.Sum(message => message.Length) + own.Sum(change => change.Bytes) + length;
-        (Refusal refusal, QueueSetting setting) =
-            length > settings.MaxBytes ? (Refusal.MessageTooLarge, QueueSetting.MaxBytes)
-            : rejects && messages > settings.MaxMessages ? (Refusal.QueueFull, QueueSetting.MaxMessages)
-            : rejects && bytes > settings.MaxBytes ? (Refusal.QueueFull, QueueSetting.MaxBytes)
-            : default;
-        return refusal == Refusal.None ? default : new RequestResult
-        {
-            Refusal = refusal,
-            Setting = setting,
-            Limit = settings[setting]!.Value,
-            FullQueue = queue.Name.ToString(),
-        };
-    }
 
     public MessageId IdOf(Publish publish) => new(engine.Index, (uint)publish.Content.Offset);
 
@@ -155,8 +182,8 @@ internal sealed class ModelPublishing(ModelEngine engine)
     public ModelQueue[] Route(Publish publish)
     {
         MessageContent content = publish.Content;
-        MessageProperties.TryRead(content.Properties, out MessageProperties properties);
-        return engine.Exchanges.Route(
-            publish.VirtualHost, new Utf8Text(content.Exchange), new Utf8Text(content.RoutingKey), properties.Headers ?? default);
+        FieldTable headers = ModelPatterns.HeadersIn(content.Properties);
+        Utf8Text[] keys = ModelPatterns.RoutingKeys(new Utf8Text(content.RoutingKey), publish.HasMoreKeys ? headers : default);
+        return engine.Exchanges.Route(publish.VirtualHost, new Utf8Text(content.Exchange), keys, headers).Queues;
     }
 }

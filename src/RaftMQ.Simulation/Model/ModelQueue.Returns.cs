@@ -14,12 +14,20 @@ internal sealed partial class ModelQueue
     /// <summary>When the dead letters that wait are tried again.</summary>
     public long DeadLettersDueMs { get; set; }
 
+    /// <summary>Whether so many dead letters are retried that no further one is tried.</summary>
+    public bool IsRetryingMany => HeldBy(Holder.Retried).Count() >= 32;
+
+    /// <summary>When the next dead letter that waits may be tried; null if none may.</summary>
+    public long? NextDeadLetterMs => HeldBy(Holder.DeadLetter).Any() && !IsRetryingMany ? DeadLettersDueMs : null;
+
+    private bool CountsAllReturns => Settings.CountedFailures == FailureCounting.AllReturns;
+
     /// <summary>What a settle with this receipt would lead to.</summary>
     public SettleResult CheckReceipt(Receipt receipt, SettleOutcome outcome)
     {
         ModelMessage? message = Find(receipt.Position);
         bool isHeld = message is not null && !Holder.IsNobody(message.Holder);
-        bool needsHold = outcome is SettleOutcome.Extend or SettleOutcome.Release or SettleOutcome.Unseen or SettleOutcome.Fail;
+        bool needsHold = outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return message is null ? SettleResult.Gone
             : receipt.HandOut != message.HandOuts || message.IsReceiptClosed || (needsHold && !isHeld) ? SettleResult.Stale
             : SettleResult.Done;
@@ -57,8 +65,11 @@ internal sealed partial class ModelQueue
                 Return(message, closesReceipt: true, fails: false, delayMs: 0);
                 message.IsRedelivered = wasRedelivered;
                 break;
+            case SettleOutcome.Requeue:
+                Return(message, closesReceipt: true, fails: true, CountsAllReturns ? null : 0);
+                break;
             default:
-                bool fails = outcome == SettleOutcome.Fail;
+                bool fails = outcome == SettleOutcome.Fail || CountsAllReturns;
                 Return(message, closesReceipt: true, fails, delayMs ?? (fails ? null : 0));
                 break;
         }
@@ -73,6 +84,7 @@ internal sealed partial class ModelQueue
     /// </summary>
     private void Return(ModelMessage message, bool closesReceipt, bool fails, long? delayMs)
     {
+        (fails, delayMs) = Settings.CountedFailures == FailureCounting.None ? (false, delayMs ?? 0) : (fails, delayMs);
         message.IsReceiptClosed |= closesReceipt;
         message.IsRedelivered = true;
         message.Failures += fails ? 1 : 0;
@@ -95,7 +107,7 @@ internal sealed partial class ModelQueue
 
     private void ReadyOrIsolated(ModelMessage message)
     {
-        if (Settings.MaxFailures > 0 && message.Failures >= 1 && message.Failures * 2 >= Settings.MaxFailures)
+        if (Settings.IsolatePoison && Settings.MaxFailures > 0 && message.Failures * 2 >= Settings.MaxFailures)
         {
             Hold(message, Holder.Isolated, engine.NowMs + EngineLimits.IsolationMs);
         }
@@ -110,8 +122,24 @@ internal sealed partial class ModelQueue
     /// <summary>Keeps a dead letter until it can be sent.</summary>
     public void Postpone(ModelMessage message, DeathReason reason)
     {
+        DeadLettersDueMs = HeldBy(Holder.DeadLetter).Any() ? DeadLettersDueMs : 0;
         Hold(message, Holder.DeadLetter, long.MaxValue);
         _reasons[message.Position] = reason;
+    }
+
+    /// <summary>Keeps a dead letter that was refused until it is tried again.</summary>
+    public void RetryLater(ModelMessage message, DeathReason reason, long untilMs)
+    {
+        Hold(message, Holder.Retried, untilMs);
+        _reasons[message.Position] = reason;
+    }
+
+    /// <summary>Tries to send the first dead letter that waits, with its properties if they are known.</summary>
+    public void SendNextDeadLetter(ReadOnlyMemory<byte>? properties = null)
+    {
+        engine.Record("retries a dead letter");
+        ModelMessage letter = HeldBy(Holder.DeadLetter).First();
+        engine.DeadLetters.Die(this, letter, _reasons[letter.Position], isRetry: true, properties: properties);
     }
 
     private static void Hold(ModelMessage message, ulong holder, long untilMs)
@@ -127,8 +155,8 @@ internal sealed partial class ModelQueue
     public long WakeMs => new[]
     {
         Messages.Where(message => message.Holder != 0).Select(message => message.UntilMs).DefaultIfEmpty(long.MaxValue).Min(),
-        Ready.FirstOrDefault() is { } first && ExpiryMs(first) < long.MaxValue ? ExpiryMs(first) + 1 : long.MaxValue,
-        HeldBy(Holder.DeadLetter).Any() ? DeadLettersDueMs : long.MaxValue,
+        Head is { } first && ExpiryMs(first) < long.MaxValue ? ExpiryMs(first) + 1 : long.MaxValue,
+        NextDeadLetterMs ?? long.MaxValue,
         Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedMs + Settings.ExpiresUnusedMs : long.MaxValue,
     }.Min();
 
@@ -141,12 +169,11 @@ internal sealed partial class ModelQueue
         {
             EndHold(due);
         }
-        else if (DeadLettersDueMs <= engine.NowMs && HeldBy(Holder.DeadLetter).FirstOrDefault() is { } letter)
+        else if (NextDeadLetterMs <= engine.NowMs)
         {
-            engine.Record("retries a dead letter");
-            engine.DeadLetters.Die(this, letter, _reasons[letter.Position], isRetry: true);
+            SendNextDeadLetter();
         }
-        else if (Ready.FirstOrDefault() is { } first && IsExpired(first))
+        else if (Head is { } first && IsExpired(first))
         {
             engine.DeadLetters.Die(this, first, DeathReason.Expired);
         }
@@ -163,6 +190,9 @@ internal sealed partial class ModelQueue
         UsedMs = Holder.IsTake(message.Holder) ? engine.NowMs : UsedMs;
         switch (message.Holder)
         {
+            case Holder.Retried:
+                engine.DeadLetters.Die(this, message, _reasons[message.Position], isRetry: true);
+                break;
             case Holder.Delayed:
                 ReadyOrIsolated(message);
                 break;
@@ -189,18 +219,25 @@ internal sealed partial class ModelQueue
 
     private long ExpiryMs(ModelMessage message) => Math.Min(
         message.ExpiresMs == 0 ? long.MaxValue : message.ExpiresMs,
-        Settings.TimeToLiveMs is { } timeToLive ? message.PublishedMs + timeToLive : long.MaxValue);
+        IsNative && Settings.TimeToLiveMs is { } timeToLive ? message.PublishedMs + timeToLive : long.MaxValue);
 
     private bool IsExpired(ModelMessage message) => engine.NowMs > ExpiryMs(message);
 
     /// <summary>
-    /// Removes the first messages that nobody has and that are not parked. Returns how many, and
+    /// Removes the first messages that nobody has. Returns how many, and
     /// whether more are left.
     /// </summary>
-    public (int Count, bool IsMoreLeft) Purge(ulong below)
+    public (int Count, bool IsMoreLeft) Purge(ulong below, bool includesParked)
     {
-        (ModelMessage[] treated, bool isMoreLeft) =
-            FirstOf(Messages.Where(message => Holder.IsNobody(message.Holder) && message.Holder != Holder.Parked), below);
+        (ModelMessage[] treated, bool isMoreLeft) = FirstOf(
+            Messages.Where(message => message.Holder switch
+            {
+                Holder.Parked => includesParked,
+                Holder.DeadLetter or Holder.Retried => IsNative,
+                _ => Holder.IsNobody(message.Holder),
+            }),
+            below);
+        _newDepartures = treated.Length > 0 ? 0 : _newDepartures;
         Messages.RemoveAll(treated.Contains);
         Counters = Counters with { Purged = Counters.Purged + treated.Length };
         return (treated.Length, isMoreLeft);
@@ -220,7 +257,7 @@ internal sealed partial class ModelQueue
         int count = 0;
         foreach (ModelMessage message in parked.Take(max))
         {
-            if (Settings.Overflow != QueueOverflow.Reject && !HasSpaceFor(message))
+            if (!Rejects && !HasSpaceFor(message))
             {
                 continue;
             }

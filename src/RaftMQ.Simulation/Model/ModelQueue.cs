@@ -11,6 +11,9 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 {
     private bool _isAbandoned;
 
+    /// <summary>How many messages have left a quorum queue for the first time, since the last purge.</summary>
+    private int _newDepartures;
+
     public uint Number { get; } = number;
 
     public QueueName Name { get; } = declaration.Queue;
@@ -50,20 +53,63 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     private IEnumerable<ModelMessage> Isolated => Messages.Where(message => message.Holder == Holder.Isolated);
 
-    /// <summary>The messages that count towards the limits of the queue.</summary>
+    /// <summary>The messages that a consumer will get.</summary>
     public IEnumerable<ModelMessage> Waiting =>
         Messages.Where(message => message.Holder is 0 or Holder.Delayed or Holder.Isolated);
 
+    public bool IsNative => Settings.Type == QueueType.Native;
+
+    public bool Rejects => Settings.Overflow is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter;
+
+    /// <summary>The messages that count towards the limits of the queue.</summary>
+    public IEnumerable<ModelMessage> Counted => IsNative ? Waiting : Messages.Where(message => message.Holder switch
+    {
+        0 or Holder.Isolated => true,
+        Holder.Delayed => Rejects,
+        Holder.DeadLetter or Holder.Retried => Settings.DeadLetterStrategy == DeadLetterStrategy.AtLeastOnce,
+        _ => false,
+    });
+
+    /// <summary>The ready message that leaves next, or null.</summary>
+    private ModelMessage? Head
+    {
+        get
+        {
+            ModelMessage? first = Ready.FirstOrDefault();
+            ModelMessage? normal = Ready.FirstOrDefault(message => Position.PriorityOf(message.Position) == 0);
+            if (Settings.Type != QueueType.Quorum || normal is null)
+            {
+                return first;
+            }
+
+            ModelMessage[] byAge = [.. new[] { first!, normal }.OrderBy(message => Position.SequenceOf(message.Position))];
+            return Array.Find(byAge, message => message.HandOuts > 0) ?? (_newDepartures % 3 == 2 ? byAge[0] : first);
+        }
+    }
+
     /// <summary>Whether it has to give up ready messages.</summary>
-    private bool IsOverfull => Settings.Overflow != QueueOverflow.Reject && Ready.Any()
-        && (Waiting.Count() > Settings.MaxMessages || Waiting.Sum(message => message.Length) > Settings.MaxBytes);
+    private bool IsOverfull => !Rejects && Ready.Any() && !IsWithinLimits(Counted);
+
+    private bool HasTooManyParked => HeldBy(Holder.Parked).Count() > Settings.MaxParked
+        || (!IsNative && !IsWithinLimits(HeldBy(Holder.Parked)));
+
+    /// <summary>What a message counts towards the limit of bytes.</summary>
+    public long SizeOf(ModelMessage message) => IsNative ? message.Length : message.BodyLength;
 
     /// <summary>Whether it is within its limits if this message waits in it, too.</summary>
-    public bool HasSpaceFor(ModelMessage message)
+    public bool HasSpaceFor(ModelMessage message) =>
+        IsWithinLimits([.. Counted.Where(other => !ReferenceEquals(other, message)), message]);
+
+    /// <summary>A message leaves its place. That counts for the turns of the priorities.</summary>
+    public void Depart(ModelMessage message) =>
+        _newDepartures += Settings.Type == QueueType.Quorum && message is { Holder: 0, HandOuts: 0 } ? 1 : 0;
+
+    public void Drop(ModelMessage message)
     {
-        ModelMessage[] all = [.. Waiting.Where(other => !ReferenceEquals(other, message)), message];
-        return all.Length <= (Settings.MaxMessages ?? long.MaxValue)
-            && all.Sum(each => each.Length) <= (Settings.MaxBytes ?? long.MaxValue);
+        engine.Record("drops");
+        Depart(message);
+        Messages.Remove(message);
+        Counters = Counters with { Dropped = Counters.Dropped + 1 };
     }
 
     public IEnumerable<ModelMessage> HeldBy(ulong holder) => Messages.Where(message => message.Holder == holder);
@@ -71,10 +117,24 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     public ModelMessage? Find(ulong position) => Messages.Find(message => message.Position == position);
 
     /// <summary>Gives a message the next position of its priority.</summary>
-    public void Add(int priority, ModelMessage message)
+    public void Add(ModelMessage message, DeathReason reason = default)
     {
-        ulong position = Position.Of(Math.Min(priority, Settings.MaxPriority), NextSequence++);
-        Messages.Insert(Messages.Count(other => other.Position < position), message with { Position = position });
+        int priority = Settings.Type == QueueType.Quorum ? (message.Priority > 4 ? 1 : 0)
+            : Math.Min(message.Priority, Settings.MaxPriority);
+        message = message with { Position = Position.Of(priority, NextSequence++) };
+        if (!IsNative && message.PublishedMs + Settings.TimeToLiveMs is { } expiresMs)
+        {
+            message.ExpiresMs = message.ExpiresMs == 0 ? expiresMs : Math.Min(message.ExpiresMs, expiresMs);
+        }
+
+        _reasons[message.Position] = reason;
+        if (message.Holder == Holder.DeadLetter)
+        {
+            engine.Record("makes a dead letter of a refused message");
+            Postpone(message, DeathReason.QueueFull);
+        }
+
+        Messages.Insert(Messages.Count(other => other.Position < message.Position), message);
         Counters = Counters with { Published = Counters.Published + 1 };
         engine.Work += engine.Limits.WorkPerMessage;
         engine.MarkChanged(this);
@@ -82,7 +142,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     public bool HasWork => NextEnded is not null
         || (Isolated.Any() && Next(idle: true) is not null) || (Ready.Any() && Next(idle: false) is not null)
-        || IsOverfull;
+        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked;
 
     /// <summary>Does one unit of work.</summary>
     public void Serve()
@@ -90,7 +150,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         if (NextEnded is { } ended)
         {
             ModelMessage message = HeldBy(ended.Id).First();
-            Return(message, closesReceipt: true, fails: ended.End == ModelEnd.Lost, delayMs: 0);
+            Return(message, closesReceipt: true, fails: ended.End == ModelEnd.Lost || CountsAllReturns, delayMs: 0);
         }
         else if (Isolated.Any() && Next(idle: true) is { } idle)
         {
@@ -98,11 +158,20 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         }
         else if (Ready.Any() && Next(idle: false) is { } free)
         {
-            HandOut(Ready.First(), free, isAlone: false);
+            HandOut(Head!, free, isAlone: false);
+        }
+        else if (IsOverfull)
+        {
+            GiveUpOldest();
+        }
+        else if (NextDeadLetterMs == 0)
+        {
+            SendNextDeadLetter();
         }
         else
         {
-            GiveUpOldest();
+            engine.Record("drops a parked message");
+            Drop(HeldBy(Holder.Parked).First());
         }
 
         RemoveConsumersWithoutMessages();
@@ -118,7 +187,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         for (int work = engine.Limits.WorkPerRequest + take.MaxMessages; work > 0 && taken.Count < take.MaxMessages; work--)
         {
             bool isAlone = taken.Count == 0 && Isolated.Any();
-            ModelMessage? next = isAlone ? Isolated.First() : Ready.FirstOrDefault();
+            ModelMessage? next = isAlone ? Isolated.First() : Head;
             long bytes = taken.Sum(message => message.Length) + (next?.Length ?? 0);
             if (next is null || (taken.Count > 0 && take.MaxBytes > 0 && bytes > take.MaxBytes))
             {
@@ -139,19 +208,20 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         return taken.Count;
     }
 
-    /// <summary>Gives up the oldest ready message of the lowest priority.</summary>
+    private bool IsWithinLimits(IEnumerable<ModelMessage> messages) =>
+        !(messages.Count() > Settings.MaxMessages || messages.Sum(SizeOf) > Settings.MaxBytes);
+
+    /// <summary>Gives up the oldest ready message of the lowest priority, or the next one in a type of RabbitMQ.</summary>
     private void GiveUpOldest()
     {
-        ModelMessage oldest = Ready.MinBy(message => Position.PriorityOf(message.Position))!;
+        ModelMessage oldest = IsNative ? Ready.MinBy(message => Position.PriorityOf(message.Position))! : Head!;
         if (Settings.Overflow == QueueOverflow.DeadLetterOldest)
         {
             engine.DeadLetters.Die(this, oldest, DeathReason.QueueFull);
             return;
         }
 
-        engine.Record("drops");
-        Messages.Remove(oldest);
-        Counters = Counters with { Dropped = Counters.Dropped + 1 };
+        Drop(oldest);
     }
 
     private void HandOut(ModelMessage message, ModelConsumer consumer, bool isAlone)
@@ -170,6 +240,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
             return false;
         }
 
+        Depart(message);
         message.HandOuts++;
         (message.Holder, message.UntilMs) = (holder, untilMs);
         (message.IsAlone, message.IsRemovedAtDeadline, message.IsReceiptClosed) = (isAlone, isRemovedAtDeadline, false);

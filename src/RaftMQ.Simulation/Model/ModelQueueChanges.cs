@@ -88,14 +88,15 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         (ModelQueue? queue, Refusal refusal) = engine.Find(delete.Queue, delete.Session);
         refusal = refusal != Refusal.None ? refusal
             : delete.IfUnused && queue!.Consumers.Any(consumer => consumer.IsActive) ? Refusal.InUse
-            : delete.IfEmpty && queue!.Messages.Count > 0 ? Refusal.NotEmpty
+            : delete.IfEmpty && queue!.Messages.Exists(each => !delete.IgnoresDelivered || Holder.IsNobody(each.Holder))
+                ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };
         }
 
-        int count = queue!.Messages.Count;
+        int count = delete.IgnoresDelivered ? queue!.Waiting.Count() : queue!.Messages.Count;
         Delete(queue);
         return new RequestResult { Number = queue.Number, Count = count };
     }
@@ -109,7 +110,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         ulong below = purge.Below == 0 ? queue!.NextSequence : purge.Below;
-        (int count, bool isMoreLeft) = queue!.Purge(below);
+        (int count, bool isMoreLeft) = queue!.Purge(below, purge.IncludesParked);
         engine.MarkChanged(queue);
         return new RequestResult { Number = queue.Number, Count = count, ContinueBelow = isMoreLeft ? below : 0 };
     }

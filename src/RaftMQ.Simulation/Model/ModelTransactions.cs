@@ -44,6 +44,11 @@ internal sealed class ModelTransactions(ModelEngine engine)
         {
             Settle settle = transaction.Settles[i];
             ModelQueue? queue = engine.Queues.Find(queue => queue.Number == settle.Queue);
+            if (queue is null && transaction.SkipsDeletedQueues)
+            {
+                continue;
+            }
+
             foreach (Receipt receipt in settle.Receipts)
             {
                 if (queue?.CheckReceipt(receipt, settle.Outcome) != SettleResult.Done
@@ -55,7 +60,8 @@ internal sealed class ModelTransactions(ModelEngine engine)
                 if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
                 {
                     ModelMessage message = queue.Find(receipt.Position)!;
-                    changes.Add(new ModelChange(queue, -1, -message.Length, message.IsShared ? 0 : -message.Length));
+                    ModelQueue? freed = queue.IsNative ? queue : null;
+                    changes.Add(new ModelChange(freed, -1, -message.Length, message.IsShared ? 0 : -message.Length));
                 }
             }
         }

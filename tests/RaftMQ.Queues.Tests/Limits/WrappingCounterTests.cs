@@ -21,7 +21,7 @@ public sealed class WrappingCounterTests
 
     [Theory]
     [InlineData(1_048_575, 1_048_576)]
-    [InlineData(int.MaxValue, 1)]
+    [InlineData(Message.MaxHandOuts, 1)]
     public void A_message_is_delivered_however_often_it_was_requeued(int before, int next)
     {
         Do(TestEngine.Message("jobs", "m"));

@@ -256,7 +256,7 @@ internal sealed class Comparison
         {
             Ready = queue.HeldBy(0).Count(),
             Held = queue.Messages.Count(message => !Holder.IsNobody(message.Holder)),
-            Delayed = queue.Messages.Count(message => message.Holder is Holder.Delayed or Holder.DeadLetter),
+            Delayed = queue.Messages.Count(message => message.Holder is Holder.Delayed or Holder.DeadLetter or Holder.Retried),
             Isolated = queue.HeldBy(Holder.Isolated).Count(),
             Parked = queue.HeldBy(Holder.Parked).Count(),
             Bytes = queue.Messages.Sum(message => message.Length),

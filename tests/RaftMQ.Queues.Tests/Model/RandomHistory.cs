@@ -51,6 +51,10 @@ internal sealed class RandomHistory
         {
             _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(_requests.SmallLimits()))));
         }
+        else if (_requests.NextHeaders() is { } headers && _random.OneIn(2))
+        {
+            _planned.Enqueue(HistoryStep.Alone(headers));
+        }
         else if (isTimeDue && _random.OneIn(2))
         {
             _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), WaitMs()));

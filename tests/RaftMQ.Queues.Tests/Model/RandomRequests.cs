@@ -69,6 +69,14 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         MaxWorkPerEntry = random.OneIn(3) ? random.Next(1, 400) : 1_000_000,
     };
 
+    /// <summary>Headers for the dead letters that wait for them, and for some that do not; null if none waits.</summary>
+    public RouteDeadLetters? NextHeaders() => !model.Queues.Exists(queue => queue.NextDeadLetterMs == long.MaxValue) ? null : new(
+    [
+        .. model.Queues.SelectMany(
+            queue => queue.HeldBy(Holder.DeadLetter).Take(20).Where(_ => !random.OneIn(10)),
+            (queue, letter) => new DeadLetterHeaders(queue.Number, letter.Position, topology.NextProperties())),
+    ]);
+
     private IOperation NextOperation()
     {
         QueueName queue = topology.NextQueue();
@@ -101,10 +109,20 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             37 => new Credit(PickConsumer(), random.Next(4)),
             38 => new Cancel(PickConsumer(), random.OneIn(2)),
             39 => new EndSession((uint)random.Next(1, 3), random.OneIn(2)),
-            40 => new PurgeQueue(queue, session) { Number = Number(queue), Below = (ulong)random.Next(10) },
+            40 => new PurgeQueue(queue, session)
+            {
+                Number = Number(queue),
+                Below = (ulong)random.Next(10),
+                IncludesParked = random.OneIn(2),
+            },
             < 44 => NextRedrive(queue, session),
             44 or 45 => new ChangeQueue(queue, topology.NextChanges(oneIn: 2), session),
-            46 when random.OneIn(2) => new DeleteQueue(queue, session) { IfUnused = random.OneIn(3), IfEmpty = random.OneIn(3) },
+            46 when random.OneIn(2) => new DeleteQueue(queue, session)
+            {
+                IfUnused = random.OneIn(3),
+                IfEmpty = random.OneIn(3),
+                IgnoresDelivered = random.OneIn(2),
+            },
             47 when random.OneIn(8) => new ChangeLimits(NextLimitChanges()),
             47 when topology.HasVirtualHosts => NextHostLimits(),
             46 when topology.HasVirtualHosts => topology.NextHostChange(),
@@ -123,10 +141,14 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
                 Properties = random.OneIn(50) ? new byte[] { 0x20, 0, 0, 0, 0, 9, 1 }
                     : new MessageProperties { Headers = headers.IsEmpty ? null : headers }.Encode(),
             };
-        return new Publish(content)
+        bool hasMoreKeys = random.OneIn(6);
+        return new Publish(hasMoreKeys ? content with { Properties = topology.NextProperties() } : content)
         {
+            HasMoreKeys = hasMoreKeys,
+            MayBePartial = !random.OneIn(3),
+            IsDelayByExchange = random.OneIn(3),
             VirtualHost = isForQueue ? queue.VirtualHost : topology.NextVirtualHost(),
-            Priority = (byte)(random.OneIn(3) ? random.Next(5) : 0),
+            Priority = (byte)(random.OneIn(3) ? random.Pick(1, 2, 3, 4, 5, 200) : 0),
             TimeToLiveMs = random.OneIn(5) ? random.Next(20) : null,
             DelayMs = random.OneIn(5) ? random.Next(30) : 0,
             Id = random.OneIn(3) ? Encoding.UTF8.GetBytes($"i{random.Next(4)}") : default,
@@ -172,7 +194,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             .Where(other => other.Queue == queue && random.OneIn(4)).Select(other => other.Receipt)];
         receipt = random.OneIn(30) ? receipt with { HandOut = receipt.HandOut + 1 } : receipt;
         SettleOutcome outcome = topology.HasCircle && random.OneIn(2) ? random.Pick(SettleOutcome.Reject, SettleOutcome.Fail)
-            : (SettleOutcome)random.Next(1, 8);
+            : random.Pick(Enum.GetValues<SettleOutcome>());
         long? delay = outcome switch
         {
             SettleOutcome.Extend => random.Next(1, 40),
@@ -184,7 +206,10 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
     private Transaction NextTransaction() => new(
         [.. Enumerable.Range(0, random.Next(3)).Select(_ => NextSettle())],
-        [.. Enumerable.Range(0, random.Next(4)).Select(_ => NextPublish(topology.NextQueue()))]);
+        [.. Enumerable.Range(0, random.Next(4)).Select(_ => NextPublish(topology.NextQueue()) with { MayBePartial = false })])
+    {
+        SkipsDeletedQueues = random.OneIn(2),
+    };
 
     /// <summary>
     /// Parked messages return to their places, or dead letters to the queues they came from.

@@ -31,6 +31,9 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 
     public bool HasVirtualHosts { get; } = seed / 27 % 5 == 0;
 
+    /// <summary>Whether queues have the types of RabbitMQ, and the settings in which those differ.</summary>
+    public bool HasTypes { get; } = seed % 7 < 4;
+
     /// <summary>Mostly 0, and sometimes one that does not exist.</summary>
     public uint NextVirtualHost() =>
         random.OneIn(200) ? 99U : HasVirtualHosts && random.OneIn(3) ? random.Pick(model.Exchanges.VirtualHosts).Number : 0;
@@ -45,6 +48,14 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     public Utf8Text NextRoutingKey() => random.OneIn(2) ? Utf8Text.Of(random.Pick("a", "b", "c")) : Words("a", "b", "");
 
     public FieldTable NextHeaders() => new(Fields(random.Next(4)));
+
+    /// <summary>Properties with headers, among them further routing keys.</summary>
+    public byte[] NextProperties()
+    {
+        FieldTable keys = FieldTable.Of(((string[])["CC", "BCC"]).Where(_ => random.OneIn(2))
+            .Select(name => KeyValuePair.Create<string, object?>(name, (object?[])[$"{NextRoutingKey()}", 7L])));
+        return new MessageProperties { Headers = FieldTable.Join([.. NextHeaders(), .. keys]) }.Encode();
+    }
 
     /// <summary>An operation on exchanges, policies or virtual hosts.</summary>
     public IOperation NextChange(uint session)
@@ -88,7 +99,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     private QueueSettings NextSettings(int name, int seedOfSettings)
     {
         var own = new Random(seedOfSettings);
-        return new QueueSettings
+        var settings = new QueueSettings
         {
             MaxFailures = HasCircle ? own.Next(1, 4) : own.Next(6),
             RetryDelayMs = own.Next(2) * own.Next(20),
@@ -105,11 +116,22 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             Overflow = (QueueOverflow)own.Next(3),
             DeadLetters = HasDeadLetters && own.Next(4) != 0 ? NextDeadLetters(own, name) : null,
         };
+        return !HasTypes ? settings : settings with
+        {
+            Type = (QueueType)own.Next(3),
+            CountedFailures = (FailureCounting)own.Next(3),
+            IsolatePoison = own.Next(2) == 0,
+            AllOrNone = own.Next(4) == 0,
+            DeadLetterStrategy = (DeadLetterStrategy)own.Next(3),
+            MaxParked = own.Next(4) == 0 ? own.Next(3) : null,
+            MaxMessages = own.Next(2) == 0 ? own.Next(4) : null,
+            Overflow = own.Next(3) == 0 ? QueueOverflow.Reject : (QueueOverflow)own.Next(4),
+        };
     }
 
     private DeadLetterTarget NextDeadLetters(Random own, int name) =>
         HasCircle && own.Next(4) != 0 ? DeadLetterTarget.Queue($"{"abc"[(name + 1 - 'a') % 3]}")
-        : own.Next(3) == 0 && HasExchanges
+        : own.Next(HasTypes ? 2 : 3) == 0 && HasExchanges
         ? new DeadLetterTarget(Utf8Text.Of(Exchanges[own.Next(Exchanges.Length)]), own.Next(2) == 0 ? Utf8Text.Of("a.b") : null)
         : own.Next(8) == 0 ? new DeadLetterTarget(default, null)
         : DeadLetterTarget.Queue($"{"abc"[own.Next(3)]}");
@@ -129,6 +151,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     {
         AutoDelete = random.OneIn(4),
         IsInternal = random.OneIn(8),
+        IsDelayed = _labels.Next(3) == 0,
         Durable = NextLabel(oneIn: 2),
         Alternate = random.OneIn(3) ? NextExchange() : default,
     };
@@ -168,6 +191,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 
     private FieldTable NextArguments() => new((byte[])[
         .. random.OneIn(4) ? [] : Text("x-match", random.Pick("all", "any", "all-with-x", "any-with-x", "other")),
+        .. random.OneIn(6) ? Text(random.Pick("x-first-death-queue", "x-last-death-queue"), "a") : [],
         .. Fields(random.Next(3)),
     ]);
 

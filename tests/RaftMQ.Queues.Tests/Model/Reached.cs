@@ -55,6 +55,10 @@ internal sealed class Reached
         "Transaction sends a dead letter", "AdvanceTime sends a dead letter",
         "parks a dead letter: no queue", "parks a dead letter: a cycle", "parks a dead letter: a full queue",
         "parks a dead letter: too much work", "postpones a dead letter: no space", "postpones a dead letter: no work left",
+        "postpones a dead letter: no headers", "RouteDeadLetters sends a dead letter", "drops a parked message",
+        "drops a dead letter: no queue", "drops a dead letter: a cycle", "drops a dead letter: a full queue",
+        "keeps a dead letter: no queue", "keeps a dead letter: a full queue", "keeps a copy for a full queue",
+        "makes a dead letter of a refused message", "past a full queue",
         "queues a dead letter", "retries a dead letter", "is followed by a cut",
         "several deaths", "died twice for the same reason", "to several queues", "knows the id in some queues",
         "uses an alternate exchange", "deletes an exchange with its last binding",
@@ -101,6 +105,7 @@ internal sealed class Reached
         if (operation is Publish publish && result.Count > 0)
         {
             Add("to several queues", result.Count > 1);
+            Add("past a full queue", result.FullQueue is not null);
             var exchange = new Utf8Text(publish.Content.Exchange);
             Add($"through {model.Exchanges.Find(publish.VirtualHost, exchange)?.Settings.Type}");
         }

@@ -36,19 +36,21 @@ internal static class RemovalCommands
     {
         Argument<string> queue = ApiCommand.Queue();
         Option<bool> yes = Confirmation.Yes();
+        var parked = new Option<bool>("--parked") { Description = "Remove the parked messages, too." };
         var command = new CommandWithExample(
-            "purge", "Remove the ready and delayed messages of a queue.", "raftmq queue purge jobs --yes") { queue, yes };
+            "purge", "Remove the ready and delayed messages of a queue.", "raftmq queue purge jobs --yes") { queue, parked, yes };
         return command.Runs(async call =>
         {
             string path = QueueCommand.PathOf(call.Get(queue));
             if (!call.Get(yes))
             {
-                long messages = await CountAsync(call, path, "ready", "delayed");
+                string[] states = call.Get(parked) ? ["ready", "delayed", "parked"] : ["ready", "delayed"];
+                long messages = await CountAsync(call, path, states);
                 Confirmation.OfProcess().Require(
                     $"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
             }
 
-            JsonElement answer = await call.PostOnceAsync($"{path}/purge");
+            JsonElement answer = await call.PostOnceAsync(call.Get(parked) ? $"{path}/purge?parked=true" : $"{path}/purge");
             call.Print(answer, $"{Plural.Of(answer.GetProperty("messages").GetInt64(), "message")} removed");
         });
     }

@@ -1,0 +1,78 @@
+using System.Buffers.Binary;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Broker;
+
+/// <summary>
+/// The headers of a message as RabbitMQ gives them to a consumer: with its failures and the queues that gave it up, without BCC,
+/// and with a negative delay if that is over.
+/// </summary>
+public static class DeliveryHeaders
+{
+    /// <summary>Whether <see cref="Of"/> may differ from the published headers. It decodes nothing.</summary>
+    public static bool MayChange(Origin? origin, int failures) =>
+        failures > 0 || origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
+
+    /// <summary>The headers for a consumer. Ours replace published ones of the same name.</summary>
+    /// <param name="published">The properties of the message. The caller removes the expiration of a dead letter.</param>
+    /// <param name="origin">How it came into its queue.</param>
+    /// <param name="failures">How often it has failed there.</param>
+    public static FieldTable Of(MessageProperties published, Origin? origin, int failures)
+    {
+        FieldTable own = published.Headers ?? default;
+        List<KeyValuePair<string, object?>> added = failures > 0 ? [new("x-delivery-count", (long)failures)] : [];
+        if (origin is { Deaths.Count: > 0 })
+        {
+            added.Add(new("x-death", origin.Deaths.Select(object? (death) => TableOf(death, published)).ToList()));
+            added.AddRange(origin.DeathHeaders());
+        }
+
+        List<Field> ours = [.. FieldTable.Of(added)];
+        List<Field> kept = [.. own];
+        kept.RemoveAll(header =>
+            RoutingHeaders.IsHidden(header) || ours.Exists(other => other.Name.Span.SequenceEqual(header.Name.Span)));
+        FieldTable valid = FieldTable.Join([.. origin is { WasDelayed: true } ? kept.Select(NegateDelay) : kept, .. ours]);
+
+        // The consumer may know types that we cannot read.
+        return new FieldTable((byte[])[.. valid.Encoded.Span, .. own.InvalidTail.Span]);
+    }
+
+    /// <summary>
+    /// Negates x-delay, as RabbitMQ's plugin does. Otherwise the message would wait again when a client publishes a copy. A
+    /// number of 32 bits keeps its type.
+    /// </summary>
+    private static Field NegateDelay(Field header)
+    {
+        if (!header.Name.Span.SequenceEqual("x-delay"u8) || header.ToObject() is not long delay || delay <= 0)
+        {
+            return header;
+        }
+
+        byte[] negated = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(negated, -delay);
+        return header.Type == 'I' ? new Field(header.Name, 'I', negated.AsMemory(sizeof(int)))
+            : new Field(header.Name, 'l', negated);
+    }
+
+    private static FieldTable TableOf(Death death, MessageProperties published)
+    {
+        List<KeyValuePair<string, object?>> fields =
+        [
+            new("count", (long)death.Count),
+            new("reason", death.ReasonName),
+            new("queue", death.Queue.ToString()),
+            new("time", new Timestamp(death.FirstSeconds)),
+            new("exchange", death.Exchange.ToString()),
+            new("routing-keys", RoutingKeysOf(death, published.Headers ?? default)),
+        ];
+        string? expiration = death.IsFirst ? published.Expiration : null;
+        return FieldTable.Of(expiration is null ? fields : [.. fields, new("original-expiration", expiration)]);
+    }
+
+    private static List<object?> RoutingKeysOf(Death death, FieldTable headers) =>
+    [
+        death.RoutingKey.ToString(),
+        .. RoutingHeaders.KeysIn(death.HadMoreKeys ? headers : default, RoutingHeaders.Cc).Select(key => key.ToString()),
+    ];
+}

@@ -1,0 +1,48 @@
+using RaftMQ.Queues.Entries;
+
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>
+/// Sends dead letters whose route depends on their headers. The state has no headers, so the leader reads them from its log and
+/// proposes them with this operation (docs/decisions/0034). It belongs to no run.
+/// </summary>
+/// <param name="Letters">1 to 256, as <see cref="QueueEngine.DeadLettersWithoutHeaders"/> lists them. One that is not the next
+/// letter of its queue is left out, so repeating the operation is harmless.</param>
+public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters) : IOperation
+{
+    /// <summary>The most letters of one operation.</summary>
+    public const int MaxLetters = 256;
+
+    /// <inheritdoc/>
+    public OperationKind Kind => OperationKind.RouteDeadLetters;
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.Number(Letters.Count);
+        foreach (DeadLetterHeaders letter in Letters)
+        {
+            writer.Number(letter.Queue);
+            writer.UInt64(letter.Position);
+            writer.Number(letter.Properties.Length);
+            writer.Bytes(letter.Properties.Span);
+        }
+    }
+
+    internal static RouteDeadLetters Read(ref PayloadReader reader)
+    {
+        var letters = new DeadLetterHeaders[reader.Number(MaxLetters)];
+        for (int i = 0; i < letters.Length && reader.IsValid; i++)
+        {
+            letters[i] = new DeadLetterHeaders(
+                reader.SmallNumber(), reader.UInt64(), reader.Bytes((int)reader.Number(MessageContent.MaxPropertyBytes)));
+        }
+
+        return new RouteDeadLetters(letters);
+    }
+}
+
+/// <summary>A dead letter that waits in its queue, with its headers.</summary>
+/// <param name="Queue">The number of the queue.</param>
+/// <param name="Position">Its position there.</param>
+/// <param name="Properties">Its <see cref="MessageContent.Properties"/>.</param>
+public readonly record struct DeadLetterHeaders(uint Queue, ulong Position, ReadOnlyMemory<byte> Properties);

@@ -1,0 +1,39 @@
+namespace RaftMQ.Queues.Properties;
+
+/// <summary>
+/// The headers CC and BCC: lists of further routing keys (RabbitMQ's "Sender-selected Distribution"). Consumers do not see BCC.
+/// </summary>
+public static class RoutingHeaders
+{
+    /// <summary>The name of the list that consumers see.</summary>
+    public static ReadOnlySpan<byte> Cc => "CC"u8;
+
+    /// <summary>The name of the list that they do not see.</summary>
+    public static ReadOnlySpan<byte> Bcc => "BCC"u8;
+
+    /// <summary>Whether a header is the list BCC. The HTTP API also accepts a text of that name, which it shows.</summary>
+    public static bool IsHidden(Field header) => header.Type == 'A' && header.Name.Span.SequenceEqual(Bcc);
+
+    /// <summary>The headers without the list BCC.</summary>
+    public static FieldTable WithoutHidden(FieldTable headers) => headers.Encoded.Span.IndexOf(Bcc) < 0 ? headers
+        : FieldTable.Join(((List<Field>)[.. headers]).Where(header => !IsHidden(header)));
+
+    /// <summary>The texts in the list with this name. Values of other types are no routing keys.</summary>
+    public static List<Utf8Text> KeysIn(FieldTable headers, ReadOnlySpan<byte> name)
+    {
+        var keys = new List<Utf8Text>();
+        foreach (Field header in headers)
+        {
+            var reader = new FieldReader(header.Type == 'A' && header.Name.Span.SequenceEqual(name) ? header.Value : default);
+            while (reader.TryReadValue(out char type, out ReadOnlyMemory<byte> value))
+            {
+                if (type == 'S')
+                {
+                    keys.Add(new Utf8Text(value));
+                }
+            }
+        }
+
+        return keys;
+    }
+}
