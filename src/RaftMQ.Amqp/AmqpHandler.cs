@@ -25,6 +25,9 @@ public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, IL
     /// <summary>How much of <see cref="AmqpOptions.MaxMemoryBytes"/> is in use.</summary>
     internal long MemoryBytes => _shares.Memory.UsedBytes;
 
+    /// <summary>The memory of the publishes that wait for space.</summary>
+    internal long PausedBytes => _shares.Paused.UsedBytes;
+
     /// <summary>
     /// The node is about to stop. Tells the clients to connect to another one, one after the
     /// other, so that they do not all do so at once.

@@ -20,6 +20,9 @@ public sealed record EngineLimits
     /// </summary>
     public const long IsolationMs = 30_000;
 
+    /// <summary>How long a declaration keeps an auto-delete queue whose consumers end with their node, in milliseconds.</summary>
+    public const long SubscribeGraceMs = 60_000;
+
     /// <summary>
     /// The highest value of a limit of messages or bytes: 2⁵³, which JSON can represent.
     /// </summary>

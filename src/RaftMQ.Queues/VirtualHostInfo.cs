@@ -13,4 +13,7 @@ public readonly record struct VirtualHostInfo(uint Number, Utf8Text Name)
 
     /// <summary>Whether it is being deleted. It accepts nothing new, and disappears with the last of its contents.</summary>
     public bool IsDeleted { get; init; }
+
+    /// <summary>Rises by one when a publish with this <see cref="Entries.Request.Epoch"/> finds no space. It may wrap.</summary>
+    public uint Epoch { get; init; }
 }

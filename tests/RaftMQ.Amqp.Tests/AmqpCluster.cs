@@ -79,6 +79,9 @@ internal sealed class AmqpCluster : IAsyncDisposable
     /// <summary>The counted memory of the connections of the first node, in bytes.</summary>
     public long MemoryBytes => _handlers[1].MemoryBytes;
 
+    /// <summary>The memory of the paused publishes of the first node, in bytes.</summary>
+    public long PausedBytes => _handlers[1].PausedBytes;
+
     /// <summary>Tells the clients of a node to leave.</summary>
     public Task StopListeningAsync(uint node, TimeSpan time) => _handlers[node].StopAsync(time);
 

@@ -3,6 +3,8 @@ using System.Runtime.CompilerServices;
 using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests;
@@ -170,9 +172,10 @@ public sealed class Bounds
     }
 
     [Fact]
-    public async Task A_channel_may_hold_only_a_limited_number_of_unacknowledged_gets()
+    public async Task Unacknowledged_gets_count_towards_the_limit_of_consumers()
     {
-        await using AmqpCluster cluster = await AmqpCluster.StartAsync(limits: options => options with { MaxUnsettledGets = 1 });
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await cluster.DoAsync(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxConsumers, 1)));
         using var client = new RawConnection(cluster);
         FrameWriter frames = RawClient.WithChannel();
         frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));

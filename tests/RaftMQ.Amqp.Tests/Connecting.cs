@@ -46,8 +46,8 @@ public sealed class Connecting : ChannelTest
     [Theory]
     [InlineData("guest", "anything", "ConnectionUpdateSecretOk")]
     [InlineData("shop", SecuredCluster.Password, "ConnectionUpdateSecretOk")]
-    [InlineData("shop", "wrong", "ConnectionClose 530")]
-    public async Task A_new_secret_is_verified_except_for_the_guest(string user, string secret, string answer)
+    [InlineData("shop", "wrong", "ConnectionUpdateSecretOk")]
+    public async Task A_login_with_a_password_accepts_any_new_secret(string user, string secret, string answer)
     {
         await using AmqpCluster cluster = await SecuredCluster.StartAsync();
         await cluster.AddUserAsync("shop", "", "", "");

@@ -1,6 +1,5 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
-using RabbitMQ.Client.Exceptions;
 
 namespace RaftMQ.Amqp.Tests;
 
@@ -10,7 +9,7 @@ public sealed class FullDisk
     private const long DiskBudget = 8 * 1024 * 1024;
 
     [Fact]
-    public async Task A_publisher_is_told_when_the_disk_is_full_and_when_it_has_space_again()
+    public async Task A_publisher_is_paused_until_the_disk_has_space_again()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
             1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
@@ -30,17 +29,13 @@ public sealed class FullDisk
             return Task.CompletedTask;
         };
 
-        await Should.ThrowAsync<PublishException>(async () =>
-        {
-            while (true)
-            {
-                await channel.BasicPublishAsync("", "orders", new byte[50_000]);
-            }
-        });
+        Task paused = await FillAsync(channel, blocked.Task, 50_000);
 
         (await blocked.Task.WaitAsync(TestCluster.Patience)).ShouldBe("low on disk; consume messages to free space");
         unblocked.Task.IsCompleted.ShouldBeFalse();
-        await channel.QueuePurgeAsync("orders");
+        await using IConnection other = await cluster.ConnectAsync();
+        await (await other.CreateChannelAsync()).QueuePurgeAsync("orders");
+        await paused.WaitAsync(TestCluster.Patience);
         await unblocked.Task.WaitAsync(TestCluster.Patience);
         await channel.BasicPublishAsync("", "orders", new byte[50_000]);
     }
@@ -50,18 +45,15 @@ public sealed class FullDisk
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
             1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
-        await using IConnection publisher = await cluster.ConnectAsync();
-        await using IChannel publishing = await publisher.CreateChannelAsync(new CreateChannelOptions(true, true));
-        await publishing.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
         foreach (int bytes in (int[])[50_000, 1_000, 1])
         {
-            await Should.ThrowAsync<PublishException>(async () =>
-            {
-                while (true)
-                {
-                    await publishing.BasicPublishAsync("", "orders", new byte[bytes]);
-                }
-            });
+            IConnection publisher = await cluster.ConnectAsync();
+            var blocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            publisher.ConnectionBlockedAsync += (_, _) => Task.FromResult(blocked.TrySetResult());
+            IChannel publishing = await publisher.CreateChannelAsync(new CreateChannelOptions(true, true));
+            await publishing.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
+            await FillAsync(publishing, blocked.Task, bytes);
+            await publisher.AbortAsync(TimeSpan.Zero);
         }
 
         await using IConnection connection = await cluster.ConnectAsync();
@@ -77,5 +69,17 @@ public sealed class FullDisk
         await channel.BasicConsumeAsync("orders", autoAck: false, consumer);
 
         await received.Task.WaitAsync(TestCluster.Patience);
+    }
+
+    /// <returns>The publish that is paused.</returns>
+    private static async Task<Task> FillAsync(IChannel channel, Task blocked, int bytes)
+    {
+        Task publish;
+        do
+        {
+            publish = channel.BasicPublishAsync("", "orders", new byte[bytes]).AsTask();
+        }
+        while (await Task.WhenAny(blocked, publish).WaitAsync(TestCluster.Patience) == publish);
+        return publish;
     }
 }

@@ -28,7 +28,6 @@ public sealed class Logins
 
     [Theory]
     [InlineData("user")]
-    [InlineData("password")]
     [InlineData("permission")]
     [InlineData("token")]
     public async Task A_connection_on_another_node_is_closed_when_this_is_removed(string removed)
@@ -42,13 +41,26 @@ public sealed class Logins
         await cluster.DoAsync<IOperation>(removed switch
         {
             "user" => new DeleteUser("shop"),
-            "password" => new SetUser("shop") { PasswordHash = "" },
             "permission" => new DeletePermission("shop", 0),
             _ => new DeleteToken(id),
         });
 
         await TestCluster.EventuallyAsync(() => !connection.IsOpen);
         connection.CloseReason!.ReplyText.ShouldContain("the login of user 'shop' has ended");
+    }
+
+    [Fact]
+    public async Task A_connection_outlasts_a_change_of_its_password()
+    {
+        await using AmqpCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", ".*", "", "");
+        await using IConnection connection = await cluster.LogInAsync("shop");
+
+        await cluster.DoAsync(new SetUser("shop") { PasswordHash = "" });
+
+        (await RefusalAsync(cluster.LogInAsync("shop"))).ShouldContain("the user or the password is wrong");
+        await connection.UpdateSecretAsync("anything", "RabbitMQ does not check it");
+        await (await connection.CreateChannelAsync()).QueueDeclareAsync("jobs");
     }
 
     [Fact]

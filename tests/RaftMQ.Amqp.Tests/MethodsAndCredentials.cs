@@ -39,6 +39,7 @@ public sealed class MethodsAndCredentials
         AmqpMethod.None, AmqpMethod.BasicQos, AmqpMethod.BasicCancel, AmqpMethod.BasicAck, AmqpMethod.BasicReject,
         AmqpMethod.BasicNack, AmqpMethod.BasicRecover, AmqpMethod.BasicRecoverAsync, AmqpMethod.ConfirmSelect,
         AmqpMethod.TxSelect, AmqpMethod.TxRollback, AmqpMethod.BasicReturn, AmqpMethod.BasicDeliver, AmqpMethod.BasicGetEmpty,
+        AmqpMethod.AccessRequest,
     ];
 
     [Fact]

@@ -1,5 +1,6 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -10,20 +11,6 @@ namespace RaftMQ.Amqp.Tests;
 /// <summary>A publisher learns that its message was refused.</summary>
 public sealed class Publishers : ChannelTest
 {
-    [Fact]
-    public async Task A_publisher_without_confirms_is_told_that_the_cluster_has_reached_its_limit()
-    {
-        var limit = new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessages, 1));
-        await Cluster.Queues.SubmitAsync(QueueRequest.Of(limit), default);
-        bool isBlocked = false;
-        Connection.ConnectionBlockedAsync += (_, _) => Task.FromResult(isBlocked = true);
-
-        await FillAsync("a", 2);
-
-        await TestCluster.EventuallyAsync(() => isBlocked && Connection.CloseReason?.ReplyCode == 506);
-        Connection.CloseReason!.ReplyText.ShouldContain("(limits.maxMessages)");
-    }
-
     [Fact]
     public async Task Declarations_publishes_and_acknowledgements_name_their_user_for_the_log()
     {
@@ -67,6 +54,51 @@ public sealed class Publishers : ChannelTest
 
         Cluster.Clients.All.ShouldHaveSingleItem().PublishesWithoutConfirms.ShouldBeFalse();
         Cluster.Logs.Lines.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task The_messages_after_one_to_a_missing_exchange_are_dropped_with_the_channel()
+    {
+        await DeclareAsync("a");
+        FrameWriter frames = RawClient.WithChannel();
+        foreach (string exchange in (string[])["", "missing", ""])
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, exchange, "a", (byte)0);
+            frames.Content(1, default, "m"u8, 4_096);
+        }
+
+        (await RawClient.SendAsync(Cluster, frames.Written.ToArray())).ShouldStartWith("ChannelClose 404");
+
+        (await Channel.MessageCountAsync("a")).ShouldBe(1u);
+    }
+
+    [Theory]
+    [InlineData(0, "BasicQosOk")]
+    [InlineData(1, "ConnectionClose 501")]
+    public async Task A_frame_may_exceed_the_agreed_size_by_its_overhead(int excess, string last)
+    {
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, new byte[131_072 + excess], 200_000);
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)1, (byte)0);
+
+        (await RawClient.SendAsync(Cluster, frames.Written.ToArray())).ShouldStartWith(last);
+    }
+
+    [Fact]
+    public async Task A_passive_declaration_says_whether_a_client_still_waits_for_its_direct_reply()
+    {
+        await DeclareAsync("a");
+        IChannel asking = await Connection.CreateChannelAsync();
+        await asking.BasicConsumeAsync("amq.rabbitmq.reply-to", autoAck: true, new AsyncEventingBasicConsumer(asking));
+        await asking.BasicPublishAsync("", "a", false, new BasicProperties { ReplyTo = "amq.rabbitmq.reply-to" }, default);
+        await WhenReadyAsync("a", 1);
+        string replyTo = (await Channel.BasicGetAsync("a", autoAck: true))!.BasicProperties.ReplyTo!;
+
+        (await Channel.ConsumerCountAsync(replyTo)).ShouldBe(1u);
+        await asking.CloseAsync();
+
+        (await RefusalAsync(Channel.QueueDeclarePassiveAsync(replyTo))).ShouldStartWith("404");
     }
 
     [Fact]

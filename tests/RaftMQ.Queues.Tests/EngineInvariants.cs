@@ -164,7 +164,7 @@ internal sealed class EngineInvariants
             foreach (Delivery delivery in results.Deliveries)
             {
                 Consumer? consumer = engine.State.Consumers.Find(delivery.Holder);
-                (consumer is null || consumer.IsCancelled || consumer.Held <= consumer.Credit).ShouldBeTrue(
+                (consumer is null || consumer.IsCancelled || consumer.IsMetered || consumer.Held <= consumer.Credit).ShouldBeTrue(
                     "Q5: no consumer gets more than its credit");
             }
         }
@@ -198,7 +198,8 @@ internal sealed class EngineInvariants
 
     private void CheckUnchanged(QueueEngine engine, EngineResults results, byte[][] chunks)
     {
-        if (results.IsSkipped || results.Requests.All(result => result.Refusal != Refusal.None))
+        bool hasNewEpoch = results.Requests.Any(result => result is { LacksSpace: true, Number: not 0 });
+        if (results.IsSkipped || (!hasNewEpoch && results.Requests.All(result => result.Refusal != Refusal.None)))
         {
             EngineRecord record = EngineRecord.Of(engine.State);
             record.ShouldBe(_recordBefore! with { LastIndex = record.LastIndex, NowMs = record.NowMs, LogHash = record.LogHash });

@@ -120,7 +120,7 @@ internal sealed class TestEngine
     public static Receipt ReceiptOf(in Delivery delivery) => new(delivery.Position, delivery.Message.HandOuts);
 
     /// <summary>Subscribes a consumer of session 1, and returns its id.</summary>
-    public ulong Subscribe(string queue, uint consumer, int credit, uint session = 1, byte priority = 0)
+    public ulong Subscribe(string queue, uint consumer, int credit, uint session = 1, long priority = 0)
     {
         Do(new Subscribe(QueueName.Of(queue), consumer, session, credit) { Priority = priority }).Refusal.ShouldBe(Refusal.None);
         return Holder.Of(Run, consumer);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
@@ -21,6 +22,7 @@ internal sealed class AmqpChannel
     private readonly ExchangeMethods _exchanges;
     private readonly ConsumerMethods _consumers;
     private readonly ChannelTransaction _transaction;
+    private ImmutableQueue<AmqpConsumer> _withoutCredit = [];
     private volatile bool _hasEnded;
     private volatile bool _isClosing;
 
@@ -69,6 +71,8 @@ internal sealed class AmqpChannel
     /// <inheritdoc cref="Confirms.ArePending"/>
     public bool HasPendingConfirms => _confirms.ArePending;
 
+    private bool HoldsTooMuch => Memory.IsScarce && Unsettled.Count >= AmqpConsumer.Window;
+
     /// <inheritdoc cref="MessageAssembler.CountTick"/>
     public int CountPublishTick() => _hasEnded ? 0 : _assembler.CountTick();
 
@@ -80,9 +84,38 @@ internal sealed class AmqpChannel
     public ValueTask SendCollectedAsync()
     {
         ValueTask published = _publisher.SendAsync();
+        SendSettlements();
+        return published;
+    }
+
+    /// <summary>Sends what was settled, and the messages that have waited for that.</summary>
+    public void SendSettlements()
+    {
         Settlements.Send();
         Prefetch?.Resume();
-        return published;
+        GrantWithheldCredit();
+    }
+
+    /// <summary>Withholds the credit of a consumer without a prefetch count if its delivery tags take too much memory.</summary>
+    public bool TryWithholdCredit(AmqpConsumer consumer)
+    {
+        bool isTooMuch = HoldsTooMuch;
+        if (isTooMuch)
+        {
+            ImmutableInterlocked.Enqueue(ref _withoutCredit, consumer);
+        }
+
+        return isTooMuch;
+    }
+
+    /// <summary>Any thread may call it.</summary>
+    public void GrantWithheldCredit()
+    {
+        while (!_withoutCredit.IsEmpty && !HoldsTooMuch
+            && ImmutableInterlocked.TryDequeue(ref _withoutCredit, out AmqpConsumer? consumer))
+        {
+            consumer.GrantCredit();
+        }
     }
 
     /// <summary>Handles a frame.</summary>
@@ -242,6 +275,10 @@ internal sealed class AmqpChannel
         {
             case AmqpMethod.BasicPublish:
                 _assembler.Begin(ref arguments);
+                return _publisher.MustWait ? _publisher.WaitAsync() : ValueTask.CompletedTask;
+            case AmqpMethod.AccessRequest:
+                // AMQP 0-8 had tickets, and some clients still ask for one.
+                Reply(AmqpMethod.AccessRequestOk, writer => writer.Short(1));
                 return ValueTask.CompletedTask;
             case AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject:
                 return SettleAsync(method, payload);
@@ -259,12 +296,21 @@ internal sealed class AmqpChannel
     private async ValueTask HandleInOrderAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         Settlements.Send();
-        await _publisher.FlushAsync();
+        if (!await _publisher.FlushAsync())
+        {
+            throw new OperationCanceledException("the client has gone during a pause");
+        }
+
         await Settlements.Returned;
         await Session.Outbox.WhenSpaceAsync();
         if (_isClosing)
         {
             return;
+        }
+
+        if ((uint)method >> 16 is 40 or 50)
+        {
+            Session.Exchanges.Forget();
         }
 
         await (((uint)method >> 16) switch
@@ -280,8 +326,8 @@ internal sealed class AmqpChannel
     }
 
     /// <summary>
-    /// A worker publishes its result, then acknowledges its input. A crash must not keep only the
-    /// acknowledgement, so the publish goes to the node first.
+    /// A worker publishes its result, then acknowledges its input. A crash must not keep only the acknowledgement, so the
+    /// publish goes to the node first. The acknowledgement overtakes only a paused publish, because it may free the space.
     /// </summary>
     private async ValueTask SettleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {

@@ -15,10 +15,20 @@ namespace RaftMQ.Amqp.Channels;
 /// <param name="repliesAtOnce">Whether the client waits for an answer to its subscription.</param>
 internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNoAck, bool repliesAtOnce) : IDeliveryTarget
 {
+    /// <summary>
+    /// The most messages that wait for the socket if the client has set no limit. It is also what a quorum queue of RabbitMQ
+    /// takes a prefetch count of 0 for.
+    /// </summary>
+    public const int Window = 2_000;
+
+    private const int Grant = Window / 2;
+
     /// <summary>This object, the headers of its names, and its places in the tables of the channel and the node.</summary>
     private const int ObjectBytes = 320;
 
     private Task? _stopping;
+    private volatile bool _isMetered;
+    private int _sentSinceGrant;
 
     public AmqpChannel Channel => channel;
 
@@ -43,6 +53,33 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
 
     /// <summary>Whether the client has cancelled it, or its queue was deleted.</summary>
     public bool IsCancelled { get; private set; }
+
+    /// <summary>The credit for a prefetch count. Without a count, the socket is the only limit.</summary>
+    public Credit CreditFor(int prefetch)
+    {
+        _isMetered = prefetch == 0 && !needsNoAck;
+        return new Credit(Number, prefetch == 0 || needsNoAck ? Window : prefetch)
+        {
+            Mode = _isMetered ? CreditMode.Metered : CreditMode.Held,
+        };
+    }
+
+    /// <summary>A message leaves the outbox. Only the outbox's loop calls it.</summary>
+    public void OnSending()
+    {
+        if (_isMetered && ++_sentSinceGrant == Grant)
+        {
+            _sentSinceGrant = 0;
+            if (!channel.TryWithholdCredit(this))
+            {
+                GrantCredit();
+            }
+        }
+    }
+
+    /// <summary>Replaces the metered credit that sent messages have used.</summary>
+    public void GrantCredit() =>
+        _ = channel.Session.DoOrRepeatAsync(QueueRequest.Of(new Credit(Number, Grant) { Mode = CreditMode.More }));
 
     /// <summary>The answer goes out before the first message.</summary>
     public void OnSubscribed()

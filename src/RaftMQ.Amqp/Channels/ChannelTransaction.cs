@@ -29,10 +29,10 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     /// <summary>Keeps a copy of a message until the client commits.</summary>
     public void Add(in Publish publish)
     {
-        if (_publishes.Count == Transaction.MaxOperations)
+        if (_publishes.Count == Transaction.MaxPublishes)
         {
             throw new AmqpException(
-                ReplyCode.PreconditionFailed, $"a transaction may publish {Transaction.MaxOperations} messages; commit earlier");
+                ReplyCode.PreconditionFailed, $"a transaction may publish {Transaction.MaxPublishes} messages; commit earlier");
         }
 
         int maxBytes = channel.Session.Queues.Status.Limits?.MaxTransactionBytes ?? MessageContent.MaxBodyBytes;

@@ -108,6 +108,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
             return false;
         }
 
+        consumer.OnSending();
         return consumer is { Channel.Prefetch: { } prefetch, NeedsNoAck: false } ? prefetch.Begin(this, frames)
             : WriteHead(frames);
     }

@@ -9,9 +9,6 @@ namespace RaftMQ.Amqp.Channels;
 /// <summary>The methods of the class basic by which a client gets messages.</summary>
 internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 {
-    /// <summary>What a prefetch count of 0 means, as in RabbitMQ's quorum queues.</summary>
-    private const int DefaultCredit = 2_000;
-
     private const int NoAck = 2;
     private const int Exclusive = 4;
     private const int NoWait = 8;
@@ -20,10 +17,9 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     private readonly GetMethod _get = new(channel, queues);
     private int _prefetch;
 
-    /// <summary>The credit of each consumer: the lower one of the limits that are set.</summary>
-    private int CreditOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
+    /// <summary>The prefetch count of each consumer: the lower one of the limits that are set, or 0.</summary>
+    private int PrefetchOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
     {
-        (0, 0) => DefaultCredit,
         (0, int shared) => shared,
         (int own, 0) => own,
         (int own, int shared) => Math.Min(own, shared),
@@ -75,11 +71,12 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         else
         {
             _prefetch = count;
+            channel.Prefetch?.Limit = 0;
         }
 
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
-            await channel.Session.DoIfFoundAsync(new Credit(consumer.Number, CreditOfEach), $"consumer '{consumer.Tag}'");
+            await channel.Session.DoIfFoundAsync(consumer.CreditFor(PrefetchOfEach), $"consumer '{consumer.Tag}'");
         }
 
         channel.Reply(AmqpMethod.BasicQosOk);
@@ -87,12 +84,20 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     private async ValueTask ConsumeAsync(ReadOnlyMemory<byte> payload)
     {
-        (QueueName queue, string tag, byte flags, byte priority) = ReadConsume(payload);
+        (QueueName queue, string tag, byte flags, long priority) = ReadConsume(payload);
         tag = tag.Length > 0 ? tag : $"amq.ctag-{channel.Session.NextId()}";
         if (queue.ToString() == DirectReplies.QueueName)
         {
             BeginReplies(tag, flags);
             return;
+        }
+
+        if (channel.Prefetch is { Limit: > 0 }
+            && await channel.Session.ReadAsync(state => state.FindQueue(queue)?.Settings.Type) == QueueType.Quorum)
+        {
+            throw new AmqpException(
+                ReplyCode.NotImplemented,
+                $"queue '{queue}' in vhost '{channel.Session.VirtualHost.Name}' does not support global qos; turn global off");
         }
 
         RemoveCancelled();
@@ -106,8 +111,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         channel.Memory.Add(consumer.Bytes);
-        var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, CreditOfEach)
+        Credit credit = consumer.CreditFor(PrefetchOfEach);
+        var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, credit.Messages)
         {
+            Mode = credit.Mode,
             User = channel.Session.UserTag,
             Priority = priority,
             Exclusive = (flags & Exclusive) != 0,
@@ -166,7 +173,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         channel.Replies.Begin(tag);
     }
 
-    private (QueueName Queue, string Tag, byte Flags, byte Priority) ReadConsume(ReadOnlyMemory<byte> payload)
+    private (QueueName Queue, string Tag, byte Flags, long Priority) ReadConsume(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
         reader.Short();
@@ -174,10 +181,12 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         long priority = 0;
         foreach (Field argument in reader.Table())
         {
-            priority = argument.Name.Span.SequenceEqual("x-priority"u8) && argument.ToObject() is long value ? value : priority;
+            priority = !argument.Name.Span.SequenceEqual("x-priority"u8) ? priority
+                : argument.ToObject() as long? ?? throw new AmqpException(
+                    ReplyCode.PreconditionFailed, $"invalid arg 'x-priority' for queue '{queue}': expected integer");
         }
 
-        return (queue, tag, flags, (byte)(Math.Clamp(priority, sbyte.MinValue, sbyte.MaxValue) - sbyte.MinValue));
+        return (queue, tag, flags, priority);
     }
 
     private async ValueTask CancelAsync(ReadOnlyMemory<byte> payload)

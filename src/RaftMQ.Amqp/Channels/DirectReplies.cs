@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Properties;
@@ -27,6 +29,11 @@ internal sealed class DirectReplies(AmqpChannel channel)
     /// <summary>Whether the client consumes replies.</summary>
     public bool IsOn => _key is not null;
 
+    /// <summary>Whether a client of any node waits for the replies with this routing key.</summary>
+    public static async Task<bool> IsAwaitedAsync(ClientSession session, string key) =>
+        key == QueueName || session.Counts.OnThisNode(CountOf(session, key)).OfUser > 0
+        || (await session.Counts.AskOtherNodes(CountOf(session, key))).OfUser > 0;
+
     /// <summary>Whether a consumer has this tag.</summary>
     public bool Has(string tag) => IsOn && tag == _tag;
 
@@ -37,6 +44,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
         _tag = tag;
         _name = Utf8Text.Of(Convert.ToHexString(RandomNumberGenerator.GetBytes(RandomBytes)));
         _key = channel.Session.Queues.BeginReplies(_name, Receive);
+        channel.Session.Counts.Add(CountOf(channel.Session, _key), 1);
     }
 
     public void End()
@@ -44,6 +52,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
         if (IsOn)
         {
             channel.Session.Queues.EndReplies(_name);
+            channel.Session.Counts.Add(CountOf(channel.Session, _key!), -1);
             _key = null;
         }
     }
@@ -66,6 +75,9 @@ internal sealed class DirectReplies(AmqpChannel channel)
             ? throw new AmqpException(ReplyCode.PreconditionFailed, "fast reply consumer does not exist")
             : PropertyBytes.With(properties, PropertyBytes.ReplyTo, FrameWriter.Encode(_key).Span);
     }
+
+    /// <summary>The nodes count the key like a user, so that they can ask each other for it.</summary>
+    private static ClientKey CountOf(ClientSession session, string key) => new(Resource.None, session.VirtualHost.Number, key);
 
     private void Receive(MessageContent reply)
     {

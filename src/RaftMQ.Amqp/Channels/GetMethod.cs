@@ -15,14 +15,6 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
-        if (!needsNoAck && channel.Unsettled.Gets >= channel.Session.MaxUnsettledGets)
-        {
-            throw new AmqpException(
-                ReplyCode.PreconditionFailed,
-                $"{channel.Session.MaxUnsettledGets} messages of basic.get are not acknowledged, the limit of a channel; "
-                    + "acknowledge earlier, or use basic.consume");
-        }
-
         OperationResult result = await TakeAsync(queue, needsNoAck ? null : new SessionWatch(channel.Session));
         if (result.Messages.Count == 0)
         {
@@ -79,11 +71,6 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         ReadOnlyMemory<byte> properties =
             PropertyBytes.Delivered(message.Content.Properties, message.Delivery.Origin, message.Delivery.Message.Failures);
         frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Session.MaxFrameBytes);
-
-        if (!needsNoAck)
-        {
-            channel.Unsettled.CountGet();
-        }
 
         // Tags must rise in the order of sending. Otherwise an acknowledgement of all messages up
         // to a tag would remove a message that the client has not seen.

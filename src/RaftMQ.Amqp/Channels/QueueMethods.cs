@@ -60,6 +60,11 @@ internal sealed class QueueMethods(AmqpChannel channel)
             await DeclareAsync(DeclarationOf(name, isServerNamed: given.IsEmpty, flags, arguments, out string? fault), fault);
         }
 
+        if (isPseudoQueue && !await DirectReplies.IsAwaitedAsync(channel.Session, name.ToString()))
+        {
+            throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
+        }
+
         QueueInfo? queue = isPseudoQueue ? null : await FindAsync(name, isPassive);
         _last = name;
         if ((flags & NoWait) == 0)
@@ -68,10 +73,14 @@ internal sealed class QueueMethods(AmqpChannel channel)
             {
                 writer.ShortBytes(name.Utf8.Span);
                 writer.Long((uint)Math.Min((queue?.Ready + queue?.Isolated) ?? 0, uint.MaxValue));
-                writer.Long((uint)(queue?.Subscribed ?? 1));
+                writer.Long((uint)(queue is null ? 1 : ConsumerCountOf(queue)));
             });
         }
     }
+
+    /// <summary>A quorum queue of RabbitMQ counts whoever holds a message, and no consumer that waits to become active.</summary>
+    private static int ConsumerCountOf(QueueInfo queue) => queue.Settings.Type != QueueType.Quorum ? queue.Subscribed
+        : queue.Consumers - (queue.Settings.SingleActiveConsumer ? Math.Max(0, queue.Subscribed - 1) : 0);
 
     private async ValueTask<QueueInfo> FindAsync(QueueName name, bool isPassive)
     {

@@ -20,7 +20,7 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
     /// <summary>The most unsettled messages; 0 for no limit.</summary>
     public int Limit { get; set; }
 
-    private bool HasSpace => Limit == 0 || channel.Unsettled.Count + _resumed.Count < Limit;
+    private bool HasSpace => Limit == 0 || channel.Unsettled.OfConsumers + _resumed.Count < Limit;
 
     /// <summary>Begins a message if the limit and the order allow it. Otherwise it waits.</summary>
     /// <returns>Whether the body must follow.</returns>

@@ -7,4 +7,5 @@ namespace RaftMQ.Amqp.Channels;
 /// <param name="Queue">The number of its queue.</param>
 /// <param name="IsGet">Whether the client got it with <c>basic.get</c>.</param>
 /// <param name="Receipt">Its receipt.</param>
-internal readonly record struct UnsettledMessage(ulong Tag, uint Queue, bool IsGet, Receipt Receipt);
+/// <param name="SentMs">The <see cref="Environment.TickCount64"/> at which it was sent.</param>
+internal readonly record struct UnsettledMessage(ulong Tag, uint Queue, bool IsGet, Receipt Receipt, long SentMs);

@@ -11,7 +11,7 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class UnsettledMessages(ChannelMemory memory)
 {
     /// <summary>An entry of the table and its bucket.</summary>
-    private const int PlaceBytes = 56;
+    private const int PlaceBytes = 64;
 
     /// <summary>A table of this size does not shrink, so that a usual prefetch allocates nothing.</summary>
     private const int KeptCapacity = 8_192;
@@ -37,15 +37,25 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>The unsettled messages of <c>basic.get</c>, also those in the outbox.</summary>
-    public int Gets => Volatile.Read(ref _gets);
+    /// <summary>How many of them did not come from <c>basic.get</c>.</summary>
+    public int OfConsumers
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _byTag.Count - _gets;
+            }
+        }
+    }
 
-    /// <summary>Counts a message of <c>basic.get</c> before it has its tag.</summary>
-    public void CountGet()
+    /// <summary>The earliest <see cref="UnsettledMessage.SentMs"/>, by the number of the queue.</summary>
+    public IEnumerable<KeyValuePair<uint, long>> OldestOfEachQueue()
     {
         lock (_gate)
         {
-            _gets++;
+            return _byTag.Count == 0 ? []
+                : [.. _byTag.Values.AggregateBy(each => each.Queue, long.MaxValue, (ms, each) => Math.Min(ms, each.SentMs))];
         }
     }
 
@@ -61,7 +71,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
             _last++;
             if (isRemembered)
             {
-                _byTag.Add(_last, new UnsettledMessage(_last, queue, isGet, receipt));
+                _byTag.Add(_last, new UnsettledMessage(_last, queue, isGet, receipt, Environment.TickCount64));
+                _gets += isGet ? 1 : 0;
                 CountCapacity();
             }
 

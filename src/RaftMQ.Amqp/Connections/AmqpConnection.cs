@@ -39,18 +39,18 @@ internal sealed class AmqpConnection : IDisposable
         (_options, _client, _shares, _logger) = (options, client, shares, logger);
         _memory = new ClientMemory.Account(shares.Memory, OnEvicted);
         _outbox = new Outbox(_memory);
-        _session = new ClientSession(queues, _outbox, shares.Publishes, options.Ids)
+        _session = new ClientSession(queues, _outbox, shares, options.Ids)
         {
             Close = Close,
             Fail = Fail,
             WarnOfNoConfirms = () => shares.Unconfirmed.Warn(_listed!, logger),
-            Limits = shares.Limits,
             Memory = _memory,
-            MaxUnsettledGets = options.MaxUnsettledGets,
         };
         _frames = new FrameReader(client.Transport.Input, _session);
         _channels = new ChannelTable(_session, options.MaxChannels);
         _closer = new ConnectionCloser(_session, _channels, client, options);
+        _session.Pause.SocketClosed = client.ConnectionClosed;
+        _session.Pause.SendSettlements = _channels.SendSettlements;
     }
 
     public void Dispose()
@@ -127,6 +127,7 @@ internal sealed class AmqpConnection : IDisposable
         using var ended = new CancellationTokenSource();
         Task heartbeat = new Heartbeats(_frames, _outbox, () => _closer.Abort("the client was silent for two heartbeats"))
             .RunAsync(handshake.HeartbeatSeconds, ended.Token);
+        Task timeouts = ConsumerTimeouts.RunAsync(_session, _channels, _listed, ended.Token);
         using var slowPublishes = new SlowPublishes(_frames, _session, _channels, _options.PublishMs);
         try
         {
@@ -136,7 +137,7 @@ internal sealed class AmqpConnection : IDisposable
         {
             _options.Clients.Remove(_listed);
             await ended.CancelAsync();
-            await heartbeat;
+            await Task.WhenAll(heartbeat, timeouts);
         }
     }
 

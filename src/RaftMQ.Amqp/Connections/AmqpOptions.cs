@@ -21,7 +21,8 @@ public sealed record AmqpOptions
 
     /// <summary>
     /// The most bytes that all connections keep in memory: what waits to be sent, incomplete frames and messages, open
-    /// transactions, consumers and delivery tags. A single message or transaction may be larger.
+    /// transactions, consumers and delivery tags. A single message or transaction may be larger. Paused publishes get a quarter
+    /// of this besides.
     /// </summary>
     public long MaxMemoryBytes { get; init; } = 512 * 1024 * 1024;
 
@@ -36,12 +37,6 @@ public sealed record AmqpOptions
 
     /// <summary>The most channels of a connection.</summary>
     public int MaxChannels { get; init; } = 2_047;
-
-    /// <summary>
-    /// The most messages of <c>basic.get</c> that a channel has not settled. Each one counts as a
-    /// consumer, and the cluster limits its consumers.
-    /// </summary>
-    public int MaxUnsettledGets { get; init; } = 5_000;
 
     /// <summary>The largest frame in bytes.</summary>
     public int MaxFrameBytes { get; init; } = 128 * 1024;

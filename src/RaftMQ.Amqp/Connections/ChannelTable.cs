@@ -57,7 +57,16 @@ internal sealed class ChannelTable(ClientSession session, int maxChannels)
         _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
     }
 
-    /// <summary>Closes channels for an operator.</summary>
+    /// <summary>Sends what the client has settled, although the reader is within a frame.</summary>
+    public void SendSettlements()
+    {
+        foreach (AmqpChannel channel in All)
+        {
+            channel.SendSettlements();
+        }
+    }
+
+    /// <summary>Closes channels for an operator, or after a consumer timeout.</summary>
     /// <param name="reasons">The numbers of the channels, and why.</param>
     public async Task CloseAsync(IReadOnlyDictionary<ushort, string> reasons)
     {

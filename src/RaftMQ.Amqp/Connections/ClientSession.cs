@@ -14,9 +14,9 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>An open connection, as its channels see it.</summary>
 /// <param name="queues">The node.</param>
 /// <param name="outbox">What is sent to the client.</param>
-/// <param name="publishes">The messages of all clients that are not confirmed yet.</param>
+/// <param name="shares">What all connections share.</param>
 /// <param name="ids">The ids of all sessions and consumers.</param>
-internal sealed class ClientSession(IConsumerService queues, Outbox outbox, PublishWindow publishes, SessionIds ids)
+internal sealed class ClientSession(IConsumerService queues, Outbox outbox, NodeShares shares, SessionIds ids)
 {
     /// <summary>The time between two attempts of something that must be done.</summary>
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
@@ -37,15 +37,15 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
 
     public Outbox Outbox => outbox;
 
-    public PublishWindow Publishes => publishes;
+    public PublishWindow Publishes => shares.Publishes;
+
+    /// <summary>What the clients of all nodes use.</summary>
+    public ClientCounts Counts => shares.Counts;
 
     /// <summary>The limits that it shares with other clients.</summary>
-    public required ClientLimits Limits { get; init; }
+    public ClientLimits Limits => shares.Limits;
 
     public required ClientMemory.Account Memory { get; init; }
-
-    /// <inheritdoc cref="AmqpOptions.MaxUnsettledGets"/>
-    public required int MaxUnsettledGets { get; init; }
 
     /// <summary>The client, once it has logged in.</summary>
     public Caller Caller
@@ -65,8 +65,10 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
     /// <summary>Whether the client wants to know when a consumer ends.</summary>
     public bool WantsCancels { get; set; }
 
-    /// <summary>Tells the client when it should not publish.</summary>
-    public BlockedNotice Blocked { get; } = new(queues, outbox);
+    /// <summary>The constructor of the connection creates it, before other threads can.</summary>
+    public PublishPause Pause => field ??= new PublishPause(this, shares.Paused);
+
+    public KnownExchanges Exchanges => field ??= new KnownExchanges(this);
 
     /// <summary>Whether the client has gone, or is about to.</summary>
     public bool HasEnded { get; set; }
@@ -174,7 +176,11 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
         OperationResult result;
         try
         {
-            result = await Caller.SubmitAsync(request, consumer, CancellationToken.None);
+            result = await (operation is Transaction transaction
+                ? Pause.CommitAsync(
+                    () => Caller.SubmitAsync(request, null, CancellationToken.None),
+                    transaction.Publishes.Sum(publish => (long)publish.Content.EncodedBytes))
+                : Caller.SubmitAsync(request, consumer, CancellationToken.None));
         }
         catch (ProblemException refused)
         {
@@ -189,14 +195,15 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
             : result;
     }
 
-    /// <summary>Requires that the client may publish a message.</summary>
+    /// <summary>Requires that the client may publish a message, and that its exchange exists.</summary>
     /// <exception cref="AmqpException">It may not.</exception>
     public ValueTask RequirePermissionAsync(in Publish publish)
     {
         ValueTask check = _sends!.RequireAsync(publish);
-        return check.IsCompletedSuccessfully ? check : AwaitAsync(check);
+        var exchange = new Utf8Text(publish.Content.Exchange);
+        return check.IsCompletedSuccessfully ? Exchanges.RequireAsync(exchange) : AwaitAsync(check, exchange);
 
-        static async ValueTask AwaitAsync(ValueTask check)
+        async ValueTask AwaitAsync(ValueTask check, Utf8Text exchange)
         {
             try
             {
@@ -206,6 +213,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Publ
             {
                 throw Refusals.Of(refused.Problem);
             }
+
+            await Exchanges.RequireAsync(exchange);
         }
     }
 

@@ -16,6 +16,9 @@ internal sealed class Handshake(
 {
     private const int LowestFrameBytes = 4_096;
 
+    /// <summary>The largest frame before the connection is open, as in RabbitMQ. A login with a JWT needs that much.</summary>
+    private const int FirstFrameBytes = 8_192;
+
     /// <summary>What we are able to do. Clients look for these names.</summary>
     private static readonly string[] Capabilities =
     [
@@ -38,7 +41,7 @@ internal sealed class Handshake(
     /// <exception cref="AmqpException">The client may not connect.</exception>
     public async Task RunAsync()
     {
-        session.MaxFrameBytes = LowestFrameBytes;
+        session.MaxFrameBytes = FirstFrameBytes;
         session.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionStart, writer =>
         {
             writer.Octet(0);
@@ -59,6 +62,7 @@ internal sealed class Handshake(
 
         // Large frames count for a virtual host. So they come after connection.open.
         session.Memory.Open(session.VirtualHost.Number);
+        session.Pause.Epoch = session.VirtualHost.Epoch;
         session.MaxFrameBytes = maxFrameBytes;
     }
 
@@ -76,7 +80,7 @@ internal sealed class Handshake(
         (Credentials shown, bool wantsReason) = ReadLogin(arguments);
         try
         {
-            session.Caller = await access.LogInAsync(shown, CancellationToken.None);
+            session.Caller = (await access.LogInAsync(shown, CancellationToken.None)).ForConnection();
         }
         catch (ProblemException refused)
         {
@@ -93,7 +97,7 @@ internal sealed class Handshake(
         Mechanism = reader.ShortText();
         ReadOnlyMemory<byte> response = reader.LongBytes();
         session.WantsCancels = HasCapability(properties, "consumer_cancel_notify");
-        session.Blocked.IsWanted = HasCapability(properties, "connection.blocked");
+        session.Pause.WantsNotices = HasCapability(properties, "connection.blocked");
         return (_sasl.Read(Mechanism, response), HasCapability(properties, "authentication_failure_close"));
     }
 

@@ -7,8 +7,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// Closes a connection when its login ends: the user is removed or loses the virtual host, the
-/// password changes, or the token or the certificate ends. It also closes it when the virtual host is deleted.
+/// Closes a connection when its login ends: the user is removed or loses the virtual host,
+/// or the token or the certificate ends. It also closes it when the virtual host is deleted.
 /// </summary>
 internal sealed class LoginWatch : IDisposable
 {
@@ -24,14 +24,14 @@ internal sealed class LoginWatch : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    /// <summary>connection.update-secret: the client has a new token or password.</summary>
+    /// <summary>connection.update-secret: the client has a new token.</summary>
     /// <exception cref="AmqpException">It is not one of the same user.</exception>
     public async Task UpdateSecretAsync(string secret)
     {
         Caller former = _session.Caller;
-        if (former.Login.Method == LoginMethod.Guest)
+        if (former.Login.Method is LoginMethod.Guest or LoginMethod.Password)
         {
-            // The guest's login never ends. RabbitMQ accepts any secret, and amqplib tests that.
+            // Such a login does not expire, so it needs no new secret. RabbitMQ accepts any.
             return;
         }
 
@@ -39,7 +39,7 @@ internal sealed class LoginWatch : IDisposable
         {
             Caller renewed = await _access.LogInAsync(
                 new Credentials(former.Address) { User = former.Login.User, Secret = secret }, CancellationToken.None);
-            _session.Caller = renewed.Login.User == former.Login.User ? renewed
+            _session.Caller = renewed.Login.User == former.Login.User ? renewed.ForConnection()
                 : throw new AmqpException(ReplyCode.NotAllowed, "the new secret belongs to another user");
         }
         catch (ProblemException refused)
@@ -51,7 +51,9 @@ internal sealed class LoginWatch : IDisposable
     private void Check()
     {
         uint number = _session.VirtualHost.Number;
-        if (number != 0 && !_session.Queues.Status.VirtualHosts.Any(host => host.Number == number && !host.IsDeleted))
+        VirtualHostInfo host = _session.Queues.Status.VirtualHosts.FirstOrDefault(each => each.Number == number);
+        _session.Pause.Epoch = host.Number == number ? host.Epoch : _session.Pause.Epoch;
+        if (number != 0 && (host.Number != number || host.IsDeleted))
         {
             _ = CloseIfDeletedAsync();
         }

@@ -16,8 +16,9 @@ internal sealed class NodeShares
         counts.Limits[Resource.Connections] = options.MaxConnections;
         counts.Limits[Resource.Channels] = options.MaxNodeChannels;
         Memory = new ClientMemory(options.MaxMemoryBytes, options.ConnectionBytes);
-        (Access, Limits) = (access, new ClientLimits(counts, access.Options));
+        (Access, Counts, Limits) = (access, counts, new ClientLimits(counts, access.Options));
         Publishes = new PublishWindow(options.MaxPublishes, options.MaxPublishBytes);
+        Paused = new PauseBuffer(options.MaxMemoryBytes / 4, options.MaxPublishBytes * 3 / 2);
 
         // Clients that have not logged in must not fill the places that are kept for other virtual hosts. The oldest one
         // needs a moment to leave, so they get only half of the free places.
@@ -29,9 +30,13 @@ internal sealed class NodeShares
 
     public PublishWindow Publishes { get; }
 
+    public PauseBuffer Paused { get; }
+
     public UnconfirmedPublishers Unconfirmed { get; } = new();
 
     public UnfinishedHandshakes Handshakes { get; }
+
+    public ClientCounts Counts { get; }
 
     public ClientLimits Limits { get; }
 

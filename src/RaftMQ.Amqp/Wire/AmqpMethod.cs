@@ -22,6 +22,8 @@ internal enum AmqpMethod : uint
     ChannelFlowOk = (20 << 16) | 21,
     ChannelClose = (20 << 16) | 40,
     ChannelCloseOk = (20 << 16) | 41,
+    AccessRequest = (30 << 16) | 10,
+    AccessRequestOk = (30 << 16) | 11,
     ExchangeDeclare = (40 << 16) | 10,
     ExchangeDeclareOk = (40 << 16) | 11,
     ExchangeDelete = (40 << 16) | 20,

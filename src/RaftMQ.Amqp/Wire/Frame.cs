@@ -34,7 +34,9 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         Span<byte> header = stackalloc byte[HeaderBytes];
         buffer.Slice(0, HeaderBytes).CopyTo(header);
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[LengthAt..]);
-        if (length > maxBytes - OverheadBytes)
+
+        // Some clients, such as AMQPStorm, forget the overhead. RabbitMQ tolerates that.
+        if (length > maxBytes)
         {
             throw new AmqpException(
                 ReplyCode.FrameError, $"a frame has {length} bytes; {maxBytes - OverheadBytes} were agreed on");

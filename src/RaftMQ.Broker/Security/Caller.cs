@@ -49,6 +49,10 @@ public sealed class Caller
     public byte[] KeyOf(byte[] key) =>
         Login.Method == LoginMethod.Guest ? key : SHA256.HashData([.. Encoding.UTF8.GetBytes(Login.User), 0, .. key]);
 
+    /// <summary>This client with a login that outlasts a change of its password, as a connection to RabbitMQ does.</summary>
+    public Caller ForConnection() =>
+        Login.Method == LoginMethod.Password ? new Caller(_access, Login with { PasswordHash = null }, Address) : this;
+
     /// <summary>Adds the name of the user to a request, so that the log says who sent it.</summary>
     public QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
 

@@ -64,9 +64,7 @@ internal sealed class ConsumerListEndpoint(HttpService service)
         writer.WriteString("state", consumer.IsSubscribed ? "subscribed" : "cancelled");
         writer.WriteNumber("held", consumer.Held);
         writer.WriteNumber("prefetch", consumer.Credit);
-
-        // The engine counts from 0, x-priority from -128. A client of basic.get has no priority.
-        writer.WriteNumber("priority", consumer.IsSubscribed ? consumer.Priority + sbyte.MinValue : 0);
+        writer.WriteNumber("priority", consumer.Priority);
         writer.WriteBoolean("exclusive", consumer.IsExclusive);
         writer.WriteEndObject();
     }

@@ -3,7 +3,7 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// A request of a batch: flags (1 byte), the key if there is one, and one operation. It is applied
+/// A request of a batch: flags (1 byte), the key and the epoch if it has them, and one operation. It is applied
 /// whole or not at all.
 /// </summary>
 public readonly struct Request
@@ -12,6 +12,7 @@ public readonly struct Request
     public const int MaxKeyBytes = 255;
 
     private const byte HasKey = 1;
+    private const byte HasEpoch = 2;
 
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly int _start;
@@ -33,6 +34,13 @@ public readonly struct Request
     /// </summary>
     public ReadOnlyMemory<byte> Key { get; }
 
+    /// <summary>
+    /// Keeps the order of publishes that are in flight together (docs/decisions/0036). The publish is refused with
+    /// <see cref="Results.Refusal.StaleEpoch"/> unless this is the <see cref="VirtualHostInfo.Epoch"/> of its virtual host. Null
+    /// for no such check.
+    /// </summary>
+    public uint? Epoch { get; private init; }
+
     /// <summary>The bytes of its operation: the same request has the same ones.</summary>
     internal ReadOnlySpan<byte> OperationBytes => _payload.Span[_start..];
 
@@ -42,13 +50,14 @@ public readonly struct Request
     /// <summary>The bytes of a request, for <see cref="BatchWriter.TryAdd"/>.</summary>
     /// <param name="operation">The operation.</param>
     /// <param name="key">At most 255 bytes; empty for none.</param>
+    /// <param name="epoch">See <see cref="Epoch"/>. Only a publish without a key may have one.</param>
     /// <exception cref="ArgumentException">A field is outside its limits, or the operation takes no
     /// key.</exception>
-    public static byte[] Encode<T>(in T operation, ReadOnlySpan<byte> key = default)
+    public static byte[] Encode<T>(in T operation, ReadOnlySpan<byte> key = default, uint? epoch = null)
         where T : IOperation
     {
         var writer = new PayloadWriter();
-        Write(writer, operation, key);
+        Write(writer, operation, key, epoch);
         return writer.Complete();
     }
 
@@ -60,13 +69,18 @@ public readonly struct Request
     }
 
     /// <summary>Writes a request to an empty writer.</summary>
-    internal static void Write<T>(PayloadWriter writer, in T operation, ReadOnlySpan<byte> key)
+    internal static void Write<T>(PayloadWriter writer, in T operation, ReadOnlySpan<byte> key, uint? epoch)
         where T : IOperation
     {
-        writer.Byte(key.IsEmpty ? (byte)0 : HasKey);
+        writer.Byte((byte)((key.IsEmpty ? 0 : HasKey) | (epoch is null ? 0 : HasEpoch)));
         if (!key.IsEmpty)
         {
             writer.ShortBytes(key);
+        }
+
+        if (epoch is { } number)
+        {
+            writer.Number(number);
         }
 
         writer.Byte((byte)operation.Kind);
@@ -96,16 +110,18 @@ public readonly struct Request
         var reader = new PayloadReader(payload, start);
         byte flags = reader.Byte();
         ReadOnlyMemory<byte> key = (flags & HasKey) != 0 ? reader.ShortBytes() : default;
-        reader.Require(flags <= HasKey && key.IsEmpty == (flags == 0));
+        uint? epoch = flags == HasEpoch ? reader.SmallNumber() : null;
+        reader.Require(flags <= HasEpoch && key.IsEmpty == (flags != HasKey));
         int operation = reader.Offset;
         var kind = (OperationKind)reader.Byte();
-        request = new Request(payload, operation, place, kind, key);
+        request = new Request(payload, operation, place, kind, key) { Epoch = epoch };
         if (isChecked)
         {
             return true;
         }
 
         reader.Require(key.IsEmpty || OperationFormat.MayHaveKey(kind));
+        reader.Require(epoch is null || kind == OperationKind.Publish);
         OperationFormat.Check(kind, ref reader);
         return reader.IsValid && reader.IsAtEnd;
     }

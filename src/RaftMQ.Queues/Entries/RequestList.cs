@@ -23,13 +23,15 @@ public sealed class RequestList
     public int Bytes => _requests.Count;
 
     /// <summary>Adds a request. Nothing of the operation is kept.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="epoch">See <see cref="Request.Epoch"/>.</param>
     /// <exception cref="ArgumentException">A field is outside its limits.</exception>
-    public void Add<T>(in T operation)
+    public void Add<T>(in T operation, uint? epoch = null)
         where T : IOperation
     {
         ArgumentOutOfRangeException.ThrowIfEqual(Count, BatchWriter.MaxRequests);
         _next.Clear();
-        Request.Write(_next, operation, key: default);
+        Request.Write(_next, operation, key: default, epoch);
         _requests.Number(_next.Count);
         _requests.Bytes(_next.Written.Span);
         Count++;

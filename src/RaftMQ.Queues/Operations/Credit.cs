@@ -9,6 +9,9 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Messages">The new credit, 0 to 65,535.</param>
 public readonly record struct Credit(uint Consumer, int Messages) : IOperation
 {
+    /// <summary>What <see cref="Messages"/> limits.</summary>
+    public CreditMode Mode { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Credit;
 
@@ -16,7 +19,27 @@ public readonly record struct Credit(uint Consumer, int Messages) : IOperation
     {
         writer.Number(Consumer);
         writer.Number(Messages);
+        writer.Byte((byte)Mode);
     }
 
-    internal static Credit Read(ref PayloadReader reader) => new(reader.SmallNumber(), (int)reader.Number(Subscribe.MaxCredit));
+    internal static Credit Read(ref PayloadReader reader) => new(reader.SmallNumber(), (int)reader.Number(Subscribe.MaxCredit))
+    {
+        Mode = (CreditMode)reader.Number((long)CreditMode.More),
+    };
+}
+
+/// <summary>What the credit of a consumer limits. The numbers are part of the log format.</summary>
+public enum CreditMode : byte
+{
+    /// <summary>The messages that the consumer holds: a prefetch count.</summary>
+    Held = 0,
+
+    /// <summary>
+    /// Its further deliveries, however many messages it holds. A quorum queue takes this as <see cref="Held"/>, because
+    /// RabbitMQ limits its consumers in any case.
+    /// </summary>
+    Metered = 1,
+
+    /// <summary>Adds to a metered credit, up to <see cref="Subscribe.MaxCredit"/>. Another credit stays as it is.</summary>
+    More = 2,
 }

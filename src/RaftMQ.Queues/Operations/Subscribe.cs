@@ -16,10 +16,13 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     /// <summary>The highest credit.</summary>
     public const int MaxCredit = ushort.MaxValue;
 
-    /// <summary>Consumers with a higher priority are served first.</summary>
-    public byte Priority { get; init; }
+    /// <summary>What <see cref="Credit"/> limits: <see cref="CreditMode.Held"/> or <see cref="CreditMode.Metered"/>.</summary>
+    public CreditMode Mode { get; init; }
 
-    /// <summary>Whether it is refused beside others, and others are refused beside it.</summary>
+    /// <summary>Consumers with a higher priority are served first.</summary>
+    public long Priority { get; init; }
+
+    /// <summary>Whether it is refused beside others, and others are refused beside it. A quorum queue ignores it.</summary>
     public bool Exclusive { get; init; }
 
     /// <summary>Whose share the consumer counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
@@ -34,7 +37,8 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         writer.Number(Consumer);
         writer.Number(Session);
         writer.Number(Credit);
-        writer.Byte(Priority);
+        writer.Byte((byte)Mode);
+        writer.SignedNumber(Priority);
         writer.Flag(Exclusive);
         writer.UInt64(User);
     }
@@ -44,7 +48,8 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         QueueName queue = reader.Name();
         var subscribe = new Subscribe(queue, reader.SmallNumber(), reader.SmallNumber(), (int)reader.Number(MaxCredit))
         {
-            Priority = reader.Byte(),
+            Mode = (CreditMode)reader.Number((long)CreditMode.Metered),
+            Priority = reader.SignedNumber(),
             Exclusive = reader.Flag(),
             User = reader.UInt64(),
         };

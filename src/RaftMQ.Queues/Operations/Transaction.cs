@@ -10,8 +10,11 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Publishes">What is published.</param>
 public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOnlyList<Publish> Publishes) : IOperation
 {
-    /// <summary>The most settles, and the most publishes.</summary>
+    /// <summary>The most settles, and the most publishes over HTTP.</summary>
     public const int MaxOperations = 1_000;
+
+    /// <summary>The most publishes.</summary>
+    public const int MaxPublishes = 10_000;
 
     /// <summary>The most receipts of all settles together.</summary>
     public const int MaxReceipts = ReceiptList.MaxReceipts;
@@ -56,7 +59,7 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
             settles[i] = Settle.Read(ref reader);
         }
 
-        var publishes = new Publish[reader.Number(MaxOperations)];
+        var publishes = new Publish[reader.Number(MaxPublishes)];
         for (int i = 0; i < publishes.Length && reader.IsValid; i++)
         {
             publishes[i] = Publish.Read(ref reader);

@@ -136,4 +136,7 @@ public enum Refusal : byte
 
     /// <summary>The name is that of a virtual host that is being deleted.</summary>
     VirtualHostBeingDeleted,
+
+    /// <summary>An earlier publish may have found no space; see <see cref="Entries.Request.Epoch"/>.</summary>
+    StaleEpoch,
 }

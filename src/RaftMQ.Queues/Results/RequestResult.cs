@@ -22,6 +22,9 @@ public readonly record struct RequestResult
     /// <summary>With <see cref="Refusal.LimitReached"/>: whose limit it is. For a share, the limit is the cluster's.</summary>
     public LimitScope Scope { get; init; }
 
+    /// <summary>Whether it was refused for a shared limit under which consumers can free space.</summary>
+    public bool LacksSpace => Refusal == Refusal.LimitReached && ResourceRow.Of(Resource).IsSpace;
+
     /// <summary>
     /// If a message does not fit into a queue: the name of this queue. Without a refusal, other queues have got the message;
     /// see <see cref="Operations.Publish.MayBePartial"/>.
@@ -44,7 +47,7 @@ public readonly record struct RequestResult
     /// <summary>
     /// Declare, change, delete, purge, redrive, take, subscribe: the number of the queue. OpenRun:
     /// the number of the new run. Bind: the number of the binding, or 0 if none was removed.
-    /// CreateVirtualHost: its number.
+    /// CreateVirtualHost: its number. A publish with an epoch that lacks space or is stale: the epoch for the next attempt.
     /// </summary>
     public uint Number { get; init; }
 

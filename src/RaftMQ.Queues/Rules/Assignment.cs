@@ -115,7 +115,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
         Consumer consumer = state.Consumers.Find(to)!;
         if (moves.TryHandOut(queue, stored, to, consumer, long.MaxValue, flags))
         {
-            queue.LastServed = consumer.Since;
+            RoundRobin.OnServed(state, queue, consumer);
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
         else
         {
-            queue.Consumers.Update(consumer);
+            RoundRobin.Update(state, queue, consumer);
         }
     }
 
@@ -48,8 +48,9 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     {
         queue.Consumers.Remove(consumer);
         state.Consumers.Remove(consumer);
-        queue.UsedAtMs = state.NowMs;
-        queue.IsAbandoned = queue.Settings.AutoDelete && queue.HadConsumer && queue.Consumers.Count == 0;
+        queue.UsedAtMs = queue.Settings.Type == QueueType.Classic ? queue.UsedAtMs : state.NowMs;
+        queue.IsAbandoned |= queue.Settings is { AutoDelete: true, Type: QueueType.Native }
+            && queue.HadConsumer && queue.Consumers.Count == 0;
     }
 
     /// <summary>Hands out a message that nobody holds.</summary>

@@ -71,6 +71,11 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             state.Queues.Add(queue);
         }
 
+        if (queue is { HadConsumer: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })
+        {
+            queue.KeptUntilMs = state.NowMs + EngineLimits.SubscribeGraceMs;
+        }
+
         queue.UsedAtMs = state.NowMs;
         scope.Change(queue);
         return new RequestResult { Number = queue.Number, Count = isNew ? 1 : 0 };

@@ -32,6 +32,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
         }
 
         queue.Consumers.Clear();
+        queue.Active = null;
         queue.Ids.Clear();
         state.Topology.RemoveBindings(queue);
         queue.IsDeleted = true;

@@ -104,10 +104,7 @@ internal sealed class RequestRules
         switch (request.Kind)
         {
             case OperationKind.Publish:
-                Publish publish = Publish.Read(ref reader);
-                return _publishing.Check(publish) is { Refusal: not Refusal.None } tooMuch
-                    ? tooMuch
-                    : _publishing.Execute(publish, _state.LastIndex);
+                return Apply(Publish.Read(ref reader), request.Epoch);
             case OperationKind.Take:
                 Take take = Take.Read(ref reader);
                 return _taking.Check(take) is { Refusal: not Refusal.None } noTake ? noTake : _taking.Execute(take);
@@ -120,6 +117,25 @@ internal sealed class RequestRules
             default:
                 return CarryOut(request.ReadOperation());
         }
+    }
+
+    private RequestResult Apply(in Publish publish, uint? epoch)
+    {
+        VirtualHostState? host = epoch is null ? null : _state.VirtualHosts.Find(publish.VirtualHost);
+        if (host is not null && host.Info.Epoch != epoch)
+        {
+            return new RequestResult { Refusal = Refusal.StaleEpoch, Number = host.Info.Epoch };
+        }
+
+        RequestResult refused = _publishing.Check(publish);
+        if (host is not null && refused.LacksSpace)
+        {
+            _scope.Work += _state.VirtualHosts.All.Count;
+            _state.VirtualHosts.Set(host.Info with { Epoch = host.Info.Epoch + 1 });
+            return refused with { Number = host.Info.Epoch };
+        }
+
+        return refused.Refusal != Refusal.None ? refused : _publishing.Execute(publish, _state.LastIndex);
     }
 
     /// <summary>Operations that are rare enough to allocate.</summary>

@@ -42,7 +42,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
     {
         foreach (Consumer consumer in state.Consumers.OfSessions(first, last))
         {
-            subscribing.End(consumer, ending);
+            subscribing.End(consumer, ending, withNode: first != last);
         }
 
         while (state.Queues.FirstOwnedFrom(first) is { } queue && queue.Owner <= last)

@@ -18,7 +18,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
         Refusal refusal = queue.IsLockedFor(scope.Run, subscribe.Session) ? Refusal.Locked
             : state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null ? Refusal.ConsumerExists
-            : IsExclusive(queue) || (subscribe.Exclusive && queue.Consumers.Subscribed > 0) ? Refusal.ExclusiveConsumer
+            : IsShutOut(queue, subscribe) ? Refusal.ExclusiveConsumer
             : Refusal.None;
         return refusal == Refusal.None ? state.CheckConsumer(queue, subscribe.User)
             : new RequestResult { Refusal = refusal };
@@ -33,14 +33,24 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             state.Consumers.NextSince++,
             queue.Number,
             subscribe.Priority,
-            subscribe.Exclusive)
+            subscribe.Exclusive && queue.Settings.Type != QueueType.Quorum)
         {
             User = subscribe.User,
             Credit = subscribe.Credit,
+            IsMetered = IsMetered(queue, subscribe.Mode),
+            Turn = ++queue.LastTurn,
+
+            // A quorum queue activates the waiting consumer with the largest prefetch first.
+            Rank = (ushort)(queue.Settings.Type == QueueType.Quorum ? Subscribe.MaxCredit - subscribe.Credit : 0),
         };
         state.Consumers.Add(consumer);
         queue.Consumers.Add(consumer);
-        queue.HadConsumer = true;
+        (queue.HadConsumer, queue.KeptUntilMs) = (true, 0);
+        if (queue.Active is not { } active || (queue.Settings.Type != QueueType.Classic && consumer.Priority > active.Priority))
+        {
+            queue.Active = consumer;
+        }
+
         scope.Change(queue);
         return new RequestResult { Number = queue.Number };
     }
@@ -52,7 +62,15 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     public RequestResult Execute(in Credit credit)
     {
         Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, credit.Consumer))!;
-        consumer.Credit = credit.Messages;
+        if (credit.Mode != CreditMode.More)
+        {
+            (consumer.Credit, consumer.IsMetered) = (credit.Messages, IsMetered(state.Queues.Find(consumer.Queue)!, credit.Mode));
+        }
+        else if (consumer.IsMetered)
+        {
+            consumer.Credit = Math.Min(consumer.Credit + credit.Messages, Subscribe.MaxCredit);
+        }
+
         Changed(consumer);
         return default;
     }
@@ -75,33 +93,49 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     /// Has a consumer return its messages when its queue is served. If it returns them already,
     /// nothing changes.
     /// </summary>
-    public void End(Consumer consumer, ConsumerEnding ending)
+    /// <param name="consumer">The consumer.</param>
+    /// <param name="ending">How its messages return.</param>
+    /// <param name="withNode">Whether it ends because its node has.</param>
+    public void End(Consumer consumer, ConsumerEnding ending, bool withNode = false)
     {
         if (consumer.Ending == ConsumerEnding.None)
         {
             consumer.Ending = ending;
         }
 
-        Changed(consumer);
+        Changed(consumer, withNode);
     }
 
-    private void Changed(Consumer consumer)
+    private static bool IsMetered(Queue queue, CreditMode mode) =>
+        mode == CreditMode.Metered && queue.Settings.Type != QueueType.Quorum;
+
+    private static bool IsShutOut(Queue queue, in Subscribe subscribe) => queue.Settings.Type != QueueType.Quorum
+        && (queue.Active is { IsExclusive: true } || (subscribe.Exclusive
+            && (queue.Active is not null || queue.Settings is { Type: QueueType.Classic, SingleActiveConsumer: true })));
+
+    private void Changed(Consumer consumer, bool withNode = false)
     {
         scope.Work += Work.Consumer;
         Queue queue = state.Queues.Find(consumer.Queue)!;
+        bool hasLeft = (consumer.States & ConsumerStates.Subscribed) != 0 && !consumer.IsSubscribed;
         if (consumer.Held == 0 && !consumer.IsSubscribed)
         {
             moves.RemoveConsumer(queue, consumer);
         }
         else
         {
+            RoundRobin.Update(state, queue, consumer);
             state.Consumers.Update(consumer);
-            queue.Consumers.Update(consumer);
+        }
+
+        if (hasLeft)
+        {
+            queue.Active = queue.Active == consumer ? state.Consumers.Find(queue.Consumers.First) : queue.Active;
+            queue.UsedAtMs = state.NowMs;
+            queue.IsAbandoned |= queue is { Active: null, Settings: { AutoDelete: true, Type: not QueueType.Native } }
+                && !(withNode && queue.KeptUntilMs > state.NowMs);
         }
 
         scope.Change(queue);
     }
-
-    private bool IsExclusive(Queue queue) =>
-        queue.Consumers.First is not 0 and var first && state.Consumers.Find(first)!.IsExclusive;
 }

@@ -15,7 +15,7 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
         }
 
         Refusal refusal = queue.IsLockedFor(scope.Run, take.Session) ? Refusal.Locked
-            : queue.Settings.SingleActiveConsumer ? Refusal.SingleActiveConsumer
+            : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
             : take.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, take.Consumer)) is not null ? Refusal.ConsumerExists
             : Refusal.None;
         return refusal == Refusal.None && take.Consumer != 0 ? state.CheckConsumer(queue, take.User)

@@ -10,6 +10,13 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
 
     public ulong LastServed { get; private init; }
 
+    public ulong LastTurn { get; private init; }
+
+    /// <summary>The id of <see cref="Queue.Active"/>, or 0.</summary>
+    public ulong Active { get; private init; }
+
+    public long KeptUntilMs { get; private init; }
+
     public long UsedAtMs { get; private init; }
 
     public long DeadLettersDueMs { get; private init; }
@@ -25,6 +32,9 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
     {
         NextSequence = queue.NextSequence,
         LastServed = queue.LastServed,
+        LastTurn = queue.LastTurn,
+        Active = queue.Active?.Id ?? 0,
+        KeptUntilMs = queue.KeptUntilMs,
         UsedAtMs = queue.UsedAtMs,
         DeadLettersDueMs = queue.DeadLettersDueMs,
         PriorityTurn = queue.PriorityTurn,
@@ -41,6 +51,9 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
         Write(writer, Counters);
         writer.UInt64(NextSequence);
         writer.UInt64(LastServed);
+        writer.UInt64(LastTurn);
+        writer.UInt64(Active);
+        writer.Number(KeptUntilMs);
         writer.Number(UsedAtMs);
         writer.Number(DeadLettersDueMs);
         writer.Byte(PriorityTurn);
@@ -57,6 +70,9 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
         {
             NextSequence = reader.UInt64(),
             LastServed = reader.UInt64(),
+            LastTurn = reader.UInt64(),
+            Active = reader.UInt64(),
+            KeptUntilMs = reader.Number(long.MaxValue),
             UsedAtMs = reader.Number(long.MaxValue),
             DeadLettersDueMs = reader.Number(long.MaxValue),
             PriorityTurn = reader.Byte(),
@@ -76,6 +92,9 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
             Counters = Counters,
             NextSequence = NextSequence,
             LastServed = LastServed,
+            LastTurn = LastTurn,
+            Active = state.Consumers.Find(Active),
+            KeptUntilMs = KeptUntilMs,
             UsedAtMs = UsedAtMs,
             DeadLettersDueMs = DeadLettersDueMs,
             PriorityTurn = PriorityTurn,

@@ -57,10 +57,12 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
         {
             PayloadReader reader = Begin();
             ulong id = reader.UInt64();
-            Consumer consumer =
-                new ConsumerRecord(reader.UInt64(), reader.UInt64(), reader.UInt64(), reader.UInt32(), reader.UInt32())
-                    .Restore(id);
+            var record = new ConsumerRecord(
+                reader.UInt64(), reader.UInt64(), reader.UInt64(), (long)reader.UInt64(), reader.UInt64(), reader.UInt64(),
+                reader.UInt64());
             End(reader);
+            Consumer consumer = record.Restore(id);
+            Require(ConsumerRecord.Of(consumer) == record, "a consumer has unknown bits");
             Require(_state.Consumers.Find(consumer.Id) is null, "a consumer is there twice");
             _state.Consumers.Add(consumer);
         }

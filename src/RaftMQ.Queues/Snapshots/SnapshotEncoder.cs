@@ -20,14 +20,14 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     private const int MaxHeadBytes = 256;
     private const int MaxAccountHeadBytes = 20;
     private const int MaxRunBytes = 27;
-    private const int ConsumerBytes = 40;
-    private const int MaxQueueBytes = 370;
+    private const int ConsumerBytes = 64;
+    private const int MaxQueueBytes = 396;
 
     /// <summary>Its names and its settings, without <see cref="Policy.TextBytes"/>.</summary>
     private const int MaxPolicyBytes = (3 * 256) + 250;
 
     /// <summary>Its number, its name, its mark of deletion, and a limit for each resource.</summary>
-    private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + (9 * ResourceRow.All.Count);
+    private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count);
 
     /// <summary>The holder and the deadline of a held message.</summary>
     private const int MaxHoldBytes = 20;
@@ -118,8 +118,10 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             _writer.UInt64(consumer.Session);
             _writer.UInt64(consumer.Since);
             _writer.UInt64(consumer.User);
-            _writer.UInt32(consumer.Queue);
-            _writer.UInt32(consumer.Bits);
+            _writer.UInt64((ulong)consumer.Priority);
+            _writer.UInt64(consumer.Turn);
+            _writer.UInt64(consumer.Bits);
+            _writer.UInt64(consumer.Queue);
             yield return default;
         }
 

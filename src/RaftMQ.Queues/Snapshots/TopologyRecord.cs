@@ -23,6 +23,7 @@ internal sealed class TopologyRecord(EngineState state)
         writer.Text(host.Name);
         writer.Flag(host.IsDeleted);
         writer.Flag(host.DefaultQueueType == QueueType.Quorum);
+        writer.Number(host.Epoch);
         host.Limits.Write(writer);
         writer.Number(servedLast);
     }
@@ -32,6 +33,7 @@ internal sealed class TopologyRecord(EngineState state)
         {
             IsDeleted = reader.Flag(),
             DefaultQueueType = reader.Flag() ? QueueType.Quorum : QueueType.Classic,
+            Epoch = reader.SmallNumber(),
             Limits = ResourceLimits.Read(ref reader),
         },
         reader.SmallNumber());

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Pages;
+
 namespace RaftMQ.Queues.State;
 
 /// <summary>
@@ -9,9 +11,9 @@ namespace RaftMQ.Queues.State;
 /// <param name="queue">The number of its queue.</param>
 /// <param name="priority">Consumers with a higher one are served first.</param>
 /// <param name="isExclusive">Whether it is the only one.</param>
-internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue, byte priority, bool isExclusive)
+internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue, long priority, bool isExclusive)
 {
-    private const int PriorityShift = 56;
+    private const int RankShift = 48;
 
     public ulong Id => id;
 
@@ -21,14 +23,23 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public uint Queue => queue;
 
-    public byte Priority => priority;
+    public long Priority => priority;
 
     public bool IsExclusive => isExclusive;
 
     /// <summary>Whose share it counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
     public ulong User { get; init; }
 
+    /// <summary>Among consumers of one priority, a lower rank becomes the single active one first.</summary>
+    public ushort Rank { get; init; }
+
+    /// <summary>Its place in the round robin: among free consumers of one priority, the lowest turn is served next.</summary>
+    public ulong Turn { get; set; }
+
+    /// <summary>The most messages that it holds; if <see cref="IsMetered"/>, how many more it gets.</summary>
     public int Credit { get; set; }
+
+    public bool IsMetered { get; set; }
 
     public bool IsCancelled { get; set; }
 
@@ -49,19 +60,20 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// <summary>In which sets of <see cref="QueueConsumers"/> it is; derived.</summary>
     public ConsumerStates States { get; set; }
 
-    /// <summary>Sorts consumers by priority, highest first, and then by age.</summary>
-    public ulong Order => OrderOf(priority, since);
+    /// <summary>Sorts consumers by priority, highest first, and then by rank and age.</summary>
+    public Pair Order => new(Descending, ((ulong)Rank << RankShift) | since);
+
+    /// <summary>Sorts consumers by priority, highest first, and then by turn.</summary>
+    public Pair TurnOrder => new(Descending, Turn);
 
     public bool IsSubscribed => !IsCancelled && Ending == ConsumerEnding.None;
 
     /// <summary>
     /// Whether it can get a message, unless another consumer is the single active one.
     /// </summary>
-    public bool IsFree => IsSubscribed && Held < Credit && !HoldsAlone;
+    public bool IsFree => IsSubscribed && (IsMetered ? 0 : Held) < Credit && !HoldsAlone;
 
-    public ConsumerInfo ToInfo() => new(id, session, IsSubscribed, Held, Credit, priority, isExclusive);
+    private ulong Descending => (ulong)priority ^ long.MaxValue;
 
-    public static ulong OrderOf(byte priority, ulong since) => ((ulong)(byte.MaxValue - priority) << PriorityShift) | since;
-
-    public static byte PriorityIn(ulong order) => (byte)(byte.MaxValue - (order >> PriorityShift));
+    public ConsumerInfo ToInfo() => new(id, session, IsSubscribed, Held, IsMetered ? 0 : Credit, priority, isExclusive);
 }

@@ -3,21 +3,25 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// What the state has of a consumer, in 32 bytes. The other fields of <see cref="Consumer"/> are
+/// What the state has of a consumer, in 56 bytes. The other fields of <see cref="Consumer"/> are
 /// derived. There may be 50,000, so they are in a collection that is captured at once.
 /// </summary>
 /// <param name="Session">The id of its session.</param>
 /// <param name="Since">Its age.</param>
 /// <param name="User">The tag of its user.</param>
-/// <param name="Queue">The number of its queue.</param>
-/// <param name="Bits">16 bits for the credit, 8 for the priority, 1 each for exclusive and
-/// cancelled, 2 for the ending.</param>
-internal readonly record struct ConsumerRecord(ulong Session, ulong Since, ulong User, uint Queue, uint Bits) : IPageValue
+/// <param name="Priority">Its priority.</param>
+/// <param name="Turn">Its place in the round robin.</param>
+/// <param name="Bits">16 bits each for the credit and the rank, 1 each for exclusive, cancelled and metered, 2 for the
+/// ending.</param>
+/// <param name="Queue">The number of its queue. It is wider than needed, because the hash would include padding.</param>
+internal readonly record struct ConsumerRecord(
+    ulong Session, ulong Since, ulong User, long Priority, ulong Turn, ulong Bits, ulong Queue) : IPageValue
 {
-    private const int PriorityShift = 16;
-    private const int ExclusiveShift = 24;
-    private const int CancelledShift = 25;
-    private const int EndingShift = 26;
+    private const int RankShift = 16;
+    private const int ExclusiveShift = 32;
+    private const int CancelledShift = 33;
+    private const int MeteredShift = 34;
+    private const int EndingShift = 35;
 
     public uint Bytes => 0;
 
@@ -25,19 +29,24 @@ internal readonly record struct ConsumerRecord(ulong Session, ulong Since, ulong
         consumer.Session,
         consumer.Since,
         consumer.User,
-        consumer.Queue,
+        consumer.Priority,
+        consumer.Turn,
         (uint)consumer.Credit
-            | ((uint)consumer.Priority << PriorityShift)
-            | ((consumer.IsExclusive ? 1U : 0) << ExclusiveShift)
-            | ((consumer.IsCancelled ? 1U : 0) << CancelledShift)
-            | ((uint)consumer.Ending << EndingShift));
+            | ((ulong)consumer.Rank << RankShift)
+            | ((consumer.IsExclusive ? 1UL : 0) << ExclusiveShift)
+            | ((consumer.IsCancelled ? 1UL : 0) << CancelledShift)
+            | ((consumer.IsMetered ? 1UL : 0) << MeteredShift)
+            | ((ulong)consumer.Ending << EndingShift),
+        consumer.Queue);
 
-    public Consumer Restore(ulong id) =>
-        new(id, Session, Since, Queue, (byte)(Bits >> PriorityShift), ((Bits >> ExclusiveShift) & 1) != 0)
-        {
-            User = User,
-            Credit = (ushort)Bits,
-            IsCancelled = ((Bits >> CancelledShift) & 1) != 0,
-            Ending = (ConsumerEnding)(Bits >> EndingShift),
-        };
+    public Consumer Restore(ulong id) => new(id, Session, Since, (uint)Queue, Priority, ((Bits >> ExclusiveShift) & 1) != 0)
+    {
+        User = User,
+        Turn = Turn,
+        Credit = (ushort)Bits,
+        Rank = (ushort)(Bits >> RankShift),
+        IsCancelled = ((Bits >> CancelledShift) & 1) != 0,
+        IsMetered = ((Bits >> MeteredShift) & 1) != 0,
+        Ending = (ConsumerEnding)(Bits >> EndingShift),
+    };
 }

@@ -13,7 +13,8 @@ internal sealed class EngineMemory
         Held = new PageStore<ulong, Hold>(Versions, MaxFreeItems);
         RequestKeys = new PageStore<ulong, KeyRecord>(Versions, MaxFreeItems);
         MessageIds = new PageStore<ulong, KeyRecord>(Versions, MaxFreeItems);
-        Consumers = new PageStore<ulong, ConsumerRecord>(Versions, MaxFreeItems);
+        Consumers = new PageStore<ulong, ConsumerRecord>(Versions, MaxFreeItems / 2);
+        ConsumerOrders = new PageStore<Pair, QueueConsumers.Member>(Versions, MaxFreeItems / 4);
         Origins = new PageStore<ulong, OriginPages.Reference>(Versions, MaxFreeItems);
         BodyCounts = new PageStore<Pair, SharedBodies.Copies>(Versions, MaxFreeItems / 4);
         SharedBodies = new SharedBodies(BodyCounts);
@@ -32,6 +33,8 @@ internal sealed class EngineMemory
     public PageStore<ulong, KeyRecord> MessageIds { get; }
 
     public PageStore<ulong, ConsumerRecord> Consumers { get; }
+
+    public PageStore<Pair, QueueConsumers.Member> ConsumerOrders { get; }
 
     public PageStore<ulong, OriginPages.Reference> Origins { get; }
 

@@ -37,10 +37,20 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
 
     public ulong NextSequence { get; set; } = 1;
 
-    /// <summary>
-    /// The age (<see cref="Consumer.Since"/>) of the consumer that got the last message.
-    /// </summary>
+    /// <summary>The highest <see cref="Consumer.Turn"/> at which a consumer got a message while it had rivals.</summary>
     public ulong LastServed { get; set; }
+
+    /// <summary>The highest <see cref="Consumer.Turn"/> that was given out.</summary>
+    public ulong LastTurn { get; set; }
+
+    /// <summary>The subscribed consumer that is served if the queue has a single active one; null if none subscribes.</summary>
+    public Consumer? Active { get; set; }
+
+    /// <summary>
+    /// Until when an auto-delete queue outlives consumers that end with their node, in milliseconds of log time. A client has
+    /// declared the queue again, and may be about to subscribe. 0 if none has since the last subscription.
+    /// </summary>
+    public long KeptUntilMs { get; set; }
 
     /// <summary>
     /// When it was used last, in milliseconds of log time: a declaration, a take, the end of a
@@ -202,9 +212,13 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     public bool IsLockedFor(uint run, uint session) => owner != 0 && owner != Holder.Of(run, session);
 
     /// <summary>The log time at which it is deleted if nobody uses it, in milliseconds.</summary>
-    public long UnusedAtMs => Settings.ExpiresUnusedMs > 0 && Consumers.Count == 0 && Messages.Held + Messages.DeadLetters == 0
-        ? UsedAtMs + Settings.ExpiresUnusedMs
-        : long.MaxValue;
+    public long UnusedAtMs => Math.Min(
+        Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedAtMs + Settings.ExpiresUnusedMs : long.MaxValue,
+        KeptUntilMs > 0 && Settings.AutoDelete && Consumers.Subscribed == 0 ? KeptUntilMs : long.MaxValue);
+
+    /// <summary>A classic queue of RabbitMQ expires with its unacknowledged messages.</summary>
+    private bool IsInUse => Messages.DeadLetters > 0
+        || (Settings.Type == QueueType.Classic ? Consumers.Subscribed : Consumers.Count + Messages.Held) > 0;
 
     /// <summary>The log time at which something is due, in milliseconds.</summary>
     public long NextDeadlineMs

@@ -3,16 +3,16 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The consumers of a queue in sets by what they can do, each sorted by priority and age. All of it
-/// is derived.
+/// The consumers of a queue in sets by what they can do, all derived. Free and idle ones are sorted by
+/// <see cref="Consumer.TurnOrder"/>, the others by <see cref="Consumer.Order"/>.
 /// </summary>
 internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 {
-    private readonly PairSet _all = new(memory.Indexes);
-    private readonly PairSet _subscribed = new(memory.Indexes);
-    private readonly PairSet _free = new(memory.Indexes);
-    private readonly PairSet _idle = new(memory.Indexes);
-    private readonly PairSet _ended = new(memory.Indexes);
+    private readonly SortedPages<Pair, Member> _all = new(memory.ConsumerOrders, identity: 0);
+    private readonly SortedPages<Pair, Member> _subscribed = new(memory.ConsumerOrders, identity: 0);
+    private readonly SortedPages<Pair, Member> _free = new(memory.ConsumerOrders, identity: 0);
+    private readonly SortedPages<Pair, Member> _idle = new(memory.ConsumerOrders, identity: 0);
+    private readonly SortedPages<Pair, Member> _ended = new(memory.ConsumerOrders, identity: 0);
     private int _busy;
 
     /// <summary>
@@ -23,7 +23,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     public int Subscribed => (int)_subscribed.Count;
 
     /// <summary>The ids of all consumers. Change nothing while you read them.</summary>
-    public IEnumerable<ulong> Ids() => _all.Pairs().Select(pair => pair.Second);
+    public IEnumerable<ulong> Ids() => _all.Capture().Items().Select(item => item.Value.Id);
 
     /// <summary>A copy of the ids of all consumers.</summary>
     public ulong[] All() => [.. Ids()];
@@ -31,7 +31,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     public void Add(Consumer consumer)
     {
         CountIndexes(Count == 0 ? 1 : 0);
-        _all.Add(consumer.Order, consumer.Id);
+        _all.Add(consumer.Order, new Member(consumer.Id));
         host.Count(consumer, 1);
         Update(consumer);
     }
@@ -41,7 +41,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     {
         consumer.IsCancelled = true;
         Update(consumer);
-        _all.Remove(consumer.Order, consumer.Id);
+        _all.Remove(consumer.Order);
         host.Count(consumer, -1);
         CountIndexes(Count == 0 ? -1 : 0);
     }
@@ -60,9 +60,40 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     /// <summary>
     /// Puts a consumer into the sets that it belongs to. Call it after each change of the consumer.
     /// </summary>
-    public void Update(Consumer consumer)
+    public void Update(Consumer consumer) => MoveTo(consumer, StatesOf(consumer));
+
+    /// <summary>As <see cref="Update(Consumer)"/>, and gives the consumer another place in the round robin.</summary>
+    public void Update(Consumer consumer, ulong turn)
     {
-        ConsumerStates states = StatesOf(consumer);
+        MoveTo(consumer, consumer.States & ~(ConsumerStates.Free | ConsumerStates.Idle));
+        consumer.Turn = turn;
+        Update(consumer);
+    }
+
+    /// <summary>The first subscribed consumer, or 0.</summary>
+    public ulong First => FirstOf(_subscribed);
+
+    /// <summary>The first consumer that has to return messages, or 0.</summary>
+    public ulong FirstEnded => FirstOf(_ended);
+
+    /// <summary>The consumer that gets the next message, or 0.</summary>
+    /// <param name="queue">Their queue.</param>
+    /// <param name="idle">Whether it must hold nothing.</param>
+    public ulong Next(Queue queue, bool idle)
+    {
+        if (!queue.Settings.SingleActiveConsumer)
+        {
+            return FirstOf(idle ? _idle : _free);
+        }
+
+        // The active consumer waits until the one before it has settled its messages.
+        return queue.Active is { IsFree: true } active && (active.Held == 0 ? _busy == 0 : !idle && _busy == 1) ? active.Id : 0;
+    }
+
+    private static ulong FirstOf(SortedPages<Pair, Member> set) => set.TryGetFirst(out _, out Member first) ? first.Id : 0;
+
+    private void MoveTo(Consumer consumer, ConsumerStates states)
+    {
         ConsumerStates changed = states ^ consumer.States;
         if (changed == ConsumerStates.None)
         {
@@ -70,16 +101,16 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         }
 
         consumer.States = states;
-        Set(_subscribed, ConsumerStates.Subscribed);
-        Set(_free, ConsumerStates.Free);
-        Set(_idle, ConsumerStates.Idle);
-        Set(_ended, ConsumerStates.Ended);
+        Set(_subscribed, ConsumerStates.Subscribed, consumer.Order);
+        Set(_free, ConsumerStates.Free, consumer.TurnOrder);
+        Set(_idle, ConsumerStates.Idle, consumer.TurnOrder);
+        Set(_ended, ConsumerStates.Ended, consumer.Order);
         if ((changed & ConsumerStates.Busy) != 0)
         {
             _busy += (states & ConsumerStates.Busy) != 0 ? 1 : -1;
         }
 
-        void Set(PairSet set, ConsumerStates state)
+        void Set(SortedPages<Pair, Member> set, ConsumerStates state, Pair key)
         {
             if ((changed & state) == 0)
             {
@@ -88,53 +119,13 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 
             if ((states & state) != 0)
             {
-                set.Add(consumer.Order, consumer.Id);
+                set.Add(key, new Member(consumer.Id));
             }
             else
             {
-                set.Remove(consumer.Order, consumer.Id);
+                set.Remove(key);
             }
         }
-    }
-
-    /// <summary>The first subscribed consumer, or 0.</summary>
-    public ulong First => _subscribed.TryGetFirst(out Pair first) ? first.Second : 0;
-
-    /// <summary>The first consumer that has to return messages, or 0.</summary>
-    public ulong FirstEnded => _ended.TryGetFirst(out Pair first) ? first.Second : 0;
-
-    /// <summary>The consumer that gets the next message, or 0.</summary>
-    /// <param name="queue">Their queue.</param>
-    /// <param name="idle">Whether it must hold nothing.</param>
-    public ulong Next(Queue queue, bool idle)
-    {
-        PairSet candidates = idle ? _idle : _free;
-        if (!candidates.TryGetFirst(out Pair first))
-        {
-            return 0;
-        }
-
-        if (queue.Settings.SingleActiveConsumer)
-        {
-            return NextIfActive(first);
-        }
-
-        byte priority = Consumer.PriorityIn(first.First);
-        return
-            candidates.TryGetFrom(Consumer.OrderOf(priority, queue.LastServed + 1), 0, out Pair next)
-            && Consumer.PriorityIn(next.First) == priority
-            ? next.Second
-            : first.Second;
-    }
-
-    /// <summary>
-    /// Only the first subscribed consumer is active, and only while no other one holds messages.
-    /// </summary>
-    private ulong NextIfActive(Pair candidate)
-    {
-        bool isFirst = _subscribed.TryGetFirst(out Pair first) && first == candidate;
-        int busy = isFirst && !_idle.Contains(candidate) ? 1 : 0;
-        return isFirst && _busy == busy ? candidate.Second : 0;
     }
 
     private void CountIndexes(int sign) => host.Count(Resource.MemoryBytes, sign * Footprint.FirstConsumer);
@@ -150,5 +141,11 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
             | (consumer.IsFree ? ConsumerStates.Free : 0)
             | (consumer.IsFree && consumer.Held == 0 ? ConsumerStates.Idle : 0)
             | (consumer.Held > 0 ? ConsumerStates.Busy : 0);
+    }
+
+    /// <summary>A consumer in a set.</summary>
+    internal readonly record struct Member(ulong Id) : IPageValue
+    {
+        public uint Bytes => 0;
     }
 }

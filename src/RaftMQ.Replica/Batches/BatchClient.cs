@@ -47,7 +47,8 @@ internal sealed class BatchClient
     /// <summary>The bytes of the requests that are in no batch yet.</summary>
     public long WaitingBytes => _sender.Waiting.Bytes;
 
-    private bool CanSend =>
+    /// <summary>Whether this node has a leader, and may send batches to it.</summary>
+    public bool CanSend =>
         _context is { IsExcluded: false, IsLagging: false, Core.Leader: not null } && _context.Core.DurableIndex > LogIndex.Zero;
 
     /// <summary>Adds a request to the next batch.</summary>

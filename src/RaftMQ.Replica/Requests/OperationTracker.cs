@@ -178,6 +178,13 @@ internal sealed class OperationTracker(
             case OperationStage.Waiting when batches.IsSlowedDown(operation):
                 operation.BeginWait(context, deadlines);
                 break;
+            case OperationStage.Waiting when operation.Request.Chain is not null && batches.CanSend:
+                // Later publishes of its chain wait, too. They would overtake it.
+                operation.BeginWait(context, deadlines);
+                break;
+            case OperationStage.Waiting when operation.Request.Chain is not null && context.Core.Leader is not null:
+                GiveUp(operation, RequestOutcome.NotReady);
+                break;
             case OperationStage.Waiting:
                 GiveUp(operation, context.Core.Leader is null ? RequestOutcome.NoLeader : RequestOutcome.Overloaded);
                 break;
@@ -205,6 +212,11 @@ internal sealed class OperationTracker(
         if (context.Refusal is { } outcome)
         {
             return (outcome, default);
+        }
+
+        if (operation.Request.Chain is { IsBroken: true })
+        {
+            return (RequestOutcome.Overloaded, default);
         }
 
         if (capacity.IsExhausted)

@@ -125,6 +125,11 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     internal void End(in OperationResult result)
     {
         Invariant.Require(Stage != OperationStage.Done, "a request ends once");
+        if (result.Outcome is RequestOutcome.Overloaded or RequestOutcome.DiskFull)
+        {
+            request.Chain?.Break();
+        }
+
         (Stage, Taken, _result) = (OperationStage.Done, [], result);
     }
 }

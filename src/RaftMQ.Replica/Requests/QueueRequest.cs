@@ -26,6 +26,9 @@ public readonly record struct QueueRequest
     /// <summary>Who sends it. By default this is the virtual host that the operation names, without a connection.</summary>
     public RequestClient Client { get; init; }
 
+    /// <summary>The earlier publishes that it must not overtake; null for none.</summary>
+    public PublishChain? Chain { get; init; }
+
     /// <summary>How many publishes it has, if it is a list of them; otherwise 0.</summary>
     public int ListCount { get; private init; }
 

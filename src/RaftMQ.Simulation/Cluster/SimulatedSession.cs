@@ -118,7 +118,7 @@ internal sealed class SimulatedSession
         _consumers.Add(new SimulatedConsumer(NextNumber(), _number, _outbox));
         var subscribe = new Subscribe(_queue, Newest.Number, _number, _random.Below(MaxCredit))
         {
-            Priority = (byte)_random.Below(2),
+            Priority = _random.Below(2),
             Exclusive = _random.Percent(10),
         };
         _planned.Enqueue(ClientRequest.Of(subscribe) with { Consumer = Newest });

@@ -28,11 +28,19 @@ internal sealed class ModelConsumer
     /// <summary>The tag of its user, or 0.</summary>
     public ulong User { get; init; }
 
-    public int Priority { get; init; }
+    public long Priority { get; init; }
 
     public bool IsExclusive { get; init; }
 
+    /// <summary>In a quorum queue, the credit with which it subscribed; otherwise 0.</summary>
+    public int FirstCredit { get; init; }
+
+    /// <summary>Its place in the line of the round robin.</summary>
+    public int Turn { get; set; }
+
     public int Credit { get; set; }
+
+    public bool IsMetered { get; set; }
 
     public bool IsCancelled { get; set; }
 

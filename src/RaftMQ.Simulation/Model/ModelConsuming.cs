@@ -15,7 +15,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
     {
         (ModelQueue? queue, Refusal refusal) = engine.Find(take.Queue, take.Session);
         refusal = refusal != Refusal.None ? refusal
-            : queue!.Settings.SingleActiveConsumer ? Refusal.SingleActiveConsumer
+            : queue!.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
             : take.Consumer != 0 && FindConsumer(take.Consumer).Consumer is not null ? Refusal.ConsumerExists
             : Refusal.None;
         RequestResult refused = refusal != Refusal.None || take.Consumer == 0 ? new RequestResult { Refusal = refusal }
@@ -67,7 +67,9 @@ internal sealed class ModelConsuming(ModelEngine engine)
         (ModelQueue? queue, Refusal refusal) = engine.Find(subscribe.Queue, subscribe.Session);
         refusal = refusal != Refusal.None ? refusal
             : FindConsumer(subscribe.Consumer).Consumer is not null ? Refusal.ConsumerExists
-            : queue!.Consumers.Any(other => other.IsActive && (other.IsExclusive || subscribe.Exclusive))
+            : queue!.Settings.Type == QueueType.Quorum ? Refusal.None
+            : queue.Consumers.Any(other => other.IsActive && (other.IsExclusive || subscribe.Exclusive))
+                || (subscribe.Exclusive && queue.Settings is { Type: QueueType.Classic, SingleActiveConsumer: true })
                 ? Refusal.ExclusiveConsumer
             : Refusal.None;
         RequestResult refused = refusal != Refusal.None ? new RequestResult { Refusal = refusal }
@@ -77,17 +79,19 @@ internal sealed class ModelConsuming(ModelEngine engine)
             return refused;
         }
 
-        queue!.Consumers.Add(new ModelConsumer
+        bool isQuorum = queue!.Settings.Type == QueueType.Quorum;
+        queue.Subscribe(new ModelConsumer
         {
             Id = Holder.Of(engine.Run, subscribe.Consumer),
             Session = engine.SessionOf(subscribe.Session),
             Since = ++_lastConsumer,
             Priority = subscribe.Priority,
-            IsExclusive = subscribe.Exclusive,
+            IsExclusive = subscribe.Exclusive && !isQuorum,
             User = subscribe.User,
             Credit = subscribe.Credit,
+            FirstCredit = isQuorum ? subscribe.Credit : 0,
+            IsMetered = subscribe.Mode == CreditMode.Metered && !isQuorum,
         });
-        queue.HadSubscriber = true;
         engine.MarkChanged(queue);
         return new RequestResult { Number = queue.Number };
     }
@@ -100,8 +104,19 @@ internal sealed class ModelConsuming(ModelEngine engine)
             return new RequestResult { Refusal = Refusal.NoSuchConsumer };
         }
 
-        consumer.Credit = credit.Messages;
-        engine.MarkChanged(queue!);
+        bool hadSpace = queue!.HasSpace(consumer);
+        if (credit.Mode != CreditMode.More)
+        {
+            consumer.Credit = credit.Messages;
+            consumer.IsMetered = credit.Mode == CreditMode.Metered && queue.Settings.Type != QueueType.Quorum;
+        }
+        else if (consumer.IsMetered)
+        {
+            consumer.Credit = Math.Min(consumer.Credit + credit.Messages, Subscribe.MaxCredit);
+        }
+
+        queue.Rejoin(consumer, hadSpace, queue.HasReady);
+        engine.MarkChanged(queue);
         return default;
     }
 
@@ -113,9 +128,8 @@ internal sealed class ModelConsuming(ModelEngine engine)
             return new RequestResult { Refusal = Refusal.NoSuchConsumer };
         }
 
-        consumer.IsCancelled = true;
-        consumer.End = cancel.ReturnHeld && consumer.End == ModelEnd.None ? ModelEnd.Closed : consumer.End;
-        queue!.RemoveConsumersWithoutMessages();
+        queue!.Unsubscribe(consumer, cancel.ReturnHeld ? ModelEnd.Closed : ModelEnd.None, withNode: false);
+        queue.RemoveConsumersWithoutMessages();
         engine.MarkChanged(queue);
         return default;
     }

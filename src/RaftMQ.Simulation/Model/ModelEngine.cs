@@ -179,6 +179,27 @@ internal sealed class ModelEngine
         Work = Limits.WorkPerRequest;
         IOperation operation = request.ReadOperation();
         Results.Operations.Add(operation);
+        int host = Exchanges.VirtualHosts.FindIndex(
+            each => request.Epoch is not null && each.Number == ((Publish)operation).VirtualHost);
+        if (host < 0)
+        {
+            return Apply(request, operation);
+        }
+
+        VirtualHostInfo before = Exchanges.VirtualHosts[host];
+        RequestResult result = before.Epoch == request.Epoch ? Apply(request, operation)
+            : new RequestResult { Refusal = Refusal.StaleEpoch, Number = before.Epoch };
+        if (result.LacksSpace)
+        {
+            Exchanges.VirtualHosts[host] = before with { Epoch = before.Epoch + 1 };
+            return result with { Number = before.Epoch + 1 };
+        }
+
+        return result;
+    }
+
+    private RequestResult Apply(Request request, IOperation operation)
+    {
         RequestResult answer = _answers.Requests[Place];
         if (answer.Refusal == Refusal.TooMuchWork || (answer.Resource == Resource.MemoryBytes && HasMemoryLimit))
         {

@@ -43,6 +43,8 @@ internal sealed partial class ModelQueue
 
         ModelMessage message = Find(receipt.Position)!;
         UsedMs = Holder.IsTake(message.Holder) && outcome != SettleOutcome.Extend ? engine.NowMs : UsedMs;
+        ModelConsumer? holder = Consumers.Find(consumer => consumer.Id == message.Holder);
+        (bool hadSpace, bool hadReady) = (holder is not null && HasSpace(holder), HasReady);
         switch (outcome)
         {
             case SettleOutcome.Accept:
@@ -74,6 +76,7 @@ internal sealed partial class ModelQueue
                 break;
         }
 
+        Rejoin(holder, hadSpace, hadReady);
         RemoveConsumersWithoutMessages();
         return SettleResult.Done;
     }
@@ -148,8 +151,8 @@ internal sealed partial class ModelQueue
         (message.IsAlone, message.IsRemovedAtDeadline) = (false, false);
     }
 
-    private bool IsInUse =>
-        Consumers.Count > 0 || Messages.Exists(message => Holder.IsTake(message.Holder) || message.Holder == Holder.DeadLetter);
+    private bool IsInUse => HeldBy(Holder.DeadLetter).Any() || (Settings.Type == QueueType.Classic ? Subscribers > 0
+        : Consumers.Count > 0 || Messages.Exists(message => Holder.IsTake(message.Holder)));
 
     /// <summary>The earliest time at which something is due.</summary>
     public long WakeMs => new[]
@@ -158,6 +161,7 @@ internal sealed partial class ModelQueue
         Head is { } first && ExpiryMs(first) < long.MaxValue ? ExpiryMs(first) + 1 : long.MaxValue,
         NextDeadLetterMs ?? long.MaxValue,
         Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedMs + Settings.ExpiresUnusedMs : long.MaxValue,
+        KeptUntilMs > 0 && Settings.AutoDelete && Subscribers == 0 ? KeptUntilMs : long.MaxValue,
     }.Min();
 
     /// <summary>Does one unit of what is due.</summary>

@@ -9,8 +9,6 @@ namespace RaftMQ.Simulation.Model;
 /// </summary>
 internal sealed partial class ModelQueue(ModelEngine engine, uint number, DeclareQueue declaration, ulong owner)
 {
-    private bool _isAbandoned;
-
     /// <summary>How many messages have left a quorum queue for the first time, since the last purge.</summary>
     private int _newDepartures;
 
@@ -41,13 +39,12 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     public QueueCounters Counters { get; set; }
 
-    private int LastServed { get; set; }
-
     /// <summary>
-    /// The consumers of the highest priority first, and the oldest of these first.
+    /// The consumers of the highest priority first, then by their first credit, and the oldest of these first.
     /// </summary>
     public IEnumerable<ModelConsumer> InOrder => Consumers
-        .OrderByDescending(consumer => consumer.Priority).ThenBy(consumer => consumer.Since);
+        .OrderByDescending(consumer => consumer.Priority).ThenByDescending(consumer => consumer.FirstCredit)
+        .ThenBy(consumer => consumer.Since);
 
     private IEnumerable<ModelMessage> Ready => Messages.Where(message => message.Holder == 0);
 
@@ -228,7 +225,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     {
         if (HandOut(message, consumer.Id, long.MaxValue, isAlone, isRemovedAtDeadline: false))
         {
-            LastServed = consumer.Since;
+            OnServed(consumer);
         }
     }
 
@@ -250,43 +247,4 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     /// <summary>The ended consumer that returns a message next.</summary>
     private ModelConsumer? NextEnded => InOrder.FirstOrDefault(consumer => consumer.End != ModelEnd.None);
-
-    /// <summary>The next free or idle consumer: of the highest priority, and in turn.</summary>
-    private ModelConsumer? Next(bool idle) => Consumers
-        .Where(consumer => IsFree(consumer) && !(idle && HeldBy(consumer.Id).Any()))
-        .OrderByDescending(consumer => consumer.Priority)
-        .ThenBy(consumer => consumer.Since <= LastServed)
-        .ThenBy(consumer => consumer.Since)
-        .FirstOrDefault();
-
-    private bool IsFree(ModelConsumer consumer) => consumer.IsActive
-        && HeldBy(consumer.Id).Count() < consumer.Credit
-        && !HeldBy(consumer.Id).Any(message => message.IsAlone)
-        && (!Settings.SingleActiveConsumer || IsTheActiveOne(consumer));
-
-    private bool IsTheActiveOne(ModelConsumer consumer)
-    {
-        IEnumerable<ModelConsumer> active = InOrder.Where(other => other.IsActive);
-        return consumer == active.First()
-            && !active.Any(other => other != consumer && HeldBy(other.Id).Any());
-    }
-
-    /// <summary>A cancelled or ended consumer exists as long as it holds something.</summary>
-    public void RemoveConsumersWithoutMessages()
-    {
-        if (Consumers.RemoveAll(consumer => !consumer.IsActive && !HeldBy(consumer.Id).Any()) > 0)
-        {
-            UsedMs = engine.NowMs;
-            _isAbandoned = Settings.AutoDelete && HadSubscriber && Consumers.Count == 0;
-        }
-    }
-
-    /// <summary>Deletes a queue with AutoDelete that has lost its last consumer.</summary>
-    public void DeleteIfAbandoned()
-    {
-        if (_isAbandoned)
-        {
-            engine.QueueChanges.Delete(this);
-        }
-    }
 }

@@ -54,6 +54,11 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             engine.Queues.Add(queue);
         }
 
+        if (queue is { HadSubscriber: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })
+        {
+            queue.KeptUntilMs = engine.NowMs + EngineLimits.SubscribeGraceMs;
+        }
+
         queue.UsedMs = engine.NowMs;
         engine.MarkChanged(queue);
         return new RequestResult { Number = queue.Number, Count = isNew ? 1 : 0 };

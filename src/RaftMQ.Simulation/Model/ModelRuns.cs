@@ -75,7 +75,7 @@ internal sealed class ModelRuns(ModelEngine engine)
         {
             foreach (ModelConsumer consumer in queue.Consumers.Where(consumers))
             {
-                consumer.End = consumer.End == ModelEnd.None ? end : consumer.End;
+                queue.Unsubscribe(consumer, end, withNode: engine.Run == 0);
                 engine.MarkChanged(queue);
             }
 

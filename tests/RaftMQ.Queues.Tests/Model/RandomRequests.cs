@@ -42,7 +42,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
         IOperation operation = NextOperation();
         bool hasKey = OperationFormat.MayHaveKey(operation.Kind) && (operation is DeleteVirtualHost || random.OneIn(5));
-        byte[] request = Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default);
+        uint? epoch = operation is Publish && !hasKey && random.OneIn(10) ? (uint)random.Next(3) : null;
+        byte[] request = Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default, epoch);
         _withKeys.AddRange(hasKey ? [request] : []);
         return request;
     }
@@ -106,7 +107,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             < 31 => NextSettle(),
             < 34 => NextTransaction(),
             < 37 => NextSubscribe(queue, session),
-            37 => new Credit(PickConsumer(), random.Next(4)),
+            37 => new Credit(PickConsumer(), random.Next(4)) { Mode = (CreditMode)random.Next(3) },
             38 => new Cancel(PickConsumer(), random.OneIn(2)),
             39 => new EndSession((uint)random.Next(1, 3), random.OneIn(2)),
             40 => new PurgeQueue(queue, session)
@@ -172,7 +173,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
     private Subscribe NextSubscribe(QueueName queue, uint session) => new(queue, NewConsumer(), session, random.Next(5))
     {
-        Priority = (byte)random.Next(2),
+        Priority = random.Next(2) * (random.OneIn(4) ? long.MinValue : 1),
+        Mode = random.OneIn(4) ? CreditMode.Metered : CreditMode.Held,
         User = (ulong)random.Next(3),
         Exclusive = random.OneIn(15),
     };

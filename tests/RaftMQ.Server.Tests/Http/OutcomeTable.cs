@@ -20,7 +20,7 @@ public sealed class OutcomeTable
     private static readonly Refusal[] _notOfHttp =
     [
         Refusal.NoSuchConsumer, Refusal.ConsumerExists, Refusal.ExclusiveConsumer,
-        Refusal.NotLastRun,
+        Refusal.NotLastRun, Refusal.StaleEpoch,
     ];
 
     [Theory]

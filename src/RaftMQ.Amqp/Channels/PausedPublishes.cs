@@ -1,0 +1,84 @@
+using RaftMQ.Amqp.Connections;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Amqp.Channels;
+
+/// <summary>The messages of a channel that wait for space, in their order. They count in the buffer of the connection.</summary>
+internal sealed class PausedPublishes : IDisposable
+{
+    /// <summary>The place of a message in a queue that grows by doubling.</summary>
+    private const int PlaceBytes = 320;
+
+    /// <summary>The channel and its connection. They stay in memory after the client has gone.</summary>
+    private const int OwnerBytes = 16 * 1024;
+
+    private readonly PublishPause _pause;
+    private readonly Queue<(Publish Publish, int Bytes)> _messages = new();
+
+    public PausedPublishes(PublishPause pause)
+    {
+        _pause = pause;
+        pause.Count(OwnerBytes);
+    }
+
+    public int Count => _messages.Count;
+
+    /// <summary>The size of the oldest message in the log.</summary>
+    public int FirstBytes => _messages.Peek().Publish.Content.EncodedBytes;
+
+    /// <summary>The memory of each message of a list.</summary>
+    public static int BytesOfEach(in QueueRequest list) => PlaceBytes + (list.Encoded.Length / list.ListCount);
+
+    /// <summary>Frees the messages that are left.</summary>
+    public void Dispose()
+    {
+        Remove(Count);
+        _pause.Count(-OwnerBytes);
+    }
+
+    /// <summary>Adds the messages of a list, apart from the first ones.</summary>
+    public void Add(in QueueRequest list, int skip, bool isCounted)
+    {
+        int bytes = BytesOfEach(list);
+        foreach (Request request in RequestList.Read(list.Encoded).Skip(skip))
+        {
+            _messages.Enqueue(((Publish)request.ReadOperation(), bytes));
+        }
+
+        _pause.Count(isCounted ? 0 : (long)bytes * (list.ListCount - skip));
+    }
+
+    /// <summary>A request with the oldest messages. They stay until <see cref="Remove"/>.</summary>
+    public QueueRequest First(int maxMessages)
+    {
+        RequestList list = Publisher.Lists.Get();
+        uint epoch = _pause.Epoch;
+        foreach ((Publish publish, _) in _messages.Take(maxMessages))
+        {
+            if (list.Count > 0 && list.Bytes + publish.Content.EncodedBytes > Publisher.MaxBytes)
+            {
+                break;
+            }
+
+            list.Add(publish, epoch);
+        }
+
+        var request = QueueRequest.Of(list);
+        Publisher.Lists.Return(list);
+        return request;
+    }
+
+    /// <summary>Removes the oldest messages.</summary>
+    public void Remove(int count)
+    {
+        long bytes = 0;
+        for (int i = 0; i < count; i++)
+        {
+            bytes += _messages.Dequeue().Bytes;
+        }
+
+        _pause.Count(-bytes);
+    }
+}

@@ -1,0 +1,47 @@
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>
+/// The order in which the consumers of one priority get messages. They stand in a line, as in RabbitMQ. A consumer goes to the
+/// end of the line when it subscribes, when it gets a message, and when it has space again.
+/// </summary>
+internal static class RoundRobin
+{
+    /// <summary>A subscribed consumer got a message.</summary>
+    public static void OnServed(EngineState state, Queue queue, Consumer consumer)
+    {
+        consumer.Credit -= consumer.IsMetered ? 1 : 0;
+        if (queue.Consumers.Subscribed > 1)
+        {
+            queue.LastServed = Math.Max(queue.LastServed, consumer.Turn);
+            MoveToEnd(state, queue, consumer);
+        }
+        else if (consumer.IsMetered)
+        {
+            queue.Consumers.Update(consumer);
+            state.Consumers.Update(consumer);
+        }
+    }
+
+    /// <summary>A consumer has changed, and may have space again.</summary>
+    public static void Update(EngineState state, Queue queue, Consumer consumer)
+    {
+        // A classic queue notices a full consumer only when its turn comes. Until then the consumer keeps its place.
+        if (consumer.IsFree && (consumer.States & ConsumerStates.Free) == 0 && queue.Consumers.Subscribed > 1
+            && (queue.Settings.Type == QueueType.Quorum || queue.LastServed > consumer.Turn || queue.Messages.Ready > 0))
+        {
+            MoveToEnd(state, queue, consumer);
+        }
+        else
+        {
+            queue.Consumers.Update(consumer);
+        }
+    }
+
+    private static void MoveToEnd(EngineState state, Queue queue, Consumer consumer)
+    {
+        queue.Consumers.Update(consumer, ++queue.LastTurn);
+        state.Consumers.Update(consumer);
+    }
+}

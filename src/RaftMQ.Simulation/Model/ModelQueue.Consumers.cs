@@ -1,0 +1,96 @@
+using RaftMQ.Queues;
+
+namespace RaftMQ.Simulation.Model;
+
+/// <summary>Which consumer is next, and when a queue goes with its consumers.</summary>
+internal sealed partial class ModelQueue
+{
+    private bool _isAbandoned;
+    private ModelConsumer? _singleActive;
+    private int _lastTurn;
+    private int _lastServedTurn;
+
+    /// <summary>Until when a new declaration keeps an auto-delete queue whose consumers end with their node; or 0.</summary>
+    public long KeptUntilMs { get; set; }
+
+    public bool HasReady => Ready.Any();
+
+    private int Subscribers => Consumers.Count(consumer => consumer.IsActive);
+
+    public void Subscribe(ModelConsumer consumer)
+    {
+        Consumers.Add(consumer);
+        (consumer.Turn, HadSubscriber, KeptUntilMs) = (++_lastTurn, true, 0);
+        if (_singleActive is null || (Settings.Type != QueueType.Classic && consumer.Priority > _singleActive.Priority))
+        {
+            _singleActive = consumer;
+        }
+    }
+
+    /// <summary>Cancels a consumer, or ends it.</summary>
+    public void Unsubscribe(ModelConsumer consumer, ModelEnd end, bool withNode)
+    {
+        bool wasSubscribed = consumer.IsActive;
+        consumer.IsCancelled = true;
+        consumer.End = consumer.End == ModelEnd.None ? end : consumer.End;
+        if (wasSubscribed)
+        {
+            _singleActive = _singleActive == consumer ? InOrder.FirstOrDefault(other => other.IsActive) : _singleActive;
+            UsedMs = engine.NowMs;
+            bool isLast = Subscribers == 0 && Settings is { AutoDelete: true, Type: not QueueType.Native };
+            _isAbandoned |= isLast && !(withNode && KeptUntilMs > engine.NowMs);
+        }
+    }
+
+    /// <summary>Whether its credit and what it holds allow another message.</summary>
+    public bool HasSpace(ModelConsumer consumer) => consumer.IsActive
+        && (consumer.IsMetered ? 0 : HeldBy(consumer.Id).Count()) < consumer.Credit
+        && !HeldBy(consumer.Id).Any(message => message.IsAlone);
+
+    /// <summary>A consumer that has space again goes to the end of the line, unless nobody noticed that it had none.</summary>
+    public void Rejoin(ModelConsumer? consumer, bool hadSpace, bool hadReady)
+    {
+        if (consumer is not null && !hadSpace && HasSpace(consumer) && Subscribers > 1
+            && (Settings.Type == QueueType.Quorum || _lastServedTurn > consumer.Turn || hadReady))
+        {
+            consumer.Turn = ++_lastTurn;
+        }
+    }
+
+    /// <summary>A cancelled or ended consumer exists as long as it holds something.</summary>
+    public void RemoveConsumersWithoutMessages()
+    {
+        if (Consumers.RemoveAll(consumer => !consumer.IsActive && !HeldBy(consumer.Id).Any()) > 0)
+        {
+            UsedMs = Settings.Type == QueueType.Classic ? UsedMs : engine.NowMs;
+            _isAbandoned |= Settings is { AutoDelete: true, Type: QueueType.Native } && HadSubscriber && Consumers.Count == 0;
+        }
+    }
+
+    /// <summary>Deletes a queue with AutoDelete that has lost its last consumer.</summary>
+    public void DeleteIfAbandoned()
+    {
+        if (_isAbandoned)
+        {
+            engine.QueueChanges.Delete(this);
+        }
+    }
+
+    private void OnServed(ModelConsumer consumer)
+    {
+        consumer.Credit -= consumer.IsMetered ? 1 : 0;
+        if (Subscribers > 1)
+        {
+            (_lastServedTurn, consumer.Turn) = (Math.Max(_lastServedTurn, consumer.Turn), ++_lastTurn);
+        }
+    }
+
+    /// <summary>The next free or idle consumer: of the highest priority, and first in the line.</summary>
+    private ModelConsumer? Next(bool idle) => Consumers
+        .Where(consumer => IsFree(consumer) && !(idle && HeldBy(consumer.Id).Any()))
+        .OrderByDescending(consumer => consumer.Priority).ThenBy(consumer => consumer.Turn)
+        .FirstOrDefault();
+
+    private bool IsFree(ModelConsumer consumer) => HasSpace(consumer) && (!Settings.SingleActiveConsumer
+        || (consumer == _singleActive && !Consumers.Any(other => other.IsActive && other != consumer && HeldBy(other.Id).Any())));
+}
