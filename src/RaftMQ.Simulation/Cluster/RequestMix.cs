@@ -3,6 +3,7 @@ using System.Text;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Runs;
 
@@ -36,8 +37,10 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     private int _lastBody;
     private int _lastKey;
 
-    public TopologyMix Topology { get; } =
-        new(_allQueues[1..plan.Queues], hasCircle: plan.Random.Fork(Purpose.Clients).Percent(25));
+    public TopologyMix Topology { get; } = new(
+        _allQueues[1..plan.Queues],
+        hasCircle: plan.Random.Fork(Purpose.Clients).Percent(25),
+        hasTypes: plan.Random.Fork(Purpose.Clients).Fork(2).Percent(40));
 
     /// <summary>Return requests of all kinds that a working cluster can carry out.</summary>
     public IReadOnlyList<Func<ClientRequest>> Probes =>
@@ -75,7 +78,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
         if (kind < 10 && queue != _topic)
         {
-            return ListOf(random, () => DrawPublish(random, queue, NewBody()));
+            return ListOf(random, () => AsOfAmqp(random, DrawPublish(random, queue, NewBody())));
         }
 
         ClientRequest request = kind < 45 ? ClientRequest.Of(DrawPublish(random, DrawName(random, queue), DrawBody(random)), key)
@@ -147,6 +150,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Number, ofConsumers)
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
+            : queue.Settings.Type != QueueType.Native && (HasDeadLetters(queue) || queue.Parked > 0)
+                ? ClientRequest.Of(new DeleteQueue(queue.Name))
             : HasDeadLetters(queue) ? ClientRequest.Of(new PurgeQueue(queue.Name))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
             : parksAgain ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
@@ -196,7 +201,25 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     };
 
     /// <summary>Dead letters may wait for memory that only they occupy.</summary>
-    private bool HasDeadLetters(QueueInfo queue) => Reference!.State.Queues.Find(queue.Number)!.Messages.DeadLetters > 0;
+    private bool HasDeadLetters(QueueInfo queue) =>
+        Reference!.State.Queues.Find(queue.Number)!.Messages is { DeadLetters: > 0 } or { Retried: > 0 };
+
+    /// <summary>A publish that passes full queues, and may have further routing keys and a high priority.</summary>
+    private Publish AsOfAmqp(RandomSource random, Publish publish)
+    {
+        if (!Topology.HasTypes)
+        {
+            return publish;
+        }
+
+        FieldTable copies = FieldTable.Of([new("a", 1L), new("BCC", (object?[])[random.OneOf<string>(_queues[1..]), "a.b"])]);
+        publish = publish with { MayBePartial = true, Priority = (byte)random.Below(8) };
+        return random.Percent(70) ? publish : publish with
+        {
+            Content = publish.Content with { Properties = new MessageProperties { Headers = copies }.Encode() },
+            HasMoreKeys = true,
+        };
+    }
 
     private ClientRequest Create(QueueName name, RandomSource random) => ClientRequest.Of(
         name == _topic ? new DeclareQueue(name, QueueSettings.Default) { MustBeNew = true } : Topology.DrawQueue(random, name));

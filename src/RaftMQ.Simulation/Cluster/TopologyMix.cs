@@ -10,12 +10,15 @@ namespace RaftMQ.Simulation.Cluster;
 /// <param name="queues">The work queues of the default virtual host.</param>
 /// <param name="hasCircle">Whether the work queues are short, and send their dead letters to each
 /// other.</param>
-internal sealed class TopologyMix(string[] queues, bool hasCircle)
+/// <param name="hasTypes">Whether most queues have one of the types of RabbitMQ.</param>
+internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes)
 {
     /// <summary>The virtual host that clients create and delete.</summary>
     public static readonly Utf8Text Host = Utf8Text.Of("h");
 
     private static readonly string[] _patterns = ["tm*", "*ü", "*2", "v*", "s*"];
+
+    public bool HasTypes => hasTypes;
 
     /// <summary>Returns a rare request that concerns a queue or its virtual host.</summary>
     public static ClientRequest DrawChange(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) =>
@@ -70,7 +73,23 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle)
         _ => new SettingChanges().Set(QueueSetting.MaxFailures, random.Below(5)),
     };
 
-    private QueueSettings DrawSettings(RandomSource random) => new()
+    private QueueSettings DrawSettings(RandomSource random)
+    {
+        QueueSettings settings = DrawNativeSettings(random);
+        return !hasTypes || random.Percent(20) ? settings : settings with
+        {
+            Type = random.Percent(50) ? QueueType.Classic : QueueType.Quorum,
+            CountedFailures = random.OneOf<FailureCounting>(Enum.GetValues<FailureCounting>()),
+            DeadLetterStrategy = random.Percent(50) ? DeadLetterStrategy.AtMostOnce : DeadLetterStrategy.AtLeastOnce,
+            Overflow = random.OneOf<QueueOverflow>(Enum.GetValues<QueueOverflow>()),
+            DeadLetters = random.Percent(30) ? new(Utf8Text.Of("amq.headers"), null) : settings.DeadLetters,
+            IsolatePoison = false,
+            AllOrNone = false,
+            MaxParked = random.Between(1, 5),
+        };
+    }
+
+    private QueueSettings DrawNativeSettings(RandomSource random) => new()
     {
         MaxFailures = random.Below(6),
         RetryDelayMs = random.Percent(50) ? 0 : random.Between(1, 500),

@@ -79,6 +79,9 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
                 situations.CountIf(type == ExchangeType.Direct, Situation.RoutedByKey);
                 situations.CountIf(type == ExchangeType.Headers, Situation.RoutedByHeaders);
                 break;
+            case RouteDeadLetters:
+                situations.Count(Situation.DeadLetterHeadersRead);
+                break;
             case OpenRun open when result.Refusal == Refusal.None:
                 // A process opens a second run only if its first one was ended.
                 situations.CountIf(!_processesWithRuns.Add(open.Nonce), Situation.LiveRunEnded);

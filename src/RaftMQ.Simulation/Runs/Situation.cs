@@ -305,6 +305,9 @@ public enum Situation
     /// <summary>A headers exchange led a message to a queue.</summary>
     RoutedByHeaders,
 
+    /// <summary>A leader has read the headers of dead letters from its log, and proposed them.</summary>
+    DeadLetterHeadersRead,
+
     /// <summary>All nodes were idle, and ticked slowly.</summary>
     IdleCluster,
 }
