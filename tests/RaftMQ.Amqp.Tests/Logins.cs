@@ -99,6 +99,21 @@ public sealed class Logins
     }
 
     [Fact]
+    public async Task The_permission_for_one_queue_does_not_open_others_through_CC()
+    {
+        await using AmqpCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", ".*", "^jobs$", "");
+        await using IConnection connection = await cluster.LogInAsync("shop");
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.BasicPublishAsync("", "jobs", "m"u8.ToArray());
+        var copied = new BasicProperties { Headers = new Dictionary<string, object?> { ["CC"] = new List<object> { "other" } } };
+
+        Task publish = channel.BasicPublishAsync("", "jobs", mandatory: false, copied, "m"u8.ToArray()).AsTask();
+
+        (await RefusalAsync(publish)).ShouldContain("ACCESS_REFUSED");
+    }
+
+    [Fact]
     public async Task A_user_has_a_limited_number_of_connections_and_channels()
     {
         await using AmqpCluster cluster =

@@ -50,7 +50,7 @@ internal static class PublishOrderCheck
     private static string? CheckReply(Operation list, AppliedRequest[] applied)
     {
         RequestResult[] replies = [.. applied.Select(each => each.Reply)];
-        RequestResult[] expected = replies.Any(reply => reply.Refusal != Refusal.None) ? replies : [];
+        RequestResult[] expected = replies.Any(reply => reply is not { Refusal: Refusal.None, FullQueue: null }) ? replies : [];
         Array.ForEach(applied, each => each.Attempt = list);
         return applied.Length < list.Request!.Value.ListCount ? "the log lacks a publish of the list"
             : applied[^1].Index != list.Index ? $"its last publish is at {applied[^1].Index}"

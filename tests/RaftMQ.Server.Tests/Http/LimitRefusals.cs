@@ -121,6 +121,18 @@ public sealed partial class LimitRefusals
     }
 
     [Fact]
+    public async Task The_messages_of_a_transaction_may_have_a_sixteenth_of_the_memory_limit()
+    {
+        var limits = new EngineLimits { MaxMessageBytes = 1_000, MaxMemoryBytes = 24_000 };
+        await using Service service = await Service.StartAsync(limits);
+        string publish = $$"""{"queue":"a","body":"{{new string('m', 800)}}"}""";
+
+        Reply reply = await service.Post("/v1/transactions", $$"""{"publish":[{{publish}},{{publish}}]}""");
+
+        reply.ShouldBeProblem(Reason.TransactionTooLarge, "1500 bytes");
+    }
+
+    [Fact]
     public async Task The_refusal_of_a_second_backup_names_the_limit()
     {
         await using Service service = await Service.StartAsync();

@@ -30,6 +30,17 @@ public sealed class PurgesAndRedrives
     }
 
     [Fact]
+    public async Task A_purge_removes_parked_messages_only_on_request()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put(Jobs, """{"maxMessages":0,"overflow":"dead-letter-oldest"}""");
+        await PublishAsync(service, Jobs, "a", "b");
+
+        (await service.Post(Jobs + "/purge")).Body.ShouldBe("""{"messages":0}""");
+        (await service.Post(Jobs + "/purge?parked=true")).Body.ShouldBe("""{"messages":2}""");
+    }
+
+    [Fact]
     public async Task A_repetition_that_is_interrupted_says_that_a_part_is_done()
     {
         await using Service service = await Service.StartAsync(SmallSteps);
