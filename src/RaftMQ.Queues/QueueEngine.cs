@@ -190,6 +190,10 @@ public sealed class QueueEngine
     /// <summary>The last run of a node, or null if it never had one.</summary>
     public RunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);
 
+    /// <summary>Whether dead letters of the queue with this number wait only for their headers or their turn.</summary>
+    public bool IsSendingDeadLetters(uint queue) =>
+        _state.Queues.Find(queue)?.NextDeadLetterMs is { } dueMs && (dueMs == long.MaxValue || dueMs <= _state.NowMs + 1);
+
     /// <summary>
     /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/>, queue by queue. Nothing may change meanwhile.
     /// </summary>

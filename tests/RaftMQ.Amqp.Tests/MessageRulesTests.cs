@@ -114,6 +114,30 @@ public sealed class MessageRulesTests : ChannelTest
         (await Channel.MessageCountAsync("wrong")).ShouldBe(0U);
     }
 
+    [Theory]
+    [InlineData("delete")]
+    [InlineData("close")]
+    public async Task A_rejected_message_is_routed_by_its_headers_although_its_queue_goes_at_once(string end)
+    {
+        await DeclareAsync("failed");
+        await Channel.QueueBindAsync("failed", "amq.headers", "", Table(("tenant", "a")));
+        await using IConnection worker = await Cluster.ConnectAsync();
+        IChannel channel = await worker.CreateChannelAsync();
+        await channel.QueueDeclareAsync("own", arguments: Table(("x-dead-letter-exchange", "amq.headers")));
+        var properties = new BasicProperties { Headers = Table(("tenant", "a")) };
+        ulong last = 0;
+        for (int i = 0; i < 300; i++)
+        {
+            await channel.BasicPublishAsync("", "own", mandatory: false, properties, "job"u8.ToArray());
+            last = (await channel.BasicGetAsync("own", autoAck: false))!.DeliveryTag;
+        }
+
+        await channel.BasicNackAsync(last, multiple: true, requeue: false);
+        await (end == "delete" ? channel.QueueDeleteAsync("own") : worker.CloseAsync());
+
+        await WhenReadyAsync("failed", 300);
+    }
+
     [Fact]
     public async Task Dead_letters_without_a_route_do_not_pile_up()
     {

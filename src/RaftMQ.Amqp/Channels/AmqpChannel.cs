@@ -217,6 +217,7 @@ internal sealed class AmqpChannel
         await _publisher.FlushAsync();
         _confirms.Complete();
         Settlements.Send();
+        await Settlements.WhenDeadLettersLeftAsync();
     }
 
     /// <summary>Ends when all messages that were not sent are in the outbox.</summary>
@@ -302,6 +303,11 @@ internal sealed class AmqpChannel
         }
 
         await Settlements.Returned;
+        if (method is AmqpMethod.QueueDelete or AmqpMethod.BasicCancel)
+        {
+            await Settlements.WhenDeadLettersLeftAsync();
+        }
+
         await Session.Outbox.WhenSpaceAsync();
         if (_isClosing)
         {
