@@ -21,7 +21,8 @@ public static class DeliveryHeaders
     public static FieldTable Of(MessageProperties published, Origin? origin, int failures)
     {
         FieldTable own = published.Headers ?? default;
-        List<KeyValuePair<string, object?>> added = failures > 0 ? [new("x-delivery-count", (long)failures)] : [];
+        long deliveries = failures > 0 ? failures : origin?.EarlierDeliveries ?? 0;
+        List<KeyValuePair<string, object?>> added = deliveries > 0 ? [new("x-delivery-count", deliveries)] : [];
         if (origin is { Deaths.Count: > 0 })
         {
             added.Add(new("x-death", origin.Deaths.Select(object? (death) => TableOf(death, published)).ToList()));
@@ -70,9 +71,16 @@ public static class DeliveryHeaders
         return FieldTable.Of(expiration is null ? fields : [.. fields, new("original-expiration", expiration)]);
     }
 
-    private static List<object?> RoutingKeysOf(Death death, FieldTable headers) =>
-    [
-        death.RoutingKey.ToString(),
-        .. RoutingHeaders.KeysIn(death.HadMoreKeys ? headers : default, RoutingHeaders.Cc).Select(key => key.ToString()),
-    ];
+    /// <summary>RabbitMQ removes the first occurrence of each key of BCC, even if that is not the one in BCC.</summary>
+    private static List<object?> RoutingKeysOf(Death death, FieldTable headers)
+    {
+        List<Utf8Text> hidden = RoutingHeaders.KeysIn(headers, RoutingHeaders.Bcc);
+        List<Utf8Text> more = death.HadMoreKeys ? [.. RoutingHeaders.KeysIn(headers, RoutingHeaders.Cc), .. hidden] : [];
+        Dictionary<Utf8Text, int> toRemove = hidden.CountBy(key => key).ToDictionary();
+        return
+        [
+            .. more.Prepend(death.RoutingKey).Where(key => !toRemove.ContainsKey(key) || toRemove[key]-- <= 0)
+                .Select(key => key.ToString()),
+        ];
+    }
 }

@@ -24,7 +24,7 @@ public sealed class Origin : IEquatable<Origin>
         var reader = new PayloadReader(encoded);
         (Encoded, Exchange, RoutingKey) = (encoded, reader.Text(), reader.Text());
         (HasMoreKeys, WasDelayed, OwedTo) = (reader.Flag(), reader.Flag(), reader.SmallNumber());
-        LastExchange = reader.Text();
+        (Rejections, IsInQuorumQueue, LastExchange) = ((int)reader.Number(int.MaxValue), reader.Flag(), reader.Text());
         _deaths = new Death[reader.Byte()];
         for (int i = 0; i < _deaths.Length; i++)
         {
@@ -60,6 +60,18 @@ public sealed class Origin : IEquatable<Origin>
     /// <summary>Whether an exchange has delayed the message because of its header <c>x-delay</c>.</summary>
     public bool WasDelayed { get; }
 
+    /// <summary>
+    /// The <c>x-delivery-count</c> of its first delivery. In RabbitMQ a quorum queue continues with the rejections by the
+    /// consumers of earlier quorum queues.
+    /// </summary>
+    public int EarlierDeliveries => IsInQuorumQueue ? Rejections : 0;
+
+    /// <summary>How often consumers of quorum queues have made a dead letter of it.</summary>
+    internal int Rejections { get; }
+
+    /// <summary>Whether it has <see cref="Rejections"/>, and is in a quorum queue again.</summary>
+    internal bool IsInQuorumQueue { get; }
+
     /// <summary>For the copy of a dead letter that waits for one full queue: the number of that queue. Otherwise 0.</summary>
     internal uint OwedTo { get; }
 
@@ -92,7 +104,7 @@ public sealed class Origin : IEquatable<Origin>
 
     /// <summary>The origin of a message that was just published.</summary>
     internal static Origin Of(Utf8Text exchange, Utf8Text routingKey, bool hasMoreKeys = false, bool wasDelayed = false) =>
-        Encode(exchange, routingKey, (hasMoreKeys, wasDelayed), owedTo: 0, lastExchange: default, []);
+        Encode(exchange, routingKey, new Marks(hasMoreKeys, wasDelayed), lastExchange: default, []);
 
     /// <summary>Reads what a snapshot has; null if it is damaged.</summary>
     internal static Origin? Read(ReadOnlyMemory<byte> encoded) =>
@@ -103,7 +115,8 @@ public sealed class Origin : IEquatable<Origin>
     /// <param name="reason">Why it gave the message up.</param>
     /// <param name="nowMs">The log time.</param>
     /// <param name="target">Where the message goes.</param>
-    internal Origin After(Utf8Text queue, DeathReason reason, long nowMs, DeadLetterTarget target)
+    /// <param name="isQuorum">Whether the queue is a quorum queue.</param>
+    internal Origin After(Utf8Text queue, DeathReason reason, long nowMs, DeadLetterTarget target, bool isQuorum = false)
     {
         var death = new Death(queue, reason, 1, nowMs / 1_000, Exchange, RoutingKey)
         {
@@ -123,13 +136,18 @@ public sealed class Origin : IEquatable<Origin>
             }
         }
 
-        bool hasMoreKeys = HasMoreKeys && target.RoutingKey is null;
-        return Encode(target.Exchange, target.RoutingKey ?? RoutingKey, (hasMoreKeys, WasDelayed), owedTo: 0, Exchange, deaths);
+        int rejections = int.CreateSaturating(Rejections + (isQuorum && reason == DeathReason.Rejected ? 1L : 0));
+        var marks = new Marks(HasMoreKeys && target.RoutingKey is null, WasDelayed, Rejections: rejections);
+        return Encode(target.Exchange, target.RoutingKey ?? RoutingKey, marks, Exchange, deaths);
     }
 
     /// <summary>The same origin with another <see cref="OwedTo"/>.</summary>
     internal Origin WithOwedTo(uint queue) =>
-        Encode(Exchange, RoutingKey, (HasMoreKeys, WasDelayed), queue, LastExchange, _deaths);
+        Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections), LastExchange, _deaths);
+
+    /// <summary>The origin of this dead letter in a quorum queue. It has the same size.</summary>
+    internal Origin InQuorumQueue() => Rejections == 0 ? this
+        : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, OwedTo, Rejections, true), LastExchange, _deaths);
 
     /// <summary>
     /// Whether the message has been in this queue before, and no consumer has rejected it since.
@@ -164,15 +182,16 @@ public sealed class Origin : IEquatable<Origin>
     public override int GetHashCode() => (int)Hash;
 
     private static Origin Encode(
-        Utf8Text exchange, Utf8Text routingKey, (bool HasMoreKeys, bool WasDelayed) flags, uint owedTo, Utf8Text lastExchange,
-        IReadOnlyList<Death> deaths)
+        Utf8Text exchange, Utf8Text routingKey, Marks marks, Utf8Text lastExchange, IReadOnlyList<Death> deaths)
     {
         var writer = new PayloadWriter();
         writer.Text(exchange);
         writer.Text(routingKey);
-        writer.Flag(flags.HasMoreKeys);
-        writer.Flag(flags.WasDelayed);
-        writer.Number(owedTo);
+        writer.Flag(marks.HasMoreKeys);
+        writer.Flag(marks.WasDelayed);
+        writer.Number(marks.OwedTo);
+        writer.Number(marks.Rejections);
+        writer.Flag(marks.IsInQuorumQueue);
         writer.Text(lastExchange);
         writer.Byte((byte)deaths.Count);
         foreach (Death death in deaths)
@@ -189,4 +208,7 @@ public sealed class Origin : IEquatable<Origin>
 
         return new Origin(writer.Written.ToArray());
     }
+
+    private readonly record struct Marks(
+        bool HasMoreKeys, bool WasDelayed, uint OwedTo = 0, int Rejections = 0, bool IsInQuorumQueue = false);
 }

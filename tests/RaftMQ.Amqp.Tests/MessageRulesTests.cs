@@ -291,6 +291,57 @@ public sealed class MessageRulesTests : ChannelTest
         await Channel.TxCommitAsync();
     }
 
+    [Fact]
+    public async Task A_quorum_queue_counts_the_rejections_of_a_dead_letter_in_earlier_quorum_queues()
+    {
+        await DeclareAsync("work", [Quorum, .. DeadLettersTo("wait")]);
+        await DeclareAsync("wait", DeadLettersTo("work"));
+        await PublishAsync("", "work", "job");
+        List<(bool, object?)> seen = [];
+
+        foreach (string queue in (string[])["work", "wait", "work", "wait", "work"])
+        {
+            BasicGetResult job = await GetAsync(queue);
+            seen.Add((job.Redelivered, job.BasicProperties.Headers?.AsReadOnly().GetValueOrDefault("x-delivery-count")));
+            await Channel.BasicRejectAsync(job.DeliveryTag, requeue: false);
+        }
+
+        seen.ShouldBe([(false, null), (false, null), (true, 1L), (false, null), (true, 2L)]);
+    }
+
+    [Fact]
+    public async Task A_classic_queue_applies_its_limit_to_returned_messages_before_it_delivers_them_again()
+    {
+        await DeclareAsync("latest", ("x-max-length", 1));
+        await ConsumeAsync("latest", "c");
+        await PublishAsync("", "latest", "1", "2", "3");
+        await WhenDeliveredAsync(3);
+
+        await Channel.BasicNackAsync(3, multiple: true, requeue: true);
+
+        await WhenDeliveredAsync(4);
+        Delivered.ShouldBe(["c:1", "c:2", "c:3", "c:3"]);
+    }
+
+    [Fact]
+    public async Task The_messages_of_all_consumers_of_a_closed_channel_return_in_their_order()
+    {
+        await FillAsync("jobs", 1);
+        await GetAsync("jobs");
+        await ConsumeAsync("jobs", "a");
+        await ConsumeAsync("jobs", "b");
+        await PublishAsync("", "jobs", "2", "3", "4", "5");
+        await WhenDeliveredAsync(4);
+        IChannel closing = Channel;
+        await OpenChannelAsync();
+        await ConsumeAsync("jobs", "next");
+
+        await closing.CloseAsync();
+
+        await WhenDeliveredAsync(9);
+        Delivered.Skip(4).ShouldBe(["next:1", "next:2", "next:3", "next:4", "next:5"]);
+    }
+
     private static (string, object?)[] DeadLettersTo(string queue) =>
         [("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", queue)];
 

@@ -198,6 +198,14 @@ internal sealed class AmqpChannel
         }
 
         await EndWithConnectionAsync();
+        if (Unsettled.Count > 0)
+        {
+            // The messages of all consumers return together, so that they keep their order. No consumer of ours may get them.
+            await _consumers.StopDeliveriesAsync();
+            ReturnAll(SettleOutcome.Close);
+            Settlements.Send();
+        }
+
         await _consumers.EndAsync();
         ReturnAll();
         Settlements.Send();
@@ -229,11 +237,11 @@ internal sealed class AmqpChannel
     }
 
     /// <summary>Returns all messages that the client has not settled.</summary>
-    public void ReturnAll()
+    public void ReturnAll(SettleOutcome outcome = SettleOutcome.Release)
     {
         foreach (UnsettledMessage message in Unsettled.TakeUpTo(0))
         {
-            Settlements.Add(message.Queue, SettleOutcome.Release, message.Receipt);
+            Settlements.Add(message.Queue, outcome, message.Receipt);
         }
     }
 
@@ -252,7 +260,7 @@ internal sealed class AmqpChannel
         frames.ShortBytes(content.Exchange.Span);
         frames.ShortBytes(content.RoutingKey.Span);
         frames.EndFrame();
-        frames.Content(Number, content.Properties.Span, content.Body.Span, Session.MaxFrameBytes);
+        frames.Content(Number, PropertyBytes.WithoutBcc(content.Properties).Span, content.Body.Span, Session.MaxFrameBytes);
         Session.Outbox.Send(frames.Written);
     }
 

@@ -84,12 +84,19 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     private async ValueTask ConsumeAsync(ReadOnlyMemory<byte> payload)
     {
-        (QueueName queue, string tag, byte flags, long priority) = ReadConsume(payload);
+        (QueueName queue, string tag, byte flags, long? priority) = ReadConsume(payload);
         tag = tag.Length > 0 ? tag : $"amq.ctag-{channel.Session.NextId()}";
         if (queue.ToString() == DirectReplies.QueueName)
         {
             BeginReplies(tag, flags);
             return;
+        }
+
+        if (priority is null)
+        {
+            await queues.RequireAsync(queue);
+            throw new AmqpException(
+                ReplyCode.PreconditionFailed, $"invalid arg 'x-priority' for queue '{queue}': expected integer");
         }
 
         if (channel.Prefetch is { Limit: > 0 }
@@ -116,7 +123,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         {
             Mode = credit.Mode,
             User = channel.Session.UserTag,
-            Priority = priority,
+            Priority = priority.Value,
             Exclusive = (flags & Exclusive) != 0,
         };
         try
@@ -173,17 +180,16 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         channel.Replies.Begin(tag);
     }
 
-    private (QueueName Queue, string Tag, byte Flags, long Priority) ReadConsume(ReadOnlyMemory<byte> payload)
+    /// <summary>The priority is null if it is no integer.</summary>
+    private (QueueName Queue, string Tag, byte Flags, long? Priority) ReadConsume(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, string tag, byte flags) = (queues.Named(reader.ShortBytes()), reader.ShortText(), reader.Octet());
-        long priority = 0;
+        long? priority = 0;
         foreach (Field argument in reader.Table())
         {
-            priority = !argument.Name.Span.SequenceEqual("x-priority"u8) ? priority
-                : argument.ToObject() as long? ?? throw new AmqpException(
-                    ReplyCode.PreconditionFailed, $"invalid arg 'x-priority' for queue '{queue}': expected integer");
+            priority = !argument.Name.Span.SequenceEqual("x-priority"u8) ? priority : argument.ToObject() as long?;
         }
 
         return (queue, tag, flags, priority);

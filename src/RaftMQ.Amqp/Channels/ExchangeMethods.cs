@@ -33,10 +33,6 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         {
             await Bindings.RequireExchangeAsync(channel.Session, name);
         }
-        else if (name.IsEmpty)
-        {
-            throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange");
-        }
         else
         {
             ExchangeSettings settings = ExchangeArguments.Read(type, arguments) with
@@ -45,7 +41,8 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
                 AutoDelete = (flags & AutoDelete) != 0,
                 IsInternal = (flags & Internal) != 0,
             };
-            await DeclareAsync(new DeclareExchange(Host, name, settings));
+            await DeclareAsync(!name.IsEmpty ? new DeclareExchange(Host, name, settings)
+                : throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange"));
         }
 
         ReplyUnless(flags, NoWait, AmqpMethod.ExchangeDeclareOk);
@@ -76,6 +73,11 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
     {
         (Utf8Text name, byte flags) = Read(payload);
+        if (name.Bytes.Span.StartsWith("amq."u8))
+        {
+            throw new AmqpException(ReplyCode.AccessRefused, $"deletion of system exchange '{name}' not allowed");
+        }
+
         var delete = new DeleteExchange(Host, name) { IfUnused = (flags & 1) != 0 };
         await channel.Session.DoIfFoundAsync(delete, $"exchange '{name}'");
         ReplyUnless(flags, 2, AmqpMethod.ExchangeDeleteOk);

@@ -24,7 +24,7 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
 
         try
         {
-            Send(result.Messages[0], await channel.Session.ReadAsync(state => state.FindQueue(queue)?.Ready ?? 0), needsNoAck);
+            Send(result.Messages[0], result.Reply.Left, needsNoAck);
             MessageSpans.RecordDeliveries(queue, result.Messages, "amqp");
         }
         finally
@@ -51,7 +51,7 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         }
     }
 
-    private void Send(TakenMessage message, long left, bool needsNoAck)
+    private void Send(TakenMessage message, uint left, bool needsNoAck)
     {
         if (channel.Session.IsCutOff)
         {
@@ -66,7 +66,7 @@ internal sealed class GetMethod(AmqpChannel channel, QueueMethods queues)
         frames.Flag(message.Delivery.Message.IsRedelivered);
         frames.ShortBytes((origin is null ? message.Content.Exchange : origin.Exchange.Bytes).Span);
         frames.ShortBytes((origin is null ? message.Content.RoutingKey : origin.RoutingKey.Bytes).Span);
-        frames.Long((uint)Math.Min(left, uint.MaxValue));
+        frames.Long(left);
         frames.EndFrame();
         ReadOnlyMemory<byte> properties =
             PropertyBytes.Delivered(message.Content.Properties, message.Delivery.Origin, message.Delivery.Message.Failures);

@@ -251,6 +251,14 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
             throw new AmqpException(ReplyCode.SyntaxError, "the properties of a message are not valid");
         }
 
+        // RabbitMQ's consumers get the number without a sign and leading zeros.
+        if (properties.Expiration is ['+' or '-' or '0', _, ..] && long.TryParse(properties.Expiration, out long timeToLiveMs))
+        {
+            ReadOnlyMemory<byte> plain = PropertyBytes.With(
+                operation.Content.Properties, PropertyBytes.Expiration, FrameWriter.Encode($"{timeToLiveMs}").Span);
+            operation = operation with { Content = operation.Content with { Properties = plain } };
+        }
+
         string user = channel.Session.Caller.Login.User;
         return properties.UserId is null || properties.UserId == user ? PropertyRules.Apply(operation, properties)
             : throw new AmqpException(

@@ -65,7 +65,10 @@ internal sealed class QueueMethods(AmqpChannel channel)
             throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
         }
 
-        QueueInfo? queue = isPseudoQueue ? null : await FindAsync(name, isPassive);
+        // The declaration has succeeded, even if the queue has expired or was deleted since.
+        QueueInfo? queue = isPseudoQueue ? null
+            : isPassive ? await RequireAsync(name)
+            : await channel.Session.ReadAsync(state => state.FindQueue(name));
         _last = name;
         if ((flags & NoWait) == 0)
         {
@@ -73,7 +76,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
             {
                 writer.ShortBytes(name.Utf8.Span);
                 writer.Long((uint)Math.Min((queue?.Ready + queue?.Isolated) ?? 0, uint.MaxValue));
-                writer.Long((uint)(queue is null ? 1 : ConsumerCountOf(queue)));
+                writer.Long((uint)(isPseudoQueue ? 1 : queue is null ? 0 : ConsumerCountOf(queue)));
             });
         }
     }
@@ -82,11 +85,12 @@ internal sealed class QueueMethods(AmqpChannel channel)
     private static int ConsumerCountOf(QueueInfo queue) => queue.Settings.Type != QueueType.Quorum ? queue.Subscribed
         : queue.Consumers - (queue.Settings.SingleActiveConsumer ? Math.Max(0, queue.Subscribed - 1) : 0);
 
-    private async ValueTask<QueueInfo> FindAsync(QueueName name, bool isPassive)
+    /// <exception cref="AmqpException">The queue is missing, or belongs to another connection.</exception>
+    public async ValueTask<QueueInfo> RequireAsync(QueueName name)
     {
         QueueInfo queue = await channel.Session.ReadAsync(state => state.FindQueue(name))
             ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
-        if (isPassive && (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0))
+        if (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0)
         {
             // An empty change checks the owner, and counts as a use of the queue.
             await channel.Session.DoAsync(new ChangeQueue(name, new SettingChanges(), channel.Session.Number), $"queue '{name}'");

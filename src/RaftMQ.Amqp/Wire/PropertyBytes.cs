@@ -18,6 +18,13 @@ internal static class PropertyBytes
     private const int First = 1 << 15;
     private const int DeliveryMode = 1 << 12;
 
+    /// <summary>The properties of a message that returns to its publisher.</summary>
+    public static ReadOnlyMemory<byte> WithoutBcc(ReadOnlyMemory<byte> properties) =>
+        properties.Span.IndexOf(RoutingHeaders.Bcc) >= 0 && MessageProperties.TryRead(properties, out MessageProperties read)
+        && read.Headers is { } headers
+            ? With(properties, Headers, RoutingHeaders.WithoutHidden(headers).Encoded.Span)
+            : properties;
+
     /// <summary>The published properties of a message as its consumer gets them. Invalid ones stay as they are.</summary>
     public static ReadOnlyMemory<byte> Delivered(ReadOnlyMemory<byte> properties, Origin? origin, int failures)
     {

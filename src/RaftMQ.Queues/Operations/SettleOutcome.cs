@@ -39,4 +39,11 @@ public enum SettleOutcome : byte
     /// <see cref="FailureCounting.Failures"/>.
     /// </summary>
     Requeue = 8,
+
+    /// <summary>
+    /// The consumer that holds the message ends, as by a <see cref="Cancel"/> that returns its messages. So one request ends
+    /// all consumers of a closed AMQP channel, and their messages return in order. Without a consumer it is a
+    /// <see cref="Release"/>.
+    /// </summary>
+    Close = 9,
 }

@@ -68,6 +68,9 @@ public readonly record struct RequestResult
     /// </summary>
     public int First { get; init; }
 
+    /// <summary>A take with a consumer: how many messages are still ready, at most 2³² − 1.</summary>
+    public uint Left { get; init; }
+
     /// <summary>
     /// Purge and redrive: 0 if all messages were treated. Otherwise send the same operation again,
     /// with this as its Below and <see cref="Number"/> as its Number.

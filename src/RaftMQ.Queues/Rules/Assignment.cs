@@ -69,7 +69,13 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
 
         if (queue.Messages.Ready > 0 && queue.Consumers.Next(queue, idle: false) is not 0 and var free)
         {
+            // A classic queue applies its limits to a returned message at once, and to a new one only if nobody takes it.
             queue.TryGetHead(out StoredMessage ready);
+            if (ready.Message.IsRedelivered && queue is { Settings.Type: QueueType.Classic, IsOverfull: true })
+            {
+                return TryGiveUpOne(queue);
+            }
+
             HandOut(queue, ready, free, Message.Flag.None);
             return true;
         }

@@ -118,10 +118,13 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
 
         Message letter = message.Renewed(state.NowMs, hasOrigin: true)
             .Returned(_targets.Count > 1 ? Message.Flag.Shared : Message.Flag.None);
+        Origin? inQuorumQueue = null;
         for (int i = 0; i < accepting; i++)
         {
             Queue to = _targets[i];
-            arrivals.Add(to, letter, origin, Space.DeadLettersRefused(to) && IsFull(to, message) ? Holder.DeadLetter : 0);
+            Origin there = to.Settings.Type == QueueType.Quorum ? inQuorumQueue ??= origin.InQuorumQueue() : origin;
+            Message copy = there.EarlierDeliveries > 0 ? letter.Returned(Message.Flag.Redelivered) : letter;
+            arrivals.Add(to, copy, there, Space.DeadLettersRefused(to) && IsFull(to, message) ? Holder.DeadLetter : 0);
 
             // It may be served later in this request.
             state.Queues.Reindex(to);
@@ -184,7 +187,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         if (_lastOrigin is null || death != _last)
         {
             var name = new Utf8Text(queue.Name.Utf8);
-            _lastOrigin = (before ?? Origin.Of(default, name)).After(name, reason, state.NowMs, target);
+            bool isQuorum = queue.Settings.Type == QueueType.Quorum;
+            _lastOrigin = (before ?? Origin.Of(default, name)).After(name, reason, state.NowMs, target, isQuorum);
             _last = death!;
         }
 

@@ -41,8 +41,8 @@ internal sealed class RequestRules
         _assignment = new Assignment(state, scope, moves, removal);
         _publishing = new Publishing(state, scope, router, space, arrivals);
         _taking = new Taking(state, scope, moves);
-        _settling = new Settling(state, scope, moves);
         _subscribing = new Subscribing(state, scope, moves);
+        _settling = new Settling(state, scope, moves, _subscribing);
         _changes = new QueueChanges(state, scope, removal);
         _topology = new TopologyChanges(state, scope);
         _accounts = new AccountChanges(state, scope);

@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>
 /// Carries out <see cref="Settle"/>. It is never refused: each receipt has its own result.
 /// </summary>
-internal sealed class Settling(EngineState state, RequestScope scope, MessageMoves moves)
+internal sealed class Settling(EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing)
 {
     public RequestResult Execute(in Settle settle)
     {
@@ -56,6 +56,10 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         {
             Extend(queue, stored, settle.DelayMs ?? 0);
         }
+        else if (settle.Outcome == SettleOutcome.Close && !Holder.IsTake(stored.Holder))
+        {
+            subscribing.End(state.Consumers.Find(stored.Holder)!, ConsumerEnding.Closed);
+        }
         else
         {
             End(queue, stored, settle);
@@ -95,7 +99,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             case SettleOutcome.Requeue:
                 moves.Fail(queue, position, returned, queue.Settings.CountedFailures == FailureCounting.Failures ? 0 : null);
                 break;
-            case SettleOutcome.Release:
+            case SettleOutcome.Release or SettleOutcome.Close:
                 moves.Release(queue, position, returned, settle.DelayMs);
                 break;
             default:

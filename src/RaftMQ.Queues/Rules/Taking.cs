@@ -37,7 +37,13 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
         }
 
         scope.Change(queue);
-        return new RequestResult { Number = queue.Number, First = first, Count = scope.Results.Deliveries.Count - first };
+        return new RequestResult
+        {
+            Number = queue.Number,
+            First = first,
+            Count = scope.Results.Deliveries.Count - first,
+            Left = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready),
+        };
     }
 
     private void HandOut(Queue queue, in Take take, ulong holder, Consumer? consumer)
@@ -67,6 +73,15 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
                 count++;
                 bytes += ready.Message.Length;
             }
+        }
+
+        // The count that a classic queue reports leaves out the expired messages that are now at its head.
+        for (work = queue.Settings.Type == QueueType.Classic ? work : 0;
+            work > 0 && queue.TryGetHead(out StoredMessage next) && moves.IsExpired(queue, next.Message);
+            work--)
+        {
+            moves.Detach(queue, next);
+            moves.GiveUp(queue, next.Position, next.Message, DeathReason.Expired);
         }
     }
 

@@ -96,7 +96,13 @@ public static class SettingTable
         new(QueueSetting.MaxPriority, new(0, Position.MaxPriority), s => s.MaxPriority, (s, v) => s with { MaxPriority = (int)v! })
         {
             Help = "The highest priority of a message. Higher priorities count as this one.",
-            Keys = [new("max-priority", Argument, Number(0, byte.MaxValue), Targets.Classic)],
+
+            // With 0, RabbitMQ has two priorities, too.
+            Keys =
+            [
+                new("max-priority", Argument, Number(0, byte.MaxValue) with { Read = v => Math.Max((long)v!, 1) },
+                    Targets.Classic),
+            ],
         },
         new(QueueSetting.SingleActiveConsumer, Bit, s => s.SingleActiveConsumer ? 1 : 0,
             (s, v) => s with { SingleActiveConsumer = v == 1 })

@@ -41,7 +41,8 @@ internal sealed class ModelConsuming(ModelEngine engine)
             });
         }
 
-        return new RequestResult { Number = queue.Number, First = first, Count = count };
+        uint left = take.Consumer == 0 ? 0 : (uint)queue.Messages.Count(message => message.Holder == 0);
+        return new RequestResult { Number = queue.Number, First = first, Count = count, Left = left };
     }
 
     public RequestResult Do(Settle settle)

@@ -143,6 +143,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             HasMoreKeys = before.HasMoreKeys && to.RoutingKey is null,
             WasDelayed = before.WasDelayed,
             LastExchange = before.Exchange,
+            Rejections = before.Rejections + (queue.Settings.Type == QueueType.Quorum && reason == DeathReason.Rejected ? 1 : 0),
         };
         FieldTable own = ModelPatterns.HeadersIn(properties ?? default);
         Utf8Text[] keys = ModelPatterns.RoutingKeys(origin.RoutingKey, origin.HasMoreKeys ? own : default);
@@ -206,7 +207,13 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelMessage letter = Leave(from, message, takers.Length + owed.Length) with { Origin = origin };
         foreach (ModelQueue to in takers)
         {
-            to.Add(letter with { Holder = full.Contains(to) && ModelPublishing.DeadLettersRefused(to) ? Holder.DeadLetter : 0 });
+            int earlier = to.Settings.Type == QueueType.Quorum ? origin.Rejections : 0;
+            to.Add(letter with
+            {
+                Holder = full.Contains(to) && ModelPublishing.DeadLettersRefused(to) ? Holder.DeadLetter : 0,
+                Origin = origin with { EarlierDeliveries = earlier },
+                IsRedelivered = earlier > 0,
+            });
         }
 
         foreach (ModelQueue to in owed)

@@ -42,7 +42,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
             _keys.Add(new ModelKey(name, host, engine.NowMs, engine.Limits.IdempotencyKeyWindowMs)
             {
                 Operation = bytes,
-                Result = result with { FullQueue = null, Setting = QueueSetting.None, Limit = 0 },
+                Result = result with { FullQueue = null, Setting = QueueSetting.None, Limit = 0, Left = 0 },
                 Holder = operation is Take take ? consuming.HolderOf(take) : 0,
                 Published = operation is Transaction done ? [.. done.Publishes.Select(engine.Publishing.IdOf)] : [],
             });

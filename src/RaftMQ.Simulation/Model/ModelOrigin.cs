@@ -18,13 +18,20 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
     /// <summary>The exchange before the latest death.</summary>
     public Utf8Text LastExchange { get; init; }
 
-    private object Values => (Exchange, RoutingKey, HasMoreKeys, WasDelayed, OwedTo, LastExchange);
+    /// <summary>How often consumers of quorum queues have made a dead letter of it.</summary>
+    public int Rejections { get; init; }
+
+    public int EarlierDeliveries { get; init; }
+
+    private object Values => (Exchange, RoutingKey, HasMoreKeys, WasDelayed, OwedTo, LastExchange, Rejections, EarlierDeliveries);
 
     public static ModelOrigin? Of(Origin? from) => from is null ? null : new(from.Exchange, from.RoutingKey, from.Deaths)
     {
         HasMoreKeys = from.HasMoreKeys,
         WasDelayed = from.WasDelayed,
         OwedTo = from.OwedTo,
+        Rejections = from.Rejections,
+        EarlierDeliveries = from.EarlierDeliveries,
         LastExchange = from.LastExchange,
     };
 

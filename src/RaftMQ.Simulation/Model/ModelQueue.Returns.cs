@@ -67,6 +67,9 @@ internal sealed partial class ModelQueue
                 Return(message, closesReceipt: true, fails: false, delayMs: 0);
                 message.IsRedelivered = wasRedelivered;
                 break;
+            case SettleOutcome.Close when holder is not null:
+                Unsubscribe(holder, ModelEnd.Closed, withNode: false);
+                break;
             case SettleOutcome.Requeue:
                 Return(message, closesReceipt: true, fails: true, CountsAllReturns ? null : 0);
                 break;

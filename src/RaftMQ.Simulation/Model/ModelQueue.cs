@@ -153,7 +153,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         {
             HandOut(Isolated.First(), idle, isAlone: true);
         }
-        else if (Ready.Any() && Next(idle: false) is { } free)
+        else if (Ready.Any() && Next(idle: false) is { } free
+            && !(Settings.Type == QueueType.Classic && IsOverfull && Head!.IsRedelivered))
         {
             HandOut(Head!, free, isAlone: false);
         }
@@ -181,14 +182,15 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         long untilMs = take.LeaseMs > 0 ? engine.NowMs + take.LeaseMs
             : take.RemoveAtDeadline ? engine.NowMs + engine.Limits.IdempotencyKeyWindowMs : long.MaxValue;
         var taken = new List<ModelMessage>();
-        for (int work = engine.Limits.WorkPerRequest + take.MaxMessages; work > 0 && taken.Count < take.MaxMessages; work--)
+        int work = engine.Limits.WorkPerRequest + take.MaxMessages;
+        for (; work > 0 && taken.Count < take.MaxMessages; work--)
         {
             bool isAlone = taken.Count == 0 && Isolated.Any();
             ModelMessage? next = isAlone ? Isolated.First() : Head;
             long bytes = taken.Sum(message => message.Length) + (next?.Length ?? 0);
             if (next is null || (taken.Count > 0 && take.MaxBytes > 0 && bytes > take.MaxBytes))
             {
-                break;
+                return taken.Count;
             }
 
             if (HandOut(next, holder, untilMs, isAlone, take.RemoveAtDeadline))
@@ -198,8 +200,13 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
             if (next.IsAlone)
             {
-                break;
+                return taken.Count;
             }
+        }
+
+        for (; work > 0 && Settings.Type == QueueType.Classic && Head is { } head && IsExpired(head); work--)
+        {
+            engine.DeadLetters.Die(this, head, DeathReason.Expired);
         }
 
         return taken.Count;

@@ -34,13 +34,8 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
         switch (step.Name)
         {
             case "basic.publish":
-                for (int copy = 0; copy < Math.Max(1, step.Fields.Integer("copies")); copy++)
-                {
-                    string body = step.Fields.Text("body") + (copy > 0 ? $"-{copy}" : "");
-                    socket.Send(number, step.Name, step.Fields.With("body", body));
-                    _unconfirmed.UnionWith(++_lastPublish is { } sequence ? [sequence] : []);
-                }
-
+                socket.Send(number, step.Name, step.Fields);
+                _unconfirmed.UnionWith(++_lastPublish is { } sequence ? [sequence] : []);
                 return;
             case "basic.ack" or "basic.nack" or "basic.reject":
                 Settle(step);

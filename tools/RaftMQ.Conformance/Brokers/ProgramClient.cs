@@ -6,7 +6,8 @@ namespace RaftMQ.Conformance.Brokers;
 /// Executes the steps of one program in a virtual host of its own, and observes the broker. Channel 3 is on a second
 /// connection. A step opens its channel and its connection if they are closed.
 /// </summary>
-internal sealed class ProgramClient(BrokerAddress broker) : IAsyncDisposable
+/// <param name="copyPauseMs">The time between the copies of one publish. With 0 they are sent together.</param>
+internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) : IAsyncDisposable
 {
     /// <summary>Each queue has a channel from this number on, on which the client asks for its counts.</summary>
     private const int FirstProbe = 100;
@@ -56,8 +57,20 @@ internal sealed class ProgramClient(BrokerAddress broker) : IAsyncDisposable
         }
 
         ClientChannel channel = await OpenAsync(connection, step.Channel);
-        channel.Send(step.With(new Table(step.Fields.Select(field => KeyValuePair.Create<string, object?>(
-            field.Key, field is { Key: "queue" or "routing-key", Value: string name } ? RealName(name) : field.Value)))));
+        var fields = new Table(step.Fields.Select(field => KeyValuePair.Create<string, object?>(
+            field.Key, field is { Key: "queue" or "routing-key", Value: string name } ? RealName(name) : field.Value)));
+        channel.Send(step.With(fields));
+        for (int copy = 1; copy < fields.Integer("copies"); copy++)
+        {
+            if (copyPauseMs > 0)
+            {
+                await channel.Socket.FlushAsync();
+                await Task.Delay(copyPauseMs);
+            }
+
+            channel.Send(step.With(fields.With("body", $"{step.Body}-{copy}")));
+        }
+
         await ReceiveRepliesAsync(channel.Socket);
         if (step.Name == "queue.declare")
         {

@@ -21,8 +21,12 @@ internal sealed class Coverage
     public void Add(Recording compared)
     {
         var history = new History(compared);
-        IEnumerable<(string, string)> pairs = history.Queues.Select(history.SettingsOf).SelectMany(settings =>
-            from first in settings from second in settings select (Pairs, $"{first} {second}"));
+        IEnumerable<(string, string)> pairs =
+            from queue in history.Queues
+            let keys = history.SettingsOf(queue).Select(each => each.Key).Append(history.IsQuorum(queue) ? "quorum" : "classic")
+            from first in keys
+            from second in keys
+            select (Pairs, $"{first} {second}");
         foreach (var reached in compared.Steps.Zip(compared.Observations, Reached).SelectMany(all => all).Union(pairs))
         {
             _programs[reached] = _programs.GetValueOrDefault(reached) + 1;

@@ -36,6 +36,27 @@ internal sealed class Difference
     /// <summary>The events that only RaftMQ showed, or showed at another position.</summary>
     public IReadOnlyList<Method> Extra { get; }
 
+    /// <summary>The first position at which a consumer, or <c>basic.get</c>, gets something else, if any.</summary>
+    public (Method Expected, Method Actual)? FirstOtherDelivery => Expected.Where(seen => seen.IsDelivery)
+        .GroupBy(seen => seen.ConsumerTag)
+        .SelectMany(theirs => theirs.Zip(Actual.Where(seen => seen.IsDelivery && seen.ConsumerTag == theirs.Key)))
+        .Where(pair => pair.First != pair.Second)
+        .Cast<(Method, Method)?>().FirstOrDefault();
+
+    /// <summary><see cref="FirstOtherDelivery"/>, if it is not the same message with other fields.</summary>
+    public (Method Expected, Method Actual)? FirstOtherMessage =>
+        FirstOtherDelivery is (Method theirs, Method ours) pair && theirs.Body != ours.Body ? pair : null;
+
+    /// <summary>The queues with another number of ready messages, and how many more RaftMQ has.</summary>
+    public IReadOnlyList<(string Queue, long Surplus)> OtherCounts =>
+    [
+        .. from theirs in Missing
+           from ours in Extra
+           where theirs.Name == Method.QueueState && ours.Name == theirs.Name && ours.Queue == theirs.Queue
+               && ours.Messages != theirs.Messages
+           select (theirs.Queue, ours.Messages - theirs.Messages),
+    ];
+
     /// <summary>Differences with the same signature probably have the same cause.</summary>
     public string Signature => (Missing.FirstOrDefault(), Extra.FirstOrDefault()) switch
     {

@@ -17,11 +17,12 @@ internal static class Runner
     private const int MaxRounds = 60;
 
     /// <summary>Runs a program on the reference broker. A step has settled when two observations in a row are equal.</summary>
-    /// <param name="patience">Multiplies the pause between two observations.</param>
+    /// <param name="patience">Multiplies the pause between two observations. From 4 on, it also imitates a slow network,
+    /// which separates the messages of a burst.</param>
     /// <returns>Null if a step does not settle.</returns>
     public static async Task<Recording?> RecordAsync(BrokerAddress broker, Recording program, int patience)
     {
-        await using var client = new ProgramClient(broker);
+        await using var client = new ProgramClient(broker, copyPauseMs: patience >= 4 ? 5 * Setting.ShortTimeMs : 0);
         await client.StartAsync();
         List<IReadOnlyList<Method>> observations = [];
         foreach (Method step in program.Steps)
@@ -130,5 +131,5 @@ internal static class Runner
     private static bool HasShortTime(Table fields) => fields.Any(field => field.Value is Table nested
         ? HasShortTime(nested)
         : field.Key is "expiration" or "x-message-ttl" or "message-ttl" or "x-expires" or "expires"
-            && (long.TryParse(field.Value as string, out long ms) ? ms : fields.Integer(field.Key)) <= Setting.ShortTimeMs);
+            && Setting.IsShortTime(field.Value));
 }

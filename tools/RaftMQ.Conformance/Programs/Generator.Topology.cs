@@ -229,7 +229,8 @@ internal sealed partial class Generator
                     "put name=odd pattern=( definition={max-length=1}", "put name=odd pattern=^none$ definition={}",
                     "put name=odd pattern=^none$ apply-to=nonsense definition={max-length=1}", "delete name=missing",
                     "put name=odd pattern=^none$ priority=high definition={max-length=1}", "put name=odd pattern=^none$",
-                    "put name=odd pattern=^none$ definition={ha-mode=all}", "put name=odd definition={max-length=1}"));
+                    "put name=odd pattern=^none$ definition={ha-mode=all}", "put name=odd definition={max-length=1}",
+                    @"put name=odd pattern=^(n)\1$ definition={max-length=1}"));
                 break;
             default:
                 Add(Chance(70) ? Spare : Pick(_channels), Chance(50) ? OddDeclaration() : OddUse());
@@ -240,10 +241,11 @@ internal sealed partial class Generator
     private string OddDeclaration() => Pick(
         $"queue.declare queue={NewQueue} {Word("exclusive auto-delete passive")} durable arguments={{x-queue-type=quorum}}",
         $"queue.declare queue={NewQueue} {Maybe(50, "durable")} arguments={{x-queue-type={Word("quorum nonsense \"\" 1")}}}",
+        $"queue.declare queue={NewQueue} durable arguments={{{Word("x-queue-type=stream x-max-age=1h")}}}",
         $"queue.declare queue={Word("amq.mine missing")} {Maybe(50, "passive")}",
         "queue.declare alias=odd durable arguments={x-queue-type=quorum}",
-        $"exchange.declare exchange={Word("odd amq.mine amq.direct \"\"")} type={Word("direct topic nonsense")} "
-            + Word("durable passive "),
+        $"exchange.declare exchange={Word("odd amq.mine amq.direct \"\"")} {Word("durable passive ")} "
+            + $"type={Word("direct topic nonsense x-local-random")}",
         $"exchange.declare exchange=odd type=direct arguments={{alternate-exchange={Word("1 true null [e0]")}}}",
         $"exchange.delete exchange={Word("missing amq.direct amq.missing \"\"")}",
         $"queue.{Word("delete purge")} queue=missing",

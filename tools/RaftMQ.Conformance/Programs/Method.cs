@@ -16,6 +16,12 @@ internal sealed record Method(int Channel, string Name, Table Fields)
 
     public string Queue => Fields.Text("queue");
 
+    public string Body => Fields.Text("body");
+
+    public string ConsumerTag => Fields.Text("consumer-tag");
+
+    public long Messages => Fields.Integer("messages");
+
     public Table Arguments => Fields.Nested("arguments");
 
     public Table Headers => Fields.Nested("headers");

@@ -56,4 +56,9 @@ internal sealed record Setting(string Key, Feature Feature, Places Places, strin
         new("alternate-exchange", Feature.Alternates, Places.Policy, "e0 e1 e2 missing", "1 true \"\""),
         new("unknown", Feature.Inert, Places.Argument, "1 text", "null [1] {a=1}"),
     ];
+
+    /// <summary>Whether a value is a time that ends within a step. The expiration of a message is a string.</summary>
+    public static bool IsShortTime(object? value) =>
+        (value is string text && long.TryParse(text, out long parsed) ? parsed : (value as TypedInteger)?.Value ?? value)
+        is long and >= 0L and <= (long)ShortTimeMs;
 }
