@@ -10,6 +10,9 @@ namespace RaftMQ.Broker;
 /// </summary>
 public static class DeliveryHeaders
 {
+    /// <summary>The most bytes of CC and BCC that the entries of x-death repeat. The properties must fit into a frame.</summary>
+    private const int MaxRepeatedKeyBytes = 32 * 1024;
+
     /// <summary>Whether <see cref="Of"/> may differ from the published headers. It decodes nothing.</summary>
     public static bool MayChange(Origin? origin, int failures) =>
         failures > 0 || origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
@@ -25,7 +28,10 @@ public static class DeliveryHeaders
         List<KeyValuePair<string, object?>> added = deliveries > 0 ? [new("x-delivery-count", deliveries)] : [];
         if (origin is { Deaths.Count: > 0 })
         {
-            added.Add(new("x-death", origin.Deaths.Select(object? (death) => TableOf(death, published)).ToList()));
+            long keyBytes = ((List<Field>)[.. own]).Where(RoutingHeaders.IsKeyList).Sum(list => list.Value.Length);
+            MessageProperties shown =
+                keyBytes * origin.Deaths.Count <= MaxRepeatedKeyBytes ? published : published with { Headers = null };
+            added.Add(new("x-death", origin.Deaths.Select(object? (death) => TableOf(death, shown)).ToList()));
             added.AddRange(origin.DeathHeaders());
         }
 

@@ -91,9 +91,6 @@ public sealed class QueueEngine
 
     internal EngineState State => _state;
 
-    /// <summary>Whether <see cref="DeadLettersWithoutHeaders"/> lists any.</summary>
-    public bool HasDeadLettersWithoutHeaders => _state.Queues.NextWithoutHeaders(0) is not null;
-
     /// <summary>Applies the next entry of the log.</summary>
     /// <param name="entry">The entry.</param>
     /// <param name="results">Receives the results; what it held before is removed.</param>
@@ -194,13 +191,17 @@ public sealed class QueueEngine
     public bool IsSendingDeadLetters(uint queue) =>
         _state.Queues.Find(queue)?.NextDeadLetterMs is { } dueMs && (dueMs == long.MaxValue || dueMs <= _state.NowMs + 1);
 
+    /// <summary>The next virtual host after this one that has <see cref="DeadLettersWithoutHeaders"/>, round and round.</summary>
+    public uint? NextHostWithoutHeaders(uint after) => _state.Queues.NextHostWithoutHeaders(after);
+
     /// <summary>
     /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/>, queue by queue. Nothing may change meanwhile.
     /// </summary>
+    /// <param name="virtualHost">The number of their virtual host.</param>
     /// <param name="afterQueue">The list begins after the queue with this number, so that queues take turns.</param>
-    public IEnumerable<Delivery> DeadLettersWithoutHeaders(uint afterQueue)
+    public IEnumerable<Delivery> DeadLettersWithoutHeaders(uint virtualHost, uint afterQueue)
     {
-        Queue? first = _state.Queues.NextWithoutHeaders(afterQueue);
+        Queue? first = _state.Queues.NextWithoutHeaders(virtualHost, afterQueue);
         for (Queue? queue = first; queue is not null;)
         {
             foreach (StoredMessage letter in queue.Messages.HeldBy(Holder.DeadLetter))
@@ -208,7 +209,7 @@ public sealed class QueueEngine
                 yield return new Delivery(letter.Holder, queue.Number, letter.Position, letter.Message);
             }
 
-            queue = _state.Queues.NextWithoutHeaders(queue.Number) is var next && next != first ? next : null;
+            queue = _state.Queues.NextWithoutHeaders(virtualHost, queue.Number) is var next && next != first ? next : null;
         }
     }
 

@@ -149,6 +149,32 @@ public sealed class PausedPublisherTests : ChannelTest
     }
 
     [Fact]
+    public async Task Messages_that_began_on_many_channels_before_the_pause_do_not_pass_its_buffer()
+    {
+        await DeclareAsync("a");
+        await Cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 0)));
+        using var client = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel(heartbeatSeconds: 1);
+        ushort[] channels = [.. Enumerable.Range(2, 600).Select(number => (ushort)number)];
+        Array.ForEach(channels, channel => frames.Add(channel, AmqpMethod.ChannelOpen, ""));
+        Array.ForEach(channels, channel => frames.Add(channel, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0));
+        Array.ForEach(channels, channel => frames.Content(channel, default, new byte[100_000], FrameBytes));
+
+        Task sent = client.SendAsync(frames.Written).AsTask();
+        await TestCluster.EventuallyAsync(() => Cluster.PausedBytes > 4_000_000);
+        for (int heartbeats = 0; heartbeats < 2;)
+        {
+            heartbeats += (FrameType)(await client.ReadFrameAsync())[0] == FrameType.Heartbeat ? 1 : 0;
+        }
+
+        // Up to 32 MiB may have been in flight when the pause began.
+        Cluster.PausedBytes.ShouldBeLessThan(55_000_000);
+        await Cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 1_000)));
+        await sent;
+        await WhenReadyAsync("a", channels.Length);
+    }
+
+    [Fact]
     public async Task An_overloaded_node_pauses_a_publisher_and_keeps_its_order()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(configure: options => options with { MaxRequests = 3 });

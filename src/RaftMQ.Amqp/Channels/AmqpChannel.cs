@@ -225,7 +225,7 @@ internal sealed class AmqpChannel
         await _publisher.FlushAsync();
         _confirms.Complete();
         Settlements.Send();
-        await Settlements.WhenDeadLettersLeftAsync();
+        await Session.DeadLetters.WaitAsync();
     }
 
     /// <summary>Ends when all messages that were not sent are in the outbox.</summary>
@@ -311,9 +311,9 @@ internal sealed class AmqpChannel
         }
 
         await Settlements.Returned;
-        if (method is AmqpMethod.QueueDelete or AmqpMethod.BasicCancel)
+        if (method == AmqpMethod.BasicCancel)
         {
-            await Settlements.WhenDeadLettersLeftAsync();
+            await Session.DeadLetters.WaitAsync();
         }
 
         await Session.Outbox.WhenSpaceAsync();

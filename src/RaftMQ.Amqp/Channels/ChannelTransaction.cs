@@ -117,6 +117,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
                 new Transaction(settles, optional) { SkipsDeletedQueues = true },
                 $"exchange '{string.Join("' or '", exchanges)}'");
             Clear();
+            Array.ForEach(settles, settle => channel.Session.DeadLetters.OnSettled(settle, Task.CompletedTask));
             foreach ((Publish publish, RequestResult reply) in publishes.Zip(result.Published))
             {
                 if (publish.MustRoute && reply.Count == 0)

@@ -122,16 +122,17 @@ internal sealed class Confirms(AmqpChannel channel)
     private async Task RetryAsync(PausedPublishes paused, string? shortage)
     {
         (int maxMessages, int backoffMs, bool isBlocked) = (shortage is null ? Publisher.MaxMessages : 1, 0, false);
+        bool mustWait = shortage is not null;
         while (await JoinAsync(paused))
         {
-            _isCatchingUp = shortage is null;
+            _isCatchingUp = !mustWait;
             if (shortage is not null && !isBlocked)
             {
                 isBlocked = true;
                 Session.Pause.Block(shortage);
             }
 
-            if (shortage is not null && !await WaitForSpaceAsync(paused, backoffMs))
+            if (mustWait && !await WaitForSpaceAsync(paused, backoffMs))
             {
                 break;
             }
@@ -147,8 +148,11 @@ internal sealed class Confirms(AmqpChannel channel)
             OnReported(done);
 
             // A refusal takes space in the log. So an attempt is at most twice as large as what the last one stored.
-            maxMessages = Math.Clamp(2 * (shortage is null ? maxMessages : done), 1, Publisher.MaxMessages);
-            backoffMs = done == 0 && result.Outcome == RequestOutcome.Replied ? PublishPause.NextBackoffMs(backoffMs) : 0;
+            // An old epoch means that another channel has just found no space.
+            mustWait = done < list.ListCount;
+            maxMessages = Math.Clamp(2 * (mustWait ? done : maxMessages), 1, Publisher.MaxMessages);
+            bool wasInVain = done == 0 && result.Outcome == RequestOutcome.Replied;
+            backoffMs = !wasInVain ? 0 : shortage is null ? backoffMs : PublishPause.NextBackoffMs(backoffMs);
         }
 
         _isCatchingUp = false;

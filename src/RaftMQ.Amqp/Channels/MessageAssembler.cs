@@ -142,7 +142,14 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
             return ValueTask.CompletedTask;
         }
 
-        return publisher.PublishAsync(operation);
+        // Other channels may have filled the buffer since this message began.
+        return channel.Session.Pause.IsBufferFull ? PublishAfterPauseAsync(operation) : publisher.PublishAsync(operation);
+    }
+
+    private async ValueTask PublishAfterPauseAsync(Publish operation)
+    {
+        await publisher.WaitAsync();
+        await publisher.PublishAsync(operation);
     }
 
     /// <summary>The body counts as unfinished until the publish window counts it.</summary>

@@ -207,6 +207,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
             IfEmpty = (flags & 2) != 0,
             IgnoresDelivered = true,
         };
+        await channel.Session.DeadLetters.WaitAsync(name);
         channel.Cancels.Hold();
         long count = (await channel.Session.DoIfFoundAsync(delete, $"queue '{name}'")).Count;
         ReplyWithCount((flags & 4) != 0, AmqpMethod.QueueDeleteOk, count);

@@ -17,19 +17,11 @@ internal sealed class Settlements(ClientSession session)
     private const int MaxReceipts = 1_000;
     private const int KeptCapacity = 16;
 
-    /// <summary>How often the node looks whether dead letters have left: for about two seconds.</summary>
-    private const int MaxDeadLetterChecks = 200;
-
-    private static readonly TimeSpan DeadLetterCheckInterval = TimeSpan.FromMilliseconds(10);
-
     /// <summary>A group keeps up to 16 KiB, and a node has many more channels than groups in use.</summary>
     private static readonly ObjectPool<Group> _groups = ObjectPool.Create<Group>();
 
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Group> _byQueue = [];
-
-    /// <summary>The last queues of which the client has discarded messages.</summary>
-    private uint[] _discardedFrom = [];
 
     /// <summary>
     /// Ends when the messages that were sent back are in their queues. A read before that would
@@ -73,25 +65,6 @@ internal sealed class Settlements(ClientSession session)
         }
     }
 
-    /// <summary>
-    /// Waits until the discarded messages have left their queues as dead letters. Some need a further log entry, and a queue
-    /// that is deleted before that takes them with it. Call it before anything that may delete a queue.
-    /// </summary>
-    public async Task WhenDeadLettersLeftAsync()
-    {
-        uint[] queues = Interlocked.Exchange(ref _discardedFrom, []);
-        for (int check = 0; queues.Length > 0 && check < MaxDeadLetterChecks; check++)
-        {
-            await Returned;
-            if (!(await session.Queues.ReadAsync(state => queues.Any(state.IsSendingDeadLetters), CancellationToken.None)).Value)
-            {
-                return;
-            }
-
-            await Task.Delay(DeadLetterCheckInterval);
-        }
-    }
-
     private void Send(uint queue, Group group)
     {
         if (group.Receipts.Count > 0)
@@ -101,10 +74,7 @@ internal sealed class Settlements(ClientSession session)
             Task done = session.DoOrRepeatAsync(QueueRequest.Of(settle));
             Returned = group.Outcome == SettleOutcome.Accept ? Returned : done;
             group.Receipts.Clear();
-            if (group.Outcome == SettleOutcome.Discard && !_discardedFrom.Contains(queue))
-            {
-                _discardedFrom = [queue, .. _discardedFrom.Take(KeptCapacity - 1)];
-            }
+            session.DeadLetters.OnSettled(settle, done);
         }
     }
 

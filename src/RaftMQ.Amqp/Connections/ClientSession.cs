@@ -37,6 +37,8 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Node
 
     public Outbox Outbox => outbox;
 
+    public LeavingDeadLetters DeadLetters { get; } = new(queues);
+
     public PublishWindow Publishes => shares.Publishes;
 
     /// <summary>What the clients of all nodes use.</summary>

@@ -127,8 +127,11 @@ internal sealed class PublishPause(ClientSession session, PauseBuffer buffer)
                 && state.Check(host, Resource.Bytes, bytes).Refusal == Refusal.None
                 && state.Check(host, Resource.MemoryBytes, MemoryMarginBytes).Refusal == Refusal.None);
 
-        ReadResult<bool> read = await session.Queues.ReadLocalAsync(HasSpace, CancellationToken.None);
-        return read.Value || read.Outcome == RequestOutcome.Stopping;
+        ReadResult<(bool HasSpace, uint Epoch)> read = await session.Queues.ReadLocalAsync(
+            state => (HasSpace(state), state.VirtualHosts().FirstOrDefault(each => each.Number == host).Epoch),
+            CancellationToken.None);
+        Epoch = read.Value.HasSpace ? read.Value.Epoch : Epoch;
+        return read.Value.HasSpace || read.Outcome == RequestOutcome.Stopping;
     }
 
     /// <summary>Submits a transaction until the broker has space for it. The client is not read meanwhile.</summary>

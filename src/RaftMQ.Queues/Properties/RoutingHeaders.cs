@@ -14,6 +14,9 @@ public static class RoutingHeaders
     /// <summary>Whether a header is the list BCC. The HTTP API also accepts a text of that name, which it shows.</summary>
     public static bool IsHidden(Field header) => header.Type == 'A' && header.Name.Span.SequenceEqual(Bcc);
 
+    /// <summary>Whether a header is the list CC or the list BCC.</summary>
+    public static bool IsKeyList(Field header) => IsHidden(header) || (header.Type == 'A' && header.Name.Span.SequenceEqual(Cc));
+
     /// <summary>The headers without the list BCC.</summary>
     public static FieldTable WithoutHidden(FieldTable headers) => headers.Encoded.Span.IndexOf(Bcc) < 0 ? headers
         : FieldTable.Join(((List<Field>)[.. headers]).Where(header => !IsHidden(header)));

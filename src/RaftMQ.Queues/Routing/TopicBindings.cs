@@ -70,14 +70,15 @@ internal sealed class TopicBindings : IBindingIndex
                     Reach(node, next);
                 }
 
-                if (_children.TryGetValue((node, word), out Node? child))
+                // A key from CC may be longer than any binding. Hashing such a word for each node would take long.
+                if (word.Bytes.Length <= byte.MaxValue && _children.TryGetValue((node, word), out Node? child))
                 {
                     Reach(child, next);
                 }
 
-                if (_children.TryGetValue((node, AnyWord), out child))
+                if (_children.TryGetValue((node, AnyWord), out Node? any))
                 {
-                    Reach(child, next);
+                    Reach(any, next);
                 }
             }
 

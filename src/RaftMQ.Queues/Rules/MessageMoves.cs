@@ -241,7 +241,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             case DeadLetterOutcome.NoSpace or DeadLetterOutcome.NoWorkLeft or DeadLetterOutcome.NeedsHeaders:
                 queue.AddDeadLetter(position, message, message.Reason);
                 queue.DeadLettersDueMs = outcome == DeadLetterOutcome.NeedsHeaders ? long.MaxValue
-                    : outcome == DeadLetterOutcome.NoSpace ? deadLetters.NextRetryMs()
+                    : outcome == DeadLetterOutcome.NoSpace ? deadLetters.NextRetryMs(properties is not null)
                     : state.NowMs + 1;
                 break;
             case DeadLetterOutcome.Refused when strategy == DeadLetterStrategy.AtLeastOnce:

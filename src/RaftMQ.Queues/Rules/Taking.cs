@@ -99,6 +99,7 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
             isExclusive: false)
         {
             User = take.User,
+            Rank = (ushort)(queue.Settings.Type == QueueType.Quorum ? Subscribe.MaxCredit : 0),
             IsCancelled = true,
         };
         state.Consumers.Add(consumer);

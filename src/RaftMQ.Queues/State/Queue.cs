@@ -124,12 +124,13 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
 
             (long count, long bytes) = (Messages.Ready, Messages.BodyBytesOf(0));
             (count, bytes) = (count + Messages.Isolated, bytes + Messages.BodyBytesOf(Holder.Isolated));
-            if (Rejects)
+            if (!Rejects)
             {
-                // Delayed messages may keep new ones out, but they never push ready ones out.
-                (count, bytes) = (count + Messages.Delayed, bytes + Messages.BodyBytesOf(Holder.Delayed));
+                // Delayed messages and dead letters may keep new messages out, but they never push ready ones out.
+                return (count, bytes);
             }
 
+            (count, bytes) = (count + Messages.Delayed, bytes + Messages.BodyBytesOf(Holder.Delayed));
             return Settings.DeadLetterStrategy != DeadLetterStrategy.AtLeastOnce ? (count, bytes) : (
                 count + Messages.DeadLetters + Messages.Retried,
                 bytes + Messages.BodyBytesOf(Holder.DeadLetter) + Messages.BodyBytesOf(Holder.Retried));

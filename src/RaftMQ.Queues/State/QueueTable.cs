@@ -190,9 +190,15 @@ internal sealed class QueueTable(EngineMemory memory)
             ? _byNumber[(uint)pair.Second]
             : null;
 
-    /// <summary>The next queue after this number whose dead letters wait for their headers, round and round.</summary>
-    public Queue? NextWithoutHeaders(uint after) =>
-        _withoutHeaders.TryGetFrom(0, after + 1UL, out Pair pair) || _withoutHeaders.TryGetFirst(out pair)
+    /// <summary>The next virtual host after this one in which dead letters wait for their headers, round and round.</summary>
+    public uint? NextHostWithoutHeaders(uint after) =>
+        _withoutHeaders.TryGetFrom(after + 1UL, 0, out Pair pair) || _withoutHeaders.TryGetFirst(out pair)
+            ? (uint)pair.First
+            : null;
+
+    /// <summary>The next such queue of a virtual host after this number, round and round.</summary>
+    public Queue? NextWithoutHeaders(uint host, uint after) =>
+        _withoutHeaders.TryGetWithin(host, after + 1UL, out Pair pair) || _withoutHeaders.TryGetWithin(host, 0, out pair)
             ? _byNumber[(uint)pair.Second]
             : null;
 
@@ -235,21 +241,13 @@ internal sealed class QueueTable(EngineMemory memory)
         Move(_due, before.DueMs, now.DueMs, queue.Number);
         Move(queue.Host.Due ??= new PairSet(memory.Indexes), before.DueMs, now.DueMs, queue.Number);
         Move(_oldIds, before.OldIdsMs, now.OldIdsMs, queue.Number);
-        Move(_withoutHeaders, before.NeedsHeaders ? 0 : long.MaxValue, now.NeedsHeaders ? 0 : long.MaxValue, queue.Number);
-        if (now.HasWork != before.HasWork)
-        {
-            if (now.HasWork)
-            {
-                _withWork.Add(queue.Host.Number, queue.Number);
-            }
-            else
-            {
-                _withWork.Remove(queue.Host.Number, queue.Number);
-            }
-        }
+        long host = queue.Host.Number;
+        Move(_withoutHeaders, before.NeedsHeaders ? host : long.MaxValue, now.NeedsHeaders ? host : long.MaxValue, queue.Number);
+        Move(_withWork, before.HasWork ? host : long.MaxValue, now.HasWork ? host : long.MaxValue, queue.Number);
     }
 
-    private static void Move(PairSet times, long from, long to, uint queue)
+    /// <summary>Changes the key of a queue in an index; <see cref="long.MaxValue"/> stands for not being in it.</summary>
+    private static void Move(PairSet index, long from, long to, uint queue)
     {
         if (from == to)
         {
@@ -258,12 +256,12 @@ internal sealed class QueueTable(EngineMemory memory)
 
         if (from != long.MaxValue)
         {
-            times.Remove((ulong)from, queue);
+            index.Remove((ulong)from, queue);
         }
 
         if (to != long.MaxValue)
         {
-            times.Add((ulong)to, queue);
+            index.Add((ulong)to, queue);
         }
     }
 }

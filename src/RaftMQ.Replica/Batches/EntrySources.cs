@@ -17,7 +17,7 @@ internal sealed class EntrySources
     public EntrySources(ReplicaContext context, DiskCapacity capacity, PeerDirectory peers, ContentLoader contents)
     {
         _intake = new BatchIntake(context, capacity);
-        _timer = new LogTimer(context, new DeadLetterHeaderSource(context, contents));
+        _timer = new LogTimer(context, new DeadLetterHeaderSource(context, contents, capacity));
         LostRuns = new LostRuns(context, peers);
         MemoryLimit = new MemoryLimit(context);
         Own = new BatchClient(context, _intake);

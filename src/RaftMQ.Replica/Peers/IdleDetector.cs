@@ -67,7 +67,7 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     {
         bool areOthersIdle = context.Core.Role == Role.Leader ? MayLeaderIdle() : IsIdle(context.Core.Leader);
         bool isDueSoon = context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds + TimerLeadMs
-            || context.Machine.HasDeadLettersWithoutHeaders;
+            || context.Machine.NextHostWithoutHeaders(0) is not null;
         if (!context.IsCaughtUp || isDueSoon || cutOff.IsOverdue || (IsClusterIdle && !areOthersIdle))
         {
             _busyMs = context.NowMs;

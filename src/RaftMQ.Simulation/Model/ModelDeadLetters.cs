@@ -95,6 +95,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         string? obstacle = outcome == DeadLetterOutcome.NoWorkLeft ? NoWorkLeft
             : outcome == DeadLetterOutcome.TooMuchWork ? TooMuchWork
             : TrySend(queue, message, reason, properties, outcome);
+        long retryMs = NextSecondMs + (properties is null ? 0 : 9_000);
         switch (obstacle)
         {
             case null:
@@ -104,13 +105,13 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
                 engine.Record($"postpones a dead letter: {obstacle}");
                 HasPostponed |= obstacle == NoWorkLeft;
                 queue.Postpone(message, reason);
-                queue.DeadLettersDueMs = obstacle == NoSpace ? NextSecondMs
+                queue.DeadLettersDueMs = obstacle == NoSpace ? retryMs
                     : obstacle == NoHeaders ? long.MaxValue
                     : engine.NowMs + 1;
                 break;
             case not (TooMuchWork or TooManyDeaths or TargetGone) when strategy == DeadLetterStrategy.AtLeastOnce:
                 engine.Record($"keeps a dead letter: {obstacle}");
-                queue.RetryLater(message, reason, NextSecondMs + (properties is null ? 0 : 9_000));
+                queue.RetryLater(message, reason, retryMs);
                 break;
             case TargetGone:
             case not (TooMuchWork or TooManyDeaths)

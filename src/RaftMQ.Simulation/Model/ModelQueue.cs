@@ -63,7 +63,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     {
         0 or Holder.Isolated => true,
         Holder.Delayed => Rejects,
-        Holder.DeadLetter or Holder.Retried => Settings.DeadLetterStrategy == DeadLetterStrategy.AtLeastOnce,
+        Holder.DeadLetter or Holder.Retried => Rejects && Settings.DeadLetterStrategy == DeadLetterStrategy.AtLeastOnce,
         _ => false,
     });
 

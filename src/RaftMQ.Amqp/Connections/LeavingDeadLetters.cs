@@ -1,0 +1,52 @@
+using RaftMQ.Broker;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Amqp.Connections;
+
+/// <summary>
+/// Some dead letters leave their queue only with a later log entry, and a queue that is deleted before that takes them with it
+/// (docs/decisions/0034). So a connection waits for them before it does anything that may delete a queue.
+/// </summary>
+internal sealed class LeavingDeadLetters(IQueueService node)
+{
+    private const int MaxQueues = 64;
+
+    /// <summary>How often the node looks whether they have left: for about ten seconds.</summary>
+    private const int MaxChecks = 1_000;
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>The last queues to which the client has given messages back.</summary>
+    private uint[] _queues = [];
+    private Task _settled = Task.CompletedTask;
+
+    /// <summary>The client has settled messages. The task ends when that is applied.</summary>
+    public void OnSettled(in Settle settle, Task done)
+    {
+        if (settle.Outcome is not (SettleOutcome.Accept or SettleOutcome.Unseen))
+        {
+            _settled = done;
+            _queues = _queues.Contains(settle.Queue) ? _queues : [settle.Queue, .. _queues.Take(MaxQueues - 1)];
+        }
+    }
+
+    /// <summary>Waits for the dead letters of those queues, and for those of a queue that is about to be deleted.</summary>
+    public async Task WaitAsync(QueueName? deleted = null)
+    {
+        uint[] queues = Interlocked.Exchange(ref _queues, []);
+        for (int check = 0; (queues.Length > 0 || deleted is not null) && check < MaxChecks; check++)
+        {
+            await _settled;
+            if (!(await node.ReadAsync(AreLeaving, CancellationToken.None)).Value)
+            {
+                return;
+            }
+
+            await Task.Delay(CheckInterval);
+        }
+
+        bool AreLeaving(QueueEngine state) => queues.Any(state.IsSendingDeadLetters)
+            || (deleted is { } name && state.FindQueue(name) is { } queue && state.IsSendingDeadLetters(queue.Number));
+    }
+}
