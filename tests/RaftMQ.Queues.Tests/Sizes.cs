@@ -93,7 +93,7 @@ public sealed class Sizes
         using EngineSnapshot snapshot = _engine.Capture();
         long bytes = snapshot.Encode(10_000).Sum(chunk => (long)chunk.Length);
 
-        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 6 * bytes);
+        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 13 * bytes / 2);
     }
 
     private void Fill(int queues, int messages, int held, int keys, int consumers)

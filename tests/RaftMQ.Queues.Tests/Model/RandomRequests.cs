@@ -95,6 +95,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             return topology.NextChange(session);
         }
 
+        if (model.Exchanges.VirtualHosts.Find(host => host.IsDeleted) is { IsDeleted: true } deleted && random.OneIn(2))
+        {
+            return new CreateVirtualHost(deleted.Name);
+        }
+
         if (topology.HasCircle && random.OneIn(3))
         {
             return random.OneIn(2) ? NextTake(queue, session) : NextSettle();

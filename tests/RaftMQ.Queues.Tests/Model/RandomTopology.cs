@@ -34,6 +34,9 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     /// <summary>Whether queues have the types of RabbitMQ, and the settings in which those differ.</summary>
     public bool HasTypes { get; } = seed % 7 < 4;
 
+    /// <summary>Whether most bindings and dead letters use one fanout exchange, so that a letter has several targets.</summary>
+    private bool HasBroadcast => seed % 7 == 0;
+
     /// <summary>Mostly 0, and sometimes one that does not exist.</summary>
     public uint NextVirtualHost() =>
         random.OneIn(200) ? 99U : HasVirtualHosts && random.OneIn(3) ? random.Pick(model.Exchanges.VirtualHosts).Number : 0;
@@ -42,7 +45,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         random.OneIn(40) ? "" : model.Queues.Count > 0 && random.OneIn(2) ? random.Pick("b", "b", "c") : "a") with
     { VirtualHost = NextVirtualHost() };
 
-    public Utf8Text NextExchange() => Utf8Text.Of(random.OneIn(40) ? "" : random.Pick(Exchanges));
+    public Utf8Text NextExchange() =>
+        Utf8Text.Of(random.OneIn(40) ? "" : HasBroadcast && !random.OneIn(4) ? "amq.fanout" : random.Pick(Exchanges));
 
     /// <summary>The name of a queue, or some words.</summary>
     public Utf8Text NextRoutingKey() => random.OneIn(2) ? Utf8Text.Of(random.Pick("a", "b", "c")) : Words("a", "b", "");
@@ -122,7 +126,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             CountedFailures = (FailureCounting)own.Next(3),
             IsolatePoison = own.Next(2) == 0,
             AllOrNone = own.Next(4) == 0,
-            DeadLetterStrategy = (DeadLetterStrategy)own.Next(3),
+            DeadLetterStrategy = HasBroadcast ? DeadLetterStrategy.AtLeastOnce : (DeadLetterStrategy)own.Next(3),
+            DeadLetters = HasBroadcast ? new DeadLetterTarget(Utf8Text.Of("amq.fanout"), null) : settings.DeadLetters,
             MaxParked = own.Next(4) == 0 ? own.Next(3) : null,
             MaxMessages = own.Next(2) == 0 ? own.Next(4) : null,
             Overflow = own.Next(3) == 0 ? QueueOverflow.Reject : (QueueOverflow)own.Next(4),
