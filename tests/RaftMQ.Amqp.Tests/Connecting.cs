@@ -57,6 +57,9 @@ public sealed class Connecting : ChannelTest
         (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith(answer);
     }
 
+    [Fact]
+    public async Task ANONYMOUS_logs_in_as_the_guest() => (await LogInAsync("ANONYMOUS", [])).ShouldBe("ConnectionTune");
+
     private Task<string> LogInAsync(string mechanism, byte[] response)
     {
         FieldTable properties = FieldTable.Of([new("capabilities", FieldTable.Of([new("authentication_failure_close", true)]))]);

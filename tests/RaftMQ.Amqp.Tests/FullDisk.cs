@@ -1,5 +1,9 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Tests;
 
@@ -69,6 +73,28 @@ public sealed class FullDisk
         await channel.BasicConsumeAsync("orders", autoAck: false, consumer);
 
         await received.Task.WaitAsync(TestCluster.Patience);
+    }
+
+    [Fact]
+    public async Task A_small_message_does_not_overtake_a_large_one_that_the_disk_has_refused()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(
+            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
+        await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
+        var chain = new PublishChain(0);
+        async Task<RequestOutcome> PublishAsync(int bytes, PublishChain after) => (await cluster.Queues.SubmitAsync(
+            QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with { Chain = after },
+            default)).Outcome;
+
+        RequestOutcome outcome;
+        do
+        {
+            outcome = await PublishAsync(400_000, chain);
+        }
+        while (outcome == RequestOutcome.Replied);
+
+        (outcome, await PublishAsync(1, chain)).ShouldBe((RequestOutcome.DiskFull, RequestOutcome.Overloaded));
+        (await PublishAsync(1, new PublishChain(0))).ShouldNotBe(RequestOutcome.Overloaded);
     }
 
     /// <returns>The publish that is paused.</returns>

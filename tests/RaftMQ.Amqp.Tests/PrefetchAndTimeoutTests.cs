@@ -78,6 +78,34 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
     }
 
     [Fact]
+    public async Task The_global_prefetch_holds_until_the_commit_and_also_stops_a_consumer_without_acknowledgements()
+    {
+        await FillAsync("a", 1);
+        await FillAsync("b", 1);
+        using var client = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)1, (byte)1);
+        frames.Add(1, AmqpMethod.TxSelect);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "a", (byte)0, default(FieldTable));
+        (await SendAsync(AmqpMethod.BasicDeliver)).ShouldBe(AmqpMethod.BasicDeliver);
+        await WhenReadyAsync("b", 1);
+
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "b", "b", (byte)2, default(FieldTable));
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "b", (byte)1, default(FieldTable));
+        (await SendAsync(AmqpMethod.QueueDeclareOk)).ShouldBe(AmqpMethod.QueueDeclareOk);
+        frames.Add(1, AmqpMethod.TxCommit);
+        (await SendAsync(AmqpMethod.BasicDeliver)).ShouldBe(AmqpMethod.BasicDeliver);
+
+        async Task<AmqpMethod> SendAsync(AmqpMethod reply)
+        {
+            await client.SendAsync(frames.Written);
+            frames.Clear();
+            return (await client.ReadAsync(reply, AmqpMethod.BasicDeliver)).Method;
+        }
+    }
+
+    [Fact]
     public async Task A_quorum_queue_refuses_a_consumer_with_a_global_prefetch()
     {
         await DeclareAsync("a", ("x-queue-type", "quorum"));

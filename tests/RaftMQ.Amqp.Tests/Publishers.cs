@@ -85,6 +85,33 @@ public sealed class Publishers : ChannelTest
         (await RawClient.SendAsync(Cluster, frames.Written.ToArray())).ShouldStartWith(last);
     }
 
+    [Theory]
+    [InlineData(0, 9, "ConnectionClose 501")]
+    [InlineData(8, 61, "ConnectionClose 505")]
+    public async Task A_content_header_of_another_frame_type_or_class_closes_the_connection(int at, byte value, string last)
+    {
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        int header = frames.Count;
+        frames.Content(1, default, "m"u8, 4_096);
+        byte[] bytes = frames.Written.ToArray();
+        bytes[header + at] = value;
+
+        (await RawClient.SendAsync(Cluster, bytes)).ShouldStartWith(last);
+    }
+
+    [Fact]
+    public async Task Declarations_and_bindings_leave_out_the_line_breaks_of_names()
+    {
+        await DeclareAsync("a\r\n");
+        await Channel.ExchangeDeclareAsync("x\n", "fanout");
+        await Channel.QueueBindAsync("\na", "\nx", "");
+
+        await Channel.BasicPublishAsync("x", "", "m"u8.ToArray());
+
+        (await Channel.MessageCountAsync("a")).ShouldBe(1u);
+    }
+
     [Fact]
     public async Task A_passive_declaration_says_whether_a_client_still_waits_for_its_direct_reply()
     {

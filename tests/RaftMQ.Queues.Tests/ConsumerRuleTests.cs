@@ -120,6 +120,21 @@ public sealed class ConsumerRuleTests
     }
 
     [Fact]
+    public void A_time_to_live_of_zero_allows_one_delivery_on_arrival_also_within_one_millisecond()
+    {
+        Declare(QueueType.Classic);
+        Publish fleeting = TestEngine.Message("a", "m") with { TimeToLiveMs = 0 };
+        _engine.Do(fleeting);
+        _engine.Queue("a").Ready.ShouldBe(0);
+        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Do(fleeting);
+
+        _engine.Settle(_engine.Results.Deliveries.ShouldHaveSingleItem(), SettleOutcome.Release);
+
+        _engine.Queue("a").Counters.Expired.ShouldBe(2);
+    }
+
+    [Fact]
     public void A_publish_without_space_ends_the_epoch_of_those_behind_it()
     {
         _engine.Declare("a");

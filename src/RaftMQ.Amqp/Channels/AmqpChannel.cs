@@ -362,14 +362,13 @@ internal sealed class AmqpChannel
             return;
         }
 
-        List<UnsettledMessage> messages = isMultiple ? Unsettled.TakeUpTo(tag) : [Unsettled.Take(tag)];
         if (_transaction.IsOn)
         {
-            _transaction.Add(outcome, messages);
+            _transaction.Add(outcome, Unsettled.TakeForTransaction(tag, isMultiple));
             return;
         }
 
-        foreach (UnsettledMessage message in messages)
+        foreach (UnsettledMessage message in Unsettled.TakeUpTo(tag))
         {
             Settlements.Add(message.Queue, outcome, message.Receipt);
         }

@@ -58,7 +58,8 @@ internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNo
     public Credit CreditFor(int prefetch)
     {
         _isMetered = prefetch == 0 && !needsNoAck;
-        return new Credit(Number, prefetch == 0 || needsNoAck ? Window : prefetch)
+        prefetch = needsNoAck ? channel.Prefetch?.Limit ?? 0 : prefetch;
+        return new Credit(Number, prefetch == 0 ? Window : prefetch)
         {
             Mode = _isMetered ? CreditMode.Metered : CreditMode.Held,
         };

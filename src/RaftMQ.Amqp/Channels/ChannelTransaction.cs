@@ -140,6 +140,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         (_bytes, _reservedBytes) = (0, 0);
         _publishes.Clear();
         _settled.Clear();
+        channel.Unsettled.EndTransaction();
         (_publishes.Capacity, _settled.Capacity) = (0, 0);
     }
 }

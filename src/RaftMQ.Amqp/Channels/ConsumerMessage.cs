@@ -109,8 +109,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
 
         consumer.OnSending();
-        return consumer is { Channel.Prefetch: { } prefetch, NeedsNoAck: false } ? prefetch.Begin(this, frames)
-            : WriteHead(frames);
+        return consumer.Channel.Prefetch?.Begin(this, frames) ?? WriteHead(frames);
     }
 
     /// <summary>Returns the message to its place, as if it had never left it.</summary>

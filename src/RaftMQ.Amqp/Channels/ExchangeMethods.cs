@@ -67,7 +67,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     {
         var reader = new ArgumentReader(payload);
         reader.Short();
-        return (new Utf8Text(reader.ShortBytes().ToArray()), reader.ShortText(), reader.Octet(), reader.Table());
+        return (new Utf8Text(reader.Name()), reader.ShortText(), reader.Octet(), reader.Table());
     }
 
     private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
@@ -86,7 +86,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         {
             var reader = new ArgumentReader(payload);
             reader.Short();
-            return (new Utf8Text(reader.ShortBytes().ToArray()), reader.Octet());
+            return (new Utf8Text(reader.Name()), reader.Octet());
         }
     }
 
@@ -100,8 +100,8 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         {
             var reader = new ArgumentReader(payload);
             reader.Short();
-            Utf8Text target = new(reader.ShortBytes());
-            Utf8Text source = new(reader.ShortBytes());
+            Utf8Text target = new(reader.Name());
+            Utf8Text source = new(reader.Name());
             Utf8Text key = new(reader.ShortBytes());
             byte flags = reader.Octet();
             return (new Bind(Host, source, target, key) { ToExchange = true, Arguments = reader.Table() }, flags);

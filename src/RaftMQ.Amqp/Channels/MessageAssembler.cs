@@ -171,6 +171,11 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
             throw new AmqpException(ReplyCode.SyntaxError, "a content header ends too early");
         }
 
+        if (BinaryPrimitives.ReadUInt16BigEndian(header.Span) != (uint)AmqpMethod.BasicPublish >> 16)
+        {
+            throw new AmqpException(ReplyCode.UnexpectedFrame, "the content header of basic.publish must have the class 60");
+        }
+
         ulong size = BinaryPrimitives.ReadUInt64BigEndian(header.Span[SizeAt..]);
         int max = channel.Session.Queues.MaxMessageBytes;
         if (size > (ulong)max)

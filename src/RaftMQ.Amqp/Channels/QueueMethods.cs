@@ -51,7 +51,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
     {
         var reader = new ArgumentReader(payload);
         reader.Short();
-        (ReadOnlyMemory<byte> given, byte flags, FieldTable arguments) = (reader.ShortBytes(), reader.Octet(), reader.Table());
+        (ReadOnlyMemory<byte> given, byte flags, FieldTable arguments) = (reader.Name(), reader.Octet(), reader.Table());
         bool isPassive = (flags & Passive) != 0;
         QueueName name = given.IsEmpty && !isPassive ? NewName() : Named(given);
         bool isPseudoQueue = name.ToString().StartsWith(DirectReplies.QueueName, StringComparison.Ordinal);
@@ -166,9 +166,9 @@ internal sealed class QueueMethods(AmqpChannel channel)
         {
             var reader = new ArgumentReader(payload);
             reader.Short();
-            ReadOnlyMemory<byte> given = reader.ShortBytes();
+            ReadOnlyMemory<byte> given = reader.Name();
             var queue = new Utf8Text(Named(given).Utf8);
-            Utf8Text exchange = new(reader.ShortBytes());
+            Utf8Text exchange = new(reader.Name());
             Utf8Text key = new(reader.ShortBytes());
             key = given.IsEmpty && key.IsEmpty ? queue : key;
             bool isUnanswered = !removes && reader.Octet() != 0;
@@ -218,7 +218,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
     {
         var reader = new ArgumentReader(payload);
         reader.Short();
-        return (Named(reader.ShortBytes()), reader.Octet());
+        return (Named(reader.Name()), reader.Octet());
     }
 
     private void ReplyWithCount(bool noWait, AmqpMethod method, long count)

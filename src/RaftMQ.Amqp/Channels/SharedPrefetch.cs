@@ -5,7 +5,7 @@ namespace RaftMQ.Amqp.Channels;
 /// <summary>
 /// Limits the unsettled messages of all consumers of a channel together (<c>basic.qos</c> with
 /// <c>global</c>). The engine knows only the credit of each consumer. So the messages above the
-/// limit wait here, without their contents.
+/// limit wait here, without their contents. As in RabbitMQ, those of consumers without acknowledgements wait, too.
 /// </summary>
 internal sealed class SharedPrefetch(AmqpChannel channel)
 {

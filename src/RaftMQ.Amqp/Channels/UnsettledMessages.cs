@@ -21,6 +21,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     private readonly Dictionary<ulong, UnsettledMessage> _byTag = [];
     private ulong _last;
     private int _gets;
+    private int _uncommitted;
     private int _countedCapacity;
 
     /// <summary>All tags below were settled.</summary>
@@ -37,14 +38,14 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>How many of them did not come from <c>basic.get</c>.</summary>
+    /// <summary>How many of them did not come from <c>basic.get</c>, with those that the open transaction has settled.</summary>
     public int OfConsumers
     {
         get
         {
             lock (_gate)
             {
-                return _byTag.Count - _gets;
+                return _byTag.Count - _gets + _uncommitted;
             }
         }
     }
@@ -116,6 +117,20 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
             return taken;
         }
     }
+
+    /// <summary>Takes the messages that a transaction settles. They count until <see cref="EndTransaction"/>.</summary>
+    /// <exception cref="AmqpException">There is no such message.</exception>
+    public List<UnsettledMessage> TakeForTransaction(ulong tag, bool isMultiple)
+    {
+        lock (_gate)
+        {
+            List<UnsettledMessage> taken = isMultiple ? TakeUpTo(tag) : [Take(tag)];
+            _uncommitted += taken.Count(message => !message.IsGet);
+            return taken;
+        }
+    }
+
+    public void EndTransaction() => Volatile.Write(ref _uncommitted, 0);
 
     /// <summary>The client has not settled these messages after all.</summary>
     public void Return(IEnumerable<UnsettledMessage> messages)

@@ -15,7 +15,7 @@ internal sealed class Sasl(ConnectionContext client)
     private readonly CertificateLogin? _certificate = client.Features.Get<CertificateLogin>();
 
     /// <summary>The mechanisms that this client can use.</summary>
-    public string Mechanisms => _certificate is null ? "PLAIN AMQPLAIN" : "PLAIN AMQPLAIN EXTERNAL";
+    public string Mechanisms => _certificate is null ? "PLAIN AMQPLAIN ANONYMOUS" : "PLAIN AMQPLAIN EXTERNAL ANONYMOUS";
 
     /// <summary>Reads the response of the client.</summary>
     /// <exception cref="AmqpException">It cannot use this mechanism.</exception>
@@ -23,6 +23,7 @@ internal sealed class Sasl(ConnectionContext client)
     {
         "PLAIN" => Of(ReadPlain(response)),
         "AMQPLAIN" => Of(ReadAmqPlain(response)),
+        "ANONYMOUS" => Of(("guest", "guest")),
         "EXTERNAL" when _certificate is not null => _nothing with { Certificate = _certificate },
         "EXTERNAL" => throw new AmqpException(ReplyCode.AccessRefused, "EXTERNAL needs TLS with a client certificate"),
         _ => throw new AmqpException(ReplyCode.AccessRefused, $"the mechanism {mechanism} is not known; use PLAIN or AMQPLAIN"),

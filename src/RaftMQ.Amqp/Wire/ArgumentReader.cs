@@ -28,6 +28,9 @@ internal ref struct ArgumentReader(ReadOnlyMemory<byte> payload)
     /// <summary>At most 255 bytes.</summary>
     public ReadOnlyMemory<byte> ShortBytes() => Take(Octet());
 
+    /// <summary>A name in a declaration, a binding or a deletion. As in RabbitMQ, its line breaks are left out.</summary>
+    public byte[] Name() => [.. ShortBytes().ToArray().Where(letter => letter is not ((byte)'\r' or (byte)'\n'))];
+
     public string ShortText() => Encoding.UTF8.GetString(ShortBytes().Span);
 
     public ReadOnlyMemory<byte> LongBytes() => Take(Long());

@@ -42,6 +42,11 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
                 ReplyCode.FrameError, $"a frame has {length} bytes; {maxBytes - OverheadBytes} were agreed on");
         }
 
+        if ((FrameType)header[0] is not (FrameType.Method or FrameType.Header or FrameType.Body or FrameType.Heartbeat))
+        {
+            throw new AmqpException(ReplyCode.FrameError, $"a frame has the unknown type {header[0]}");
+        }
+
         if (buffer.Length < length + OverheadBytes)
         {
             return false;

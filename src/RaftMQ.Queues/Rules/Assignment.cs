@@ -99,6 +99,12 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
                 MessageMoves.Drop(queue, victim.Position, victim.Message);
             }
         }
+        else if (queue is { Settings.Type: QueueType.Classic, HeadCannotWait: true })
+        {
+            queue.TryGetHead(out StoredMessage late);
+            moves.Detach(queue, late);
+            moves.GiveUp(queue, late.Position, late.Message, DeathReason.Expired);
+        }
         else if (queue.NextDeadLetterMs == 0)
         {
             moves.SendNextDeadLetter(queue);

@@ -70,7 +70,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         Message.Flag flags)
     {
         Detach(queue, stored);
-        if (IsExpired(queue, stored.Message))
+        if (IsExpired(queue, stored.Message)
+            || (stored.Message is { IsRedelivered: true, TimeToLiveMs: 0 } && queue.Settings.Type == QueueType.Classic))
         {
             GiveUp(queue, stored.Position, stored.Message, DeathReason.Expired);
             return false;

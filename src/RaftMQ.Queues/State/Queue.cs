@@ -161,7 +161,10 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     public bool HasWork => Consumers.FirstEnded != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
         || (Messages.Ready > 0 && Consumers.Next(this, idle: false) != 0)
-        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked;
+        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || (Settings.Type == QueueType.Classic && HeadCannotWait);
+
+    /// <summary>Whether the next message has a time to live of 0. It expires unless a consumer takes it on arrival.</summary>
+    public bool HeadCannotWait => Messages.Ready > 0 && TryGetHead(out StoredMessage head) && head.Message.TimeToLiveMs == 0;
 
     /// <summary>What a message of these lengths counts towards <see cref="QueueSettings.MaxBytes"/>.</summary>
     public long SizeOf(long length, long bodyLength) => IsNative ? length : bodyLength;

@@ -139,7 +139,11 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     public bool HasWork => NextEnded is not null
         || (Isolated.Any() && Next(idle: true) is not null) || (Ready.Any() && Next(idle: false) is not null)
-        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked;
+        || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || CannotWait(Head);
+
+    /// <summary>In a classic queue, a time to live of 0 allows one delivery, and only on arrival.</summary>
+    private bool CannotWait(ModelMessage? message) =>
+        Settings.Type == QueueType.Classic && message is not null && message.ExpiresMs == message.PublishedMs;
 
     /// <summary>Does one unit of work.</summary>
     public void Serve()
@@ -161,6 +165,10 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         else if (IsOverfull)
         {
             GiveUpOldest();
+        }
+        else if (CannotWait(Head))
+        {
+            engine.DeadLetters.Die(this, Head!, DeathReason.Expired);
         }
         else if (NextDeadLetterMs == 0)
         {
@@ -238,7 +246,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     private bool HandOut(ModelMessage message, ulong holder, long untilMs, bool isAlone, bool isRemovedAtDeadline)
     {
-        if (IsExpired(message))
+        if (IsExpired(message) || (message.IsRedelivered && CannotWait(message)))
         {
             engine.DeadLetters.Die(this, message, DeathReason.Expired);
             return false;
