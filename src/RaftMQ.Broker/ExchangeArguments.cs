@@ -43,7 +43,7 @@ public static class ExchangeArguments
     {
         (string Name, Func<ExchangeSettings, object?> Get)[] compared =
         [
-            ("type", settings => TypeOf(settings)),
+            ("type", settings => exchange.Settings.Durable is null ? NameOf(settings.Type) : TypeOf(settings)),
             ("durable", settings => settings.Durable ?? received.Durable),
             ("auto_delete", settings => settings.AutoDelete),
             ("internal", settings => settings.IsInternal),

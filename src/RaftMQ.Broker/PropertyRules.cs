@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -9,7 +10,10 @@ namespace RaftMQ.Broker;
 /// <summary>The properties of an AMQP message that mean something to its queue.</summary>
 public static class PropertyRules
 {
-    /// <summary>Sets the priority, the time to live, the delay and the further routing keys that the properties name.</summary>
+    /// <summary>The header with the deduplication id of a message, as RabbitMQ's plugin for deduplication names it.</summary>
+    public static ReadOnlySpan<byte> DeduplicationHeader => "x-deduplication-header"u8;
+
+    /// <summary>Sets the priority, the time to live, the delay, the deduplication id and the further routing keys.</summary>
     /// <exception cref="ProblemException">The expiration is no allowed number, or CC or BCC is no list.</exception>
     public static Publish Apply(Publish publish, MessageProperties properties)
     {
@@ -25,6 +29,10 @@ public static class PropertyRules
             else if (name.SequenceEqual("x-delay"u8) && header.ToObject() is long delayMs and > 0 and <= EngineLimits.MaxDelayMs)
             {
                 publish = publish with { DelayMs = delayMs, IsDelayByExchange = true };
+            }
+            else if (name.SequenceEqual(DeduplicationHeader))
+            {
+                publish = publish with { Id = header.Value.Length > byte.MaxValue ? SHA256.HashData(header.Value.Span) : header.Value };
             }
         }
 

@@ -1,8 +1,8 @@
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Channels;
 
@@ -13,15 +13,13 @@ internal static class Bindings
     /// <exception cref="AmqpException">It was refused.</exception>
     public static async ValueTask ChangeAsync(ClientSession session, Bind bind)
     {
-        if (bind.Arguments.Encoded.Length > Bind.MaxArgumentBytes)
+        bind = BindingArguments.Normalize(bind with { Exchange = Stripped(bind.Exchange), Target = Stripped(bind.Target) });
+        if (BindingArguments.HasInvalidMatch(bind) && await session.ReadAsync(state => BindingArguments.IsRefused(state, bind)))
         {
-            throw new AmqpException(
-                ReplyCode.PreconditionFailed,
-                $"the arguments of the binding have {bind.Arguments.Encoded.Length} bytes; use at most {Bind.MaxArgumentBytes}");
+            throw new AmqpException(ReplyCode.PreconditionFailed, BindingArguments.InvalidMatch);
         }
 
         string target = $"{(bind.ToExchange ? "exchange" : "queue")} '{bind.Target}'";
-        bind = bind with { Arguments = Normalize(bind.Arguments) };
         if (bind.Removes)
         {
             await session.DoIfFoundAsync(bind, target);
@@ -48,17 +46,7 @@ internal static class Bindings
         }
     }
 
-    /// <summary>The engine compares bytes, and clients write a table in any order.</summary>
-    private static FieldTable Normalize(FieldTable arguments)
-    {
-        List<Field> fields = [.. arguments];
-        if (fields.Any(field => field.Name.Span.SequenceEqual("x-match"u8)
-            && field.ToObject() is not ("all" or "any" or "all-with-x" or "any-with-x")))
-        {
-            throw new AmqpException(ReplyCode.PreconditionFailed, "invalid x-match; use all, any, all-with-x or any-with-x");
-        }
-
-        fields.Sort((one, other) => one.Name.Span.SequenceCompareTo(other.Name.Span));
-        return FieldTable.Join(fields);
-    }
+    /// <summary>A name without line breaks. RabbitMQ removes them when it declares, binds or deletes.</summary>
+    public static Utf8Text Stripped(Utf8Text name) => !name.Bytes.Span.ContainsAny("\r\n"u8) ? name
+        : new Utf8Text(Array.FindAll(name.Bytes.ToArray(), each => each is not ((byte)'\r' or (byte)'\n')));
 }

@@ -29,6 +29,11 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     private async ValueTask DeclareAsync(ReadOnlyMemory<byte> payload)
     {
         (Utf8Text name, string type, byte flags, FieldTable arguments) = ReadDeclaration(payload);
+        if (name.IsEmpty)
+        {
+            throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange");
+        }
+
         if ((flags & Passive) != 0)
         {
             await Bindings.RequireExchangeAsync(channel.Session, name);
@@ -54,12 +59,19 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         {
             await channel.Session.DoAsync(declare, $"exchange '{declare.Exchange}'");
         }
-        catch (AmqpException refused) when (refused.Code == ReplyCode.PreconditionFailed)
+        catch (AmqpException refused) when (refused.Code is ReplyCode.PreconditionFailed or ReplyCode.AccessRefused)
         {
+            // RabbitMQ needs the permissions for the alternate exchange only when it creates the exchange.
             ExchangeInfo? exchange = await channel.Session.ReadAsync(state => state.FindExchange(Host, declare.Exchange));
-            string? difference = exchange is null ? null
-                : ExchangeArguments.Inequivalence(exchange, declare.Settings, $"{channel.Session.VirtualHost.Name}");
-            throw difference is null ? refused : new AmqpException(ReplyCode.PreconditionFailed, difference);
+            if (exchange is null || !channel.Session.Caller.MayConfigureExchange(Host, declare.Exchange))
+            {
+                throw;
+            }
+
+            if (ExchangeArguments.Inequivalence(exchange, declare.Settings, $"{channel.Session.VirtualHost.Name}") is { } text)
+            {
+                throw new AmqpException(ReplyCode.PreconditionFailed, text);
+            }
         }
     }
 

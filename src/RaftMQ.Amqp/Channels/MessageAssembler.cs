@@ -252,7 +252,7 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
             MayBePartial = true,
         };
         bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0
-            || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0;
+            || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0 || _properties.Span.IndexOf(PropertyRules.DeduplicationHeader) >= 0;
         if (!isSpecial)
         {
             return operation;
@@ -272,7 +272,8 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
         }
 
         string user = channel.Session.Caller.Login.User;
-        return properties.UserId is null || properties.UserId == user ? PropertyRules.Apply(operation, properties)
+        return properties.UserId is null || channel.Session.Caller.MayPublishAs(properties.UserId)
+            ? PropertyRules.Apply(operation, properties)
             : throw new AmqpException(
                 ReplyCode.PreconditionFailed,
                 $"user_id property set to '{properties.UserId}' but authenticated user was '{user}'");

@@ -53,11 +53,12 @@ internal sealed class QueueMethods(AmqpChannel channel)
         reader.Short();
         (ReadOnlyMemory<byte> given, byte flags, FieldTable arguments) = (reader.Name(), reader.Octet(), reader.Table());
         bool isPassive = (flags & Passive) != 0;
+        given = Bindings.Stripped(new Utf8Text(given)).Bytes;
         QueueName name = given.IsEmpty && !isPassive ? NewName() : Named(given);
         bool isPseudoQueue = name.ToString().StartsWith(DirectReplies.QueueName, StringComparison.Ordinal);
         if (!isPassive && !isPseudoQueue)
         {
-            await DeclareAsync(DeclarationOf(name, isServerNamed: given.IsEmpty, flags, arguments, out string? fault), fault);
+            await CreateAsync(name, isServerNamed: given.IsEmpty, flags, arguments);
         }
 
         if (isPseudoQueue && !await DirectReplies.IsAwaitedAsync(channel.Session, name.ToString()))
@@ -99,7 +100,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
         return queue;
     }
 
-    private async ValueTask DeclareAsync(DeclareQueue declare, string? fault)
+    private async ValueTask DeclareAsync(DeclareQueue declare, AmqpException? ifMissing)
     {
         SessionWatch? watch = declare.Owner == 0 ? null : new SessionWatch(channel.Session);
         long until = Environment.TickCount64 + LockedMs;
@@ -121,14 +122,20 @@ internal sealed class QueueMethods(AmqpChannel channel)
                     : QueueArguments.Inequivalence(queue, declare.Declaration, $"{channel.Session.VirtualHost.Name}");
                 throw difference is null ? refused : new AmqpException(ReplyCode.PreconditionFailed, difference);
             }
-            catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound && fault is not null)
+            catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound && ifMissing is not null)
             {
-                throw new AmqpException(ReplyCode.PreconditionFailed, fault);
+                throw ifMissing;
+            }
+            catch (AmqpException denied) when (denied.Code == ReplyCode.AccessRefused && declare.Settings.DeadLetters is not null
+                && !declare.MustExist)
+            {
+                // RabbitMQ needs the permissions for the dead-letter exchange only when it creates the queue.
+                (declare, ifMissing) = (declare with { MustExist = true }, denied);
             }
         }
     }
 
-    private DeclareQueue DeclarationOf(QueueName name, bool isServerNamed, byte flags, FieldTable arguments, out string? fault)
+    private async ValueTask CreateAsync(QueueName name, bool isServerNamed, byte flags, FieldTable arguments)
     {
         if (!isServerNamed && name.Utf8.Span.StartsWith("amq."u8))
         {
@@ -136,12 +143,17 @@ internal sealed class QueueMethods(AmqpChannel channel)
         }
 
         uint owner = (flags & Exclusive) != 0 ? channel.Session.Number : 0;
+        VirtualHostInfo atLogin = channel.Session.VirtualHost;
+        VirtualHostInfo host =
+            (await channel.Session.Queues.ReadLocalAsync(state => state.FindVirtualHost(atLogin.Name), default)).Value ?? atLogin;
         DeclareQueue declare = QueueArguments.Read(
-            name, arguments, ((flags & Durable) != 0, (flags & AutoDelete) != 0, owner),
-            channel.Session.VirtualHost.DefaultQueueType, out fault);
-        return isServerNamed && declare.Declaration.Type == QueueType.Quorum
-            ? throw new AmqpException(ReplyCode.PreconditionFailed, "cannot declare a server-named quorum queue; give it a name")
-            : declare;
+            name, arguments, ((flags & Durable) != 0, (flags & AutoDelete) != 0, owner), host.DefaultQueueType, out string? fault);
+        if (isServerNamed && declare.Declaration.Type == QueueType.Quorum)
+        {
+            throw new AmqpException(ReplyCode.PreconditionFailed, "cannot declare a server-named quorum queue; give it a name");
+        }
+
+        await DeclareAsync(declare, fault is null ? null : new AmqpException(ReplyCode.PreconditionFailed, fault));
     }
 
     private QueueName NewName() =>
@@ -201,6 +213,7 @@ internal sealed class QueueMethods(AmqpChannel channel)
     private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName name, byte flags) = ReadName(payload);
+        name = channel.Session.QueueNamed(Bindings.Stripped(new Utf8Text(name.Utf8)).Bytes);
         var delete = new DeleteQueue(name, channel.Session.Number)
         {
             IfUnused = (flags & 1) != 0,

@@ -71,9 +71,10 @@ public sealed class AccessControl
     /// Hashes a new password. An empty one stands for none, and has an empty hash.
     /// </summary>
     /// <exception cref="ProblemException">It is not allowed.</exception>
-    public async Task<string> HashAsync(string password, CancellationToken cancellation)
+    public async Task<string> HashAsync(
+        string password, CancellationToken cancellation, int minLength = UserRules.MinPasswordLength)
     {
-        UserRules.RequirePassword(password);
+        UserRules.RequirePassword(password, minLength);
         return password.Length == 0 ? "" : await _passwords.HashAsync(password, cancellation);
     }
 }

@@ -51,6 +51,9 @@ public sealed partial class AuditLog
         }
     }
 
+    /// <summary>Warns that a user has got a password that is easy to guess.</summary>
+    public void RecordShortPassword(string user) => LogShortPassword(_logger, OneLine(user), UserRules.MinPasswordLength);
+
     /// <summary>Records that the node has created the first administrator.</summary>
     internal void RecordFirstAdmin() => LogChange(
         _logger, CertificateLogin.NodeName, IPAddress.Loopback, "admin.hash", "set-user", "admin, role admin", "", "done");
@@ -91,6 +94,11 @@ public sealed partial class AuditLog
         Message = "audit: {User} from {Address} ({Login}): {Action} {Target}; vhost \"{Vhost}\"; {Outcome}")]
     private static partial void LogChange(
         ILogger logger, string user, IPAddress address, string login, string action, string target, string vhost, string outcome);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "ShortPassword",
+        Message = "audit: the password of {User} has fewer than {Length} characters; choose a longer one")]
+    private static partial void LogShortPassword(ILogger logger, string user, int length);
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "Refusal",

@@ -34,6 +34,9 @@ public sealed class Caller
     public ResourceLimits Limits =>
         Login.IsBuiltIn ? ResourceLimits.None : _access.Accounts.Latest.FindUser(Login.User)?.Limits ?? ResourceLimits.None;
 
+    /// <summary>See <see cref="User.Tags"/>. The guest has none.</summary>
+    public string? Tags => Login.IsBuiltIn ? null : _access.Accounts.Latest.FindUser(Login.User)?.Tags;
+
     /// <summary>Changes whenever a user, a permission or a token does.</summary>
     public long RightsVersion => _access.Accounts.Latest.Version;
 
@@ -56,6 +59,9 @@ public sealed class Caller
     /// <summary>Adds the name of the user to a request, so that the log says who sent it.</summary>
     public QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
 
+    /// <summary>Whether its messages may have this <c>user_id</c>: its own name, or any with the tag <c>impersonator</c>.</summary>
+    public bool MayPublishAs(string user) => user == Login.User || Tags?.Split(',').Contains(UserRules.Impersonator) == true;
+
     /// <summary>Whether it has a permission in a virtual host.</summary>
     public bool MayUse(uint virtualHost) => Current is { } rights && rights.MissingVirtualHost(virtualHost) is null;
 
@@ -65,6 +71,10 @@ public sealed class Caller
     /// <summary>Whether it has the read permission for a queue.</summary>
     public bool MayRead(QueueName queue) =>
         Current is { } rights && rights.Missing(Access.Read, "queue", queue.VirtualHost, queue.Utf8) is null;
+
+    /// <summary>Whether it has the configure permission for an exchange.</summary>
+    public bool MayConfigureExchange(uint virtualHost, Utf8Text name) =>
+        Current is { } rights && rights.Missing(Access.Configure, "exchange", virtualHost, name.Bytes) is null;
 
     /// <summary>Requires a role.</summary>
     /// <exception cref="ProblemException">It is refused.</exception>

@@ -31,6 +31,7 @@ public static partial class PermissionTable
         // The sources of dead letters may be any queues.
         RedriveQueue redrive => OnQueue(rights, Read, redrive.Queue)
             ?? (redrive.ToSource ? MissingToSend(rights, redrive.Queue.VirtualHost, default, default) : null),
+        DeclareQueue { MustExist: true } declare => OnQueue(rights, Configure, declare.Queue),
         DeclareQueue declare => MissingToSet(rights, declare.Queue, declare.Settings),
 
         // An empty change is a passive declaration.
@@ -53,12 +54,14 @@ public static partial class PermissionTable
     };
 
     /// <summary>
-    /// Unlike in RabbitMQ, the write permission for a queue is enough to send to it by its name.
-    /// The one for the default exchange would open all queues.
+    /// For a user of <c>/v1</c>, the write permission for a queue is enough to send to it by its name. The one for the default
+    /// exchange would open all queues. A user of the management API needs that one, as in RabbitMQ.
     /// </summary>
     private static string? MissingToSend(Rights rights, uint virtualHost, Utf8Text exchange, Utf8Text routingKey) =>
         OnExchange(rights, Write, virtualHost, exchange) is { } missing
-            ? exchange.IsEmpty && !routingKey.IsEmpty ? rights.Missing(Write, "queue", virtualHost, routingKey.Bytes) : missing
+            ? exchange.IsEmpty && !routingKey.IsEmpty && rights.Accounts.FindUser(rights.User)?.Tags is null
+                ? rights.Missing(Write, "queue", virtualHost, routingKey.Bytes)
+                : missing
             : null;
 
     /// <summary>A dead-letter target reads from one queue, and writes to others.</summary>

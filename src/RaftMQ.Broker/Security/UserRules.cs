@@ -14,6 +14,9 @@ public static class UserRules
     /// <summary>The most characters of a password.</summary>
     public const int MaxPasswordLength = 256;
 
+    /// <summary>The tag of RabbitMQ that lets a user publish with the <c>user_id</c> of another one.</summary>
+    public const string Impersonator = "impersonator";
+
     /// <summary>The names of the roles, in the order of their numbers.</summary>
     public static IReadOnlyList<string> RoleNames { get; } = ["none", "monitor", "operator", "admin"];
 
@@ -47,14 +50,14 @@ public static class UserRules
         RequirePattern("read", permission.Read);
     }
 
-    internal static void RequirePassword(string password)
+    internal static void RequirePassword(string password, int minLength)
     {
-        if (password.Length is (> 0 and < MinPasswordLength) or > MaxPasswordLength
+        if ((password.Length > 0 && password.Length < minLength) || password.Length > MaxPasswordLength
             || password.Contains('\0') || TokenText.IsToken(password) || TokenText.IsJwt(password))
         {
             throw Refused(
                 "password", "the password is not allowed",
-                $"use {MinPasswordLength} to {MaxPasswordLength} characters, without NUL and not in the form of a token");
+                $"use {minLength} to {MaxPasswordLength} characters, without NUL and not in the form of a token");
         }
     }
 

@@ -1,18 +1,18 @@
-using System.Text;
+using System.Text.Json.Nodes;
 using RaftMQ.Http.Answers;
+using RaftMQ.Http.Management;
+using RaftMQ.Http.OpenApi;
 using RaftMQ.Http.Routing;
 
 namespace RaftMQ.Http.Endpoints;
 
 /// <summary>
-/// Sends the description of all requests, <c>OpenApi/openapi.json</c>. Tests compare it with the
-/// routes and the fields.
+/// Sends the description of all requests, <c>OpenApi/openapi.json</c>, with the settings of a queue from their table. Tests
+/// compare it with the routes and the fields.
 /// </summary>
 /// <param name="service">The node.</param>
 internal sealed class OpenApiEndpoint(HttpService service)
 {
-    private const string NoVersion = "\"version\": \"0.0.0\"";
-
     private readonly Lazy<byte[]> _document = new(() => Read(service.Version));
 
     public void Map(IEndpointRouteBuilder routes) =>
@@ -21,8 +21,14 @@ internal sealed class OpenApiEndpoint(HttpService service)
     private static byte[] Read(string version)
     {
         using Stream file = typeof(OpenApiEndpoint).Assembly.GetManifestResourceStream("openapi.json")!;
-        using var reader = new StreamReader(file);
-        string document = reader.ReadToEnd().Replace(NoVersion, $"\"version\": \"{version}\"", StringComparison.Ordinal);
-        return Encoding.UTF8.GetBytes(document);
+        JsonNode document = JsonNode.Parse(file)!;
+        document["info"]!["version"] = version;
+        JsonObject settings = document["components"]!["schemas"]!["QueueSettings"]!["properties"]!.AsObject();
+        foreach ((int index, (string name, JsonNode? schema)) in SettingSchema.Properties().Index())
+        {
+            settings.Insert(index, name, schema);
+        }
+
+        return ManagementAnswer.Encode(document).ToArray();
     }
 }

@@ -123,6 +123,11 @@ internal sealed class PolicyEndpoints(HttpService service)
     {
         writer.WriteString("policy", policy.Name.ToString());
         writer.WriteString(Pattern, policy.Pattern.ToString());
+        if (policy.Kind != PolicyKind.Native)
+        {
+            writer.WriteBoolean("isRegex", true);
+        }
+
         writer.WriteNumber(Priority, policy.Priority);
         writer.WriteStartObject(Settings);
         QueueFields.Write(writer, policy);

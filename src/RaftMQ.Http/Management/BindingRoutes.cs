@@ -43,10 +43,10 @@ internal sealed class BindingRoutes(ClusterState cluster)
     /// <returns>Whether it is new.</returns>
     public static async Task<bool> AddAsync(ClusterState cluster, HttpContext context, Bind bind)
     {
-        if (bind.Arguments.Encoded.Length > Bind.MaxArgumentBytes)
+        bind = BindingArguments.Normalize(bind);
+        if (BindingArguments.HasInvalidMatch(bind) && await cluster.ReadAsync(context, state => BindingArguments.IsRefused(state, bind)))
         {
-            throw new ProblemException(
-                Problem.Of(Reason.BadValue, $"the arguments of a binding may have {Bind.MaxArgumentBytes} bytes"));
+            throw new ProblemException(Problem.Of(Reason.BadValue, BindingArguments.InvalidMatch));
         }
 
         return (await cluster.DoAsync(context, bind, bind.Target.ToString())).Reply.Count > 0;
@@ -97,6 +97,7 @@ internal sealed class BindingRoutes(ClusterState cluster)
             ToExchange = IsToExchange(context),
             Arguments = fields.Table("arguments"),
         };
+        bind = BindingArguments.Normalize(bind);
         await AddAsync(cluster, context, bind);
         BindingInfo added = await FindAsync(context, binding => binding.RoutingKey == bind.RoutingKey
             && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span));

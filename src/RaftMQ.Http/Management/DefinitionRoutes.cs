@@ -130,7 +130,10 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         await ForEachAsync(all.List("parameters").Where(each => each.Text("component") == PolicyRoutes.OperatorComponent), each =>
             new PolicyRoutes(cluster, isOperator: true)
                 .SetAsync(context, HostOf(each), each.Required("name"), each.Object("value"), isImport: true));
-        await ForEachAsync(all.List("policies"), policy => new PolicyRoutes(cluster, isOperator: false)
+
+        // The highest priority first, so that no queue is under a lower policy in between.
+        IEnumerable<ManagementFields> policies = all.List("policies").OrderByDescending(policy => policy.Number("priority") ?? 0);
+        await ForEachAsync(policies, policy => new PolicyRoutes(cluster, isOperator: false)
             .SetAsync(context, HostOf(policy), policy.Required("name"), policy, isImport: true));
         await ForEachAsync(all.List("queues"), queue =>
             QueueRoutes.DeclareAsync(cluster, context, InfoOf(queue), queue.Required("name"), queue, isImport: true));

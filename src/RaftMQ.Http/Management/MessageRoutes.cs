@@ -39,7 +39,7 @@ internal sealed class MessageRoutes(ClusterState cluster)
         Utf8Text exchange = ExchangeRoutes.NameOf(context);
         ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
         MessageProperties properties = MessagePropertiesJson.Read(fields.Object("properties"));
-        if (properties.UserId is { } named && context.Caller().Login.User is var user && named != user)
+        if (properties.UserId is { } named && context.Caller().Login.User is var user && !context.Caller().MayPublishAs(named))
         {
             throw new ProblemException(Problem.Of(Reason.BadValue, $"user_id is '{named}', but the user is '{user}'"));
         }

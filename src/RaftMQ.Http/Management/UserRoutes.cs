@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
@@ -21,7 +22,7 @@ internal sealed class UserRoutes(ClusterState cluster)
         routes.MapRead("/whoami", context =>
         {
             Caller caller = context.Caller();
-            ManagementAnswer.Write(context, Describe(caller.Login.User, caller.Role ?? UserRole.None));
+            ManagementAnswer.Write(context, Describe(caller.Login.User, caller.Role ?? UserRole.None, caller.Tags));
             return Task.CompletedTask;
         });
         routes.MapRead("/users", async context =>
@@ -51,13 +52,32 @@ internal sealed class UserRoutes(ClusterState cluster)
         string? hash = fields.Text("password_hash");
         string? password = fields.Text("password") ?? (hash is null or "" ? hash : throw new ProblemException(Problem.Of(
             Reason.BadValue, "the password hashes of RabbitMQ are too weak to be accepted", "send the field password")));
+        string[]? tags = fields.Words("tags");
         var set = new SetUser(name)
         {
-            Role = fields.Words("tags")?.Select(RoleOf).DefaultIfEmpty().Max(),
-            PasswordHash = password is null ? null : await cluster.Service.Access.HashAsync(password, context.RequestAborted),
+            Role = tags?.Select(RoleOf).DefaultIfEmpty().Max(),
+            Tags = tags is null ? null : Join(tags),
+            PasswordHash = password is null ? null
+                : await cluster.Service.Access.HashAsync(password, context.RequestAborted, minLength: 1),
         };
         ManagementAnswer.Done(context, isNew: (await cluster.ChangeUserAsync(context, set, name)).Reply.Count > 0);
+        if (password?.Length is > 0 and < UserRules.MinPasswordLength)
+        {
+            cluster.Service.Access.Audit.RecordShortPassword(name);
+            ManagementAnswer.Warn(context, $"the password has fewer than {UserRules.MinPasswordLength} characters");
+        }
+
+        if (tags?.Except([.. _tags, UserRules.Impersonator]).ToArray() is [_, ..] idle)
+        {
+            ManagementAnswer.Warn(context, $"these tags have no effect: {string.Join(", ", idle)}");
+        }
     }
+
+    private static string Join(string[] tags) =>
+        string.Join(',', tags) is var text && Encoding.UTF8.GetByteCount(text) <= byte.MaxValue && !tags.Any(tag => tag.Contains(','))
+            ? text
+            : throw new ProblemException(
+                Problem.Of(Reason.BadValue, "the tags are not allowed", "use 255 bytes in all, and no comma within a tag"));
 
     private async Task DeleteAsync(HttpContext context)
     {
@@ -72,12 +92,18 @@ internal sealed class UserRoutes(ClusterState cluster)
     /// <summary>Some clients need the field of the hash. The real one is never shown.</summary>
     private static JsonObject Describe(User user)
     {
-        JsonObject described = Describe(user.Name, user.Role);
+        JsonObject described = Describe(user.Name, user.Role, user.Tags);
         described["password_hash"] = "";
         described["limits"] = LimitRoutes.Describe(user.Limits);
         return described;
     }
 
-    private static JsonObject Describe(string name, UserRole role) =>
-        new() { ["name"] = name, ["tags"] = new JsonArray(_tags[(int)role]) };
+    /// <summary>The tags are those that were written. If <c>/v1</c> has set another role since, its tag replaces theirs.</summary>
+    private static JsonObject Describe(string name, UserRole role, string? written)
+    {
+        string[] tags = written?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
+        bool isCurrent = written is not null && tags.Select(RoleOf).DefaultIfEmpty().Max() == role;
+        tags = isCurrent ? tags : [_tags[(int)role], .. tags.Except(_tags)];
+        return new() { ["name"] = name, ["tags"] = new JsonArray([.. tags.Select(tag => (JsonNode)tag)]) };
+    }
 }

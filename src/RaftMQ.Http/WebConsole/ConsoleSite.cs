@@ -1,6 +1,8 @@
 using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Nodes;
+using RaftMQ.Http.OpenApi;
 
 namespace RaftMQ.Http.WebConsole;
 
@@ -9,6 +11,9 @@ internal sealed class ConsoleSite
 {
     private const string ResourcePrefix = "console/";
     private const string PageName = "index.html";
+
+    /// <summary>A module that is made from the table of settings.</summary>
+    private const string SchemaName = "actions/setting-schema.js";
 
     private readonly Dictionary<string, SiteFile> _files = [];
 
@@ -28,6 +33,9 @@ internal sealed class ConsoleSite
             _files[name] = new SiteFile(name, content);
         }
 
+        string schema = new JsonObject(SettingSchema.Properties()).ToJsonString();
+        _files[SchemaName] = new SiteFile(SchemaName, Encoding.UTF8.GetBytes($"export const SCHEMA = {schema};\n"));
+        hash.AppendData(_files[SchemaName].Content);
         Folder = $"{ConsolePages.Path}/{Convert.ToHexStringLower(hash.GetHashAndReset())[..12]}/";
         _files.Remove(PageName, out SiteFile? template);
         (Page, Policy) = Complete(Encoding.UTF8.GetString(template!.Content));

@@ -76,6 +76,16 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
         Encoding.UTF8.GetBytes(text, Reserve(bytes));
     }
 
+    /// <summary>A flag, and then the text if there is one.</summary>
+    public void OptionalString(string? text)
+    {
+        Flag(text is not null);
+        if (text is not null)
+        {
+            String(text);
+        }
+    }
+
     public void Name(QueueName name)
     {
         Number(name.VirtualHost);

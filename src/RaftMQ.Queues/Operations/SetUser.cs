@@ -14,6 +14,9 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     /// <summary>The hash of its password; empty for none, null to keep it.</summary>
     public string? PasswordHash { get; init; }
 
+    /// <summary>See <see cref="User.Tags"/>; null to keep them.</summary>
+    public string? Tags { get; init; }
+
     /// <summary>Changes of its limits; a value of null removes a limit. Other limits stay.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
@@ -33,13 +36,9 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
             writer.Number((byte)role);
         }
 
-        writer.Flag(PasswordHash is not null);
-        if (PasswordHash is not null)
-        {
-            writer.String(PasswordHash);
-        }
-
+        writer.OptionalString(PasswordHash);
         Limits.Write(writer);
+        writer.OptionalString(Tags);
     }
 
     internal static SetUser Read(ref PayloadReader reader) =>
@@ -48,5 +47,6 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
             Role = reader.Flag() ? (UserRole)reader.Number((byte)UserRole.Admin) : null,
             PasswordHash = reader.Flag() ? reader.String() : null,
             Limits = ResourceLimits.Read(ref reader),
+            Tags = reader.Flag() ? reader.String() : null,
         };
 }

@@ -65,10 +65,10 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>What the policy was written for.</summary>
     public PolicyScope Scope { get; private init; }
 
-    /// <summary>The keys as they were written; for a policy of <c>/v1</c>, the keys that say the same.</summary>
+    /// <summary>The keys as they were written; for a policy of <c>/v1</c>, the keys of RabbitMQ that say the same.</summary>
     public FieldTable Definition => Kind != PolicyKind.Native ? Written : FieldTable.Of(
         RabbitKey.Write(Settings.ForRabbitMq(), QueueType.Native)
-            .Where(pair => pair.Key.Use.HasFlag(KeyUse.PolicyKey))
+            .Where(pair => (pair.Key.Use & (KeyUse.PolicyKey | KeyUse.Extension)) == KeyUse.PolicyKey)
             .Select(pair => KeyValuePair.Create(pair.Key.Name, (object?)pair.Value)));
 
     /// <summary>The scope, less the types of queues that do not support one of the keys.</summary>

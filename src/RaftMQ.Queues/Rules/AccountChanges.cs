@@ -29,6 +29,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         var user = new User(set.Name, set.Role ?? former?.Role ?? UserRole.None, set.PasswordHash ?? former?.PasswordHash ?? "")
         {
             Limits = (former?.Limits ?? ResourceLimits.None).After(set.Limits),
+            Tags = set.Tags ?? former?.Tags,
         };
         bool hasHadFirstAdmin = Accounts.HasHadFirstAdmin || set.Name == User.FirstAdmin;
         return Change(Accounts.With(user) with { HasHadFirstAdmin = hasHadFirstAdmin }, isNew: former is null);

@@ -16,6 +16,9 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
     /// <summary>The limits of its connections and channels in the whole cluster.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
+    /// <summary>Its tags as the management API got them, with commas between; at most 255 bytes. Null for a user of <c>/v1</c>.</summary>
+    public string? Tags { get; init; }
+
     /// <summary>The number by which the engine counts the consumers of a user: a hash of the name, never 0.</summary>
     public static ulong TagOf(string name) => RecordHash.OfBytes(Identity.User, Utf8Text.Of(name).Bytes.Span) | 1;
 
@@ -28,11 +31,13 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
         writer.Number((byte)Role);
         writer.String(PasswordHash);
         Limits.Write(writer);
+        writer.OptionalString(Tags);
     }
 
     internal static User Read(ref PayloadReader reader) =>
         new(reader.String(), (UserRole)reader.Number((byte)UserRole.Admin), reader.String())
         {
             Limits = ResourceLimits.Read(ref reader),
+            Tags = reader.Flag() ? reader.String() : null,
         };
 }

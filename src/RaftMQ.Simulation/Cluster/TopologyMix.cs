@@ -1,5 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Simulation.Cluster;
 
@@ -17,6 +18,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
     public static readonly Utf8Text Host = Utf8Text.Of("h");
 
     private static readonly string[] _patterns = ["tm*", "*ü", "*2", "v*", "s*"];
+    private static readonly string[] _expressions = ["^tm", "ü$", "2$", "^v", "^s"];
 
     public bool HasTypes => hasTypes;
 
@@ -28,7 +30,8 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
             1 => ClientRequest.Of(new DeleteQueue(queue) { IfEmpty = random.Percent(30) }, key),
             2 => ClientRequest.Of(new ChangeQueue(queue, DrawChanges(random)), key),
             3 or 4 or 5 => ClientRequest.Of(new RedriveQueue(queue) { ToSource = random.Percent(60) }, key),
-            6 when random.Percent(30) => ClientRequest.Of(new DeletePolicy(queue.VirtualHost, DrawPolicyName(random)), key),
+            6 when random.Percent(30) => ClientRequest.Of(
+                new DeletePolicy(queue.VirtualHost, DrawPolicyName(random)) { IsOperator = random.Percent(20) }, key),
             6 => ClientRequest.Of(new SetPolicy(DrawPolicy(random, queue.VirtualHost)), key),
             7 when random.Percent(30) => ClientRequest.Of(new DeleteVirtualHost(Host), key),
             7 when random.Percent(30) => ClientRequest.Of(new ChangeVirtualHostLimits(
@@ -63,8 +66,23 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
 
     private static Utf8Text DrawPolicyName(RandomSource random) => Utf8Text.Of(random.Percent(50) ? "p" : "q");
 
-    private static Policy DrawPolicy(RandomSource random, uint host) =>
-        new(host, DrawPolicyName(random), Utf8Text.Of(random.OneOf<string>(_patterns)), random.Below(2), DrawChanges(random));
+    /// <summary>A policy of <c>/v1</c>, or one of the management API with the same pattern.</summary>
+    private static Policy DrawPolicy(RandomSource random, uint host)
+    {
+        int pattern = random.Below(_patterns.Length);
+        var policy = new Policy(host, DrawPolicyName(random), Utf8Text.Of(_patterns[pattern]), random.Below(2), DrawChanges(random));
+        if (random.Percent(60))
+        {
+            return policy;
+        }
+
+        FieldTable definition = FieldTable.Of([
+            new(random.OneOf<string>(["max-length", "max-failures", "delivery-limit"]), (long)random.Between(1, 20)),
+            new("overflow", random.OneOf<string>(["drop-head", "reject-publish"]))]);
+        return Policy.Create(
+            policy with { Pattern = Utf8Text.Of(_expressions[pattern]) }, isOperator: random.Percent(30),
+            random.OneOf<PolicyScope>([PolicyScope.All, PolicyScope.QuorumQueues, PolicyScope.ClassicQueues]), definition, out _)!;
+    }
 
     private static SettingChanges DrawChanges(RandomSource random) => random.Below(4) switch
     {

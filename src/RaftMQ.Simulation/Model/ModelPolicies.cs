@@ -89,5 +89,6 @@ internal sealed class ModelPolicies(ModelEngine engine)
     /// <summary>The model has .NET's regular expressions, and the engine has its own.</summary>
     private static bool Matches(Policy policy, Utf8Text name) => policy.Kind == PolicyKind.Native
         ? ModelPatterns.FitsName(policy.Pattern, new QueueName(name.Bytes))
-        : Regex.IsMatch(Encoding.Latin1.GetString(name.Bytes.Span), $"{policy.Pattern}", RegexOptions.ECMAScript);
+        : Regex.IsMatch(
+            Encoding.Latin1.GetString(name.Bytes.Span), Encoding.Latin1.GetString(policy.Pattern.Bytes.Span), RegexOptions.ECMAScript);
 }

@@ -84,10 +84,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         uint session = (uint)random.Next(3);
         if (model.Queues.Count == 0 || random.OneIn(25))
         {
-            return new DeclareQueue(queue, topology.NextSettings(queue), random.OneIn(6) ? session : 0)
-            {
-                MustBeNew = random.OneIn(9),
-            };
+            var declare = new DeclareQueue(queue, topology.NextSettings(queue), random.OneIn(6) ? session : 0);
+            return topology.WithArguments(declare with { MustBeNew = random.OneIn(9) });
         }
 
         if ((topology.HasExchanges || topology.HasPolicies) && random.OneIn(model.Exchanges.Bindings.Count < 3 ? 4 : 12))

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Model;
 
@@ -11,6 +12,18 @@ namespace RaftMQ.Queues.Tests.Model;
 internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine model)
 {
     private static readonly string[] Exchanges = ["x", "y", "z", "amq.direct", "amq.fanout", "amq.topic", "amq.headers"];
+
+    private static readonly string[] Limits =
+    [
+        "max-length=2", "max-length=4", "max-length-bytes=20", "message-ttl=20", "expires=60", "delivery-limit=1", "max-failures=2",
+        "overflow=reject-publish", "overflow=reject-publish-dlx", "overflow=drop-head",
+    ];
+
+    private static readonly string[] OtherKeys =
+    [
+        "", "dead-letter-exchange= dead-letter-routing-key=b", "dead-letter-exchange=x", "dead-letter-routing-key=c",
+        "dead-letter-strategy=at-least-once", "alternate-exchange=amq.fanout", "alternate-exchange=y", "retry-delay=5",
+    ];
 
     /// <summary>For the flag of exchanges that is only compared.</summary>
     private readonly Random _labels = new(seed);
@@ -85,6 +98,20 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         return NextSettings(name, random.OneIn(4) ? random.Next(int.MaxValue) : (seed * 7) + name);
     }
 
+    /// <summary>In a fifth of the histories, most queues are declared by their arguments.</summary>
+    public DeclareQueue WithArguments(DeclareQueue declare)
+    {
+        if (seed % 5 != 2 || random.OneIn(5))
+        {
+            return declare;
+        }
+
+        var own = new Random(random.OneIn(4) ? random.Next(int.MaxValue) : seed + declare.Queue.GetHashCode());
+        string arguments = $"{Limits[own.Next(Limits.Length)]} {OtherKeys[own.Next(OtherKeys.Length)]}";
+        QueueDeclaration declaration = Written.Queue((QueueType)own.Next(1, 3), arguments);
+        return declare with { Declaration = declaration, MustExist = declaration.Fault() is not null };
+    }
+
     public SettingChanges NextChanges(int oneIn)
     {
         QueueSettings settings = NextSettings(random.Next('a', 'd'), random.Next(int.MaxValue));
@@ -144,12 +171,27 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     private IOperation NextPolicyChange()
     {
         Utf8Text name = Utf8Text.Of(random.OneIn(30) ? "" : random.Pick("p", "q", "r"));
+        if (random.OneIn(2))
+        {
+            return NextRabbitMqPolicyChange($"{name}", isOperator: random.OneIn(3));
+        }
+
         return random.OneIn(4) ? new DeletePolicy(NextVirtualHost(), name) : new SetPolicy(new Policy(
             NextVirtualHost(),
             name,
             Utf8Text.Of(random.Pick("*", "a", "b*", "*b*", "*c", "", "a*c")),
             random.Next(3),
             NextChanges(oneIn: 4)));
+    }
+
+    private IOperation NextRabbitMqPolicyChange(string name, bool isOperator)
+    {
+        string definition = $"{random.Pick(Limits)} {random.Pick(isOperator ? Limits : OtherKeys)}";
+        string pattern = random.Pick("", "^a$", "b|x", "^(?!a)", "[c-z]", @"^amq\.", ".{2}");
+        return random.OneIn(4)
+            ? new DeletePolicy(NextVirtualHost(), Utf8Text.Of(name)) { IsOperator = isOperator }
+            : new SetPolicy(Written.Policy(
+                definition, pattern, (PolicyScope)random.Next(6), random.Next(3) - 1, name, isOperator, NextVirtualHost()));
     }
 
     private ExchangeSettings NextExchangeSettings() => new((ExchangeType)random.Next(1, 5))

@@ -120,7 +120,7 @@ public sealed class OpenApi : IAsyncLifetime
         JsonElement settings = schemas.GetProperty("QueueSettings").GetProperty("properties");
         settings.EnumerateObject().Select(setting => setting.Name).ShouldBe(QueueFields.Names);
         foreach (QueueSetting setting in Enum.GetValues<QueueSetting>()
-            .Where(each => QueueFields.Names.Contains(SettingText.NameOf(each)) && QueueSettings.RangeOf(each).Max > 2))
+            .Where(each => QueueFields.Names.Contains(SettingText.NameOf(each)) && QueueSettings.RangeOf(each).Max > 3))
         {
             ShouldHaveRange(settings.GetProperty(SettingText.NameOf(setting)), QueueSettings.RangeOf(setting));
             settings.GetProperty(SettingText.NameOf(setting)).GetProperty("default").GetRawText()

@@ -219,12 +219,12 @@ public sealed class ManagementApi
     public async Task A_policy_removes_the_limit_of_deliveries()
     {
         await using Service service = await StartAsync();
-        await service.Put(Queue);
-        (await service.Get(Queue)).Json.GetProperty("delivery_limit").GetInt32().ShouldBe(9);
+        await service.Put(Queue, """{"durable":true,"arguments":{"x-queue-type":"quorum"}}""");
+        (await service.Get(Queue)).Json.GetProperty("delivery_limit").GetInt32().ShouldBe(20);
 
         (await service.Put(
             "/api/policies/%2F/unlimited",
-            """{"pattern":"^jobs$","definition":{"delivery-limit":-1,"ha-mode":"all"}"""
+            """{"pattern":"^jobs$","definition":{"delivery-limit":-1}"""
             + ""","apply-to":"quorum_queues","priority":100}"""))
             .Status.ShouldBe(201);
 
@@ -233,7 +233,7 @@ public sealed class ManagementApi
         queue.GetProperty("effective_policy_definition").GetRawText().ShouldBe("""{"delivery-limit":-1}""");
         (await service.Get("/api/policies")).ShouldAnswer(
             200,
-            """[{"vhost":"/","name":"unlimited","pattern":"^jobs$","apply-to":"queues","definition":{"delivery-limit":-1}"""
+            """[{"vhost":"/","name":"unlimited","pattern":"^jobs$","apply-to":"quorum_queues","definition":{"delivery-limit":-1}"""
             + ""","priority":100}]""");
         (await service.Put("/api/policies/%2F/other", """{"pattern":"a","definition":{"federation-upstream":"x"}}"""))
             .Status.ShouldBe(400);
@@ -270,12 +270,12 @@ public sealed class ManagementApi
     {
         await using Service first = await StartAsync();
         await first.Put("/api/vhosts/test");
-        await first.Put("/api/queues/test/jobs", """{"arguments":{"x-dead-letter-exchange":"dead","x-delivery-limit":3}}""");
+        await first.Put("/v1/queues/jobs?vhost=test", """{"deadLetterExchange":"dead","maxFailures":4}""");
         await first.Put("/api/exchanges/test/dead", """{"type":"headers"}""");
         await first.Post("/api/bindings/test/e/dead/q/jobs", """{"arguments":{"x-match":"any","size":1}}""");
         await first.Put(
             "/api/policies/test/short", """{"pattern":"^j","definition":{"max-length":7,"overflow":"reject-publish"}}""");
-        await first.Put("/api/policies/test/mirrored", """{"pattern":"^j","definition":{"ha-mode":"all"}}""");
+        await first.Put("/v1/policies/slow?vhost=test", """{"pattern":"j*","settings":{"retryFactor":3}}""");
         string definitions = (await first.Get("/api/definitions")).Body;
 
         await using Service second = await StartAsync();
@@ -285,7 +285,7 @@ public sealed class ManagementApi
         (await second.Get("/api/definitions")).Body.ShouldBe(definitions);
         definitions.ShouldContain("x-match");
         definitions.ShouldContain("""{"x-delivery-limit":3,"x-dead-letter-exchange":"dead","x-queue-type":"quorum"}""");
-        definitions.ShouldNotContain("mirrored", customMessage: "RabbitMQ refuses a policy without a setting");
+        definitions.ShouldNotContain("slow", customMessage: "RabbitMQ refuses a policy without a setting");
         (await second.Post("/api/definitions", """{"queues":[{"name":"a","vhost":"nope"}]}""")).Status.ShouldBe(404);
     }
 

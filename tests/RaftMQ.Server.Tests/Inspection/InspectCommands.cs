@@ -49,7 +49,7 @@ public sealed class InspectCommands : IDisposable
         code.ShouldBe(0);
         output.Split('\n')[..7].ShouldBe([
             "     index    term  kind        time                          bytes  what",
-            "         2       1  command     2023-11-14 22:13:20.002Z         28  batch 1 of run 1: declare-queue \"orders\"",
+            "         2       1  command     2023-11-14 22:13:20.002Z         31  batch 1 of run 1: declare-queue \"orders\"",
             "         3       1  command     2023-11-14 22:13:20.003Z         35  batch 2 of run 1: "
             + "publish \"orders\" with an idempotency key",
             "         4       1  command     2023-11-14 22:13:20.004Z         32  batch 3 of run 1: publish \"orders\"",

@@ -86,6 +86,8 @@ internal static class ExpectedAccess
             GET /api/bindings/{vhost}/e/{source}/{kind}/{target}/{key}
             GET /api/policies/{vhost}
             GET /api/policies/{vhost}/{policy}
+            GET /api/operator-policies/{vhost}
+            GET /api/operator-policies/{vhost}/{policy}
             GET /api/definitions/{vhost}
             """),
         ($"configure all {Admins}", """
@@ -175,6 +177,8 @@ internal static class ExpectedAccess
             DELETE /api/user-limits/{user}/{limit}
             PUT /api/vhosts/{vhost}
             DELETE /api/vhosts/{vhost}
+            PUT /api/operator-policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
+            DELETE /api/operator-policies/{vhost}/{policy}
             POST /api/definitions | {}
             POST /api/definitions/{vhost} | {}
             GET /api/users

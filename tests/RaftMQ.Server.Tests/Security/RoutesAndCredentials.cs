@@ -110,6 +110,7 @@ public sealed partial class RoutesAndCredentials
         await http.Put("/v1/exchanges/events", """{"type": "direct"}""");
         await http.Post("/v1/exchanges/events/bindings", """{"queue": "jobs", "routingKey": "k"}""");
         await http.Put("/v1/policies/short", """{"pattern": "short*", "settings": {}}""");
+        await http.Put("/api/operator-policies/%2F/short", """{"pattern": "^short", "definition": {"max-length": 5}}""");
         await http.Post("/v1/queues/jobs/messages", """{"messages": [{"body": "1"}, {"body": "2"}]}""");
         _values["receipt"] = (await http.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0]
             .GetProperty("receipt").GetString()!;

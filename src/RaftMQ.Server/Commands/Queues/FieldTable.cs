@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Commands.Queues;
 
@@ -12,17 +13,10 @@ internal static class FieldTable
     /// <summary>The settings of a queue. Policies have the same.</summary>
     public static Field[] QueueSettings() =>
     [
-        Field.Number("maxFailures", "Park a message that has failed this often. 0 means never."),
-        Field.Number("retryDelayMs", "Delay after the first failure."),
-        Field.Number("retryFactor", "Multiply the delay by this after each further failure."),
-        Field.Number("maxRetryDelayMs", "The longest delay after a failure."),
-        Field.Number("timeToLiveMs", "Remove messages that have waited longer.", mayBeNone: true),
-        Field.Number("maxPriority", "The highest priority, up to 15."),
-        Field.Number("expiresUnusedMs", "Delete the queue if nobody has used it for so long. 0 means never."),
-        Field.Number("deduplicationWindowMs", "How long a deduplication id is remembered. 0 means not at all."),
-        Field.Number("maxMessages", "How many messages may wait.", mayBeNone: true),
-        Field.Number("maxBytes", "How many bytes the waiting messages may have.", mayBeNone: true),
-        Field.Text("overflow", "What a full queue does.", "reject|drop-oldest|dead-letter-oldest"),
+        .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row =>
+            row.IsFlag ? Field.Flag(row.Name, row.Help)
+            : row.Words.IsEmpty ? Field.Number(row.Name, row.Help, row.Range.MayBeNull)
+            : Field.Text(row.Name, row.Help, string.Join('|', row.Words))),
         Field.Text(
             "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
             + "The three dead-letter options are one setting: those that you omit are cleared.", "QUEUE", mayBeNone: true),
@@ -30,8 +24,6 @@ internal static class FieldTable
         Field.Text(
             "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",
             mayBeNone: true),
-        Field.Flag("singleActiveConsumer", "Deliver to one subscribed consumer at a time."),
-        Field.Flag("autoDelete", "Delete the queue after its last subscribed consumer."),
     ];
 
     /// <summary>The settings of an exchange.</summary>

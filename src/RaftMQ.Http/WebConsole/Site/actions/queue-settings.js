@@ -1,35 +1,47 @@
-// The settings of a queue (docs/reference/queues.md). A test compares them with the API.
+// The settings of a queue (docs/reference/queues.md). The node makes setting-schema.js from its table of settings.
 import { bytes, duration, number } from '../lib/format.js';
+import { SCHEMA } from './setting-schema.js';
 
-const OVERFLOWS = {
+/** Labels that are better than the words of the name. */
+const LABELS = {
+    maxFailures: 'Failure limit',
+    maxMessages: 'Message limit',
+    overflow: 'When it is full',
+    maxBytes: 'Size limit',
+    maxRetryDelayMs: 'Longest retry delay',
+    maxPriority: 'Highest priority',
+    expiresUnusedMs: 'Delete if unused for',
+    autoDelete: 'Delete with its last consumer',
+    deadLetterStrategy: 'Dead-letter strategy',
     reject: 'Refuse new messages',
     'drop-oldest': 'Drop the oldest',
     'dead-letter-oldest': 'Dead-letter the oldest',
+    'reject-and-dead-letter': 'Refuse and dead-letter new messages',
 };
 
-const amount = (id, label, usual, hint, format = number) => ({ id, label, kind: 'number', usual, hint, format });
-const period = (id, label, usual, hint) => ({ ...amount(id, label, usual, hint, duration), unit: 'ms' });
+const labelOf = id => LABELS[id]
+    ?? id[0].toUpperCase() + id.slice(1).replace(/Ms$/, '').replace(/[A-Z]/g, ' $&').replaceAll('-', ' ').toLowerCase();
+const inputOf = (id, { type, enum: words }) => (
+    words ? { options: Object.fromEntries(words.map(word => [word, labelOf(word)])), format: labelOf }
+        : type === 'boolean' ? { kind: 'flag', format: value => (value ? 'yes' : 'no') }
+            : id.endsWith('Ms') ? { kind: 'number', format: duration, unit: 'ms' }
+                : { kind: 'number', format: id.endsWith('Bytes') ? bytes : number });
+const row = id => ({ id, label: labelOf(id), usual: SCHEMA[id].default, hint: SCHEMA[id].description, ...inputOf(id, SCHEMA[id]) });
 const name = (id, label, hint) => ({ id, label, usual: null, hint });
-const flag = (id, label, hint) => ({ id, label, kind: 'flag', usual: false, hint, format: value => (value ? 'yes' : 'no') });
+
+const COMMON = [
+    row('maxFailures'),
+    name('deadLetterQueue', 'Dead-letter queue', 'Gets failed, rejected and expired messages.'),
+    row('maxMessages'),
+    row('overflow'),
+];
 
 /** `usual` is the default. The first four are always shown. */
 export const SETTINGS = [
-    amount('maxFailures', 'Failure limit', 10, 'Then a message is parked. 0 means never.'),
-    name('deadLetterQueue', 'Dead-letter queue', 'Gets failed, rejected and expired messages.'),
-    amount('maxMessages', 'Message limit', null, 'How many may wait. Empty means no limit.'),
-    { id: 'overflow', label: 'When it is full', options: OVERFLOWS, usual: 'reject', format: value => OVERFLOWS[value] },
-    amount('maxBytes', 'Size limit', null, 'In bytes, of the waiting messages.', bytes),
-    period('timeToLiveMs', 'Time to live', null, 'Messages that wait longer are removed.'),
-    period('retryDelayMs', 'Retry delay', 1000, 'After the first failure.'),
-    amount('retryFactor', 'Retry factor', 2, 'Each further failure multiplies the delay.'),
-    period('maxRetryDelayMs', 'Longest retry delay', 600_000),
-    amount('maxPriority', 'Highest priority', 0, '0 to 15.'),
-    period('expiresUnusedMs', 'Delete if unused for', 0, 'With its messages. 0 means never.'),
-    period('deduplicationWindowMs', 'Deduplication window', 0, 'How long an id is remembered.'),
+    ...COMMON,
+    ...Object.keys(SCHEMA).filter(id => !COMMON.some(setting => setting.id === id)).map(row),
     name('deadLetterExchange', 'Dead-letter exchange', 'Instead of a dead-letter queue.'),
     name('deadLetterRoutingKey', 'Dead-letter routing key', 'For that exchange.'),
-    flag('singleActiveConsumer', 'Single active consumer', 'One consumer at a time gets messages.'),
-    flag('autoDelete', 'Delete with its last consumer'),
 ];
 
 const DEAD_LETTERS = ['deadLetterQueue', 'deadLetterExchange', 'deadLetterRoutingKey'];
@@ -38,7 +50,7 @@ const DEAD_LETTERS = ['deadLetterQueue', 'deadLetterExchange', 'deadLetterRoutin
 export const settingFields = current => SETTINGS.map((setting, index) => ({
     ...setting,
     label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
-    value: current?.[setting.id],
+    value: current?.[setting.id] ?? (setting.kind === 'flag' || setting.options ? setting.usual : undefined),
     placeholder: String(setting.usual ?? 'none'),
     isAdvanced: index >= 4,
 }));

@@ -1,0 +1,31 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.OpenApi;
+
+/// <summary>Describes the rows of <see cref="SettingTable"/> as JSON Schema, for <c>openapi.json</c> and the console.</summary>
+internal static class SettingSchema
+{
+    /// <summary>The schema of each setting by its name, without the dead-letter target, which has three fields.</summary>
+    public static IEnumerable<KeyValuePair<string, JsonNode?>> Properties() => SettingTable.Rows
+        .Where(row => row.Setting != QueueSetting.DeadLetters)
+        .Select(row => KeyValuePair.Create<string, JsonNode?>(row.Name, Of(row, row.Get(QueueSettings.Default))));
+
+    private static JsonObject Of(SettingRow row, long? usual) =>
+        row.IsFlag ? new() { ["type"] = "boolean", ["description"] = row.Help, ["default"] = usual == 1 }
+        : !row.Words.IsEmpty ? new()
+        {
+            ["type"] = "string",
+            ["description"] = row.Help,
+            ["enum"] = new JsonArray([.. row.Words.Select(word => (JsonNode)word)]),
+            ["default"] = row.Words[(int)usual!],
+        }
+        : new()
+        {
+            ["type"] = row.Range.MayBeNull ? new JsonArray("integer", "null") : (JsonNode)"integer",
+            ["description"] = row.Help,
+            ["minimum"] = row.Range.Min,
+            ["maximum"] = row.Range.Max,
+            ["default"] = usual,
+        };
+}

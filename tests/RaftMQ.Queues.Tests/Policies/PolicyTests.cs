@@ -1,0 +1,135 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Tests.Settings;
+using static RaftMQ.Queues.PolicyScope;
+using static RaftMQ.Queues.QueueType;
+
+namespace RaftMQ.Queues.Tests.Policies;
+
+/// <summary>Each case publishes ten messages to the queue a-b. The expected counts are those of RabbitMQ 4.2.5.</summary>
+public sealed class PolicyTests
+{
+    private const string ToDead = "dead-letter-exchange= dead-letter-routing-key=dead";
+
+    private readonly TestEngine _engine = new();
+
+    [Theory]
+    [InlineData(ToDead, "max-length=3", 7, 0)]
+    [InlineData("max-length=3", ToDead, 7, 0)]
+    [InlineData("overflow=reject-publish", "max-length=3", 0, 7)]
+    [InlineData("max-length=3", "overflow=reject-publish", 0, 7)]
+    [InlineData("max-length=8", "max-length=3", 0, 0)]
+    public void An_argument_and_a_policy_work_together(string arguments, string definition, int dead, int refused) =>
+        Fill(Classic, arguments, Written.Policy(definition)).ShouldBe((3, dead, refused));
+
+    [Theory]
+    [InlineData(Quorum, "message-ttl=1", ClassicQueues)]
+    [InlineData(Quorum, "expires=1", ClassicQueues)]
+    [InlineData(Classic, "max-length=3", QuorumQueues)]
+    [InlineData(Classic, "max-length=3", Exchanges)]
+    [InlineData(Classic, "max-length-bytes=200", Streams)]
+    [InlineData(Classic, "max-length=3 delivery-limit=5", All)]
+    [InlineData(Quorum, "max-length=3 queue-mode=lazy", All)]
+    [InlineData(Quorum, "max-length-bytes=200 max-age=1h", All)]
+    public void A_policy_for_something_else_leaves_the_queue_alone(QueueType type, string definition, PolicyScope scope) =>
+        Fill(type, "", Written.Policy(definition, scope: scope)).ShouldBe((10, 0, 0));
+
+    [Fact]
+    public void A_higher_policy_for_another_type_does_not_hide_the_policy_of_the_queue() => Fill(
+        Quorum, "message-ttl=1", Written.Policy(ToDead, scope: QuorumQueues),
+        Written.Policy("queue-version=2", scope: ClassicQueues, priority: 9, name: "higher")).ShouldBe((0, 10, 0));
+
+    [Fact]
+    public void A_negative_priority_is_lower_than_zero() => Fill(
+        Classic, "", Written.Policy("max-length=3", priority: -1, name: "a"), Written.Policy("max-length=8", name: "b"))
+        .ShouldBe((8, 0, 0));
+
+    [Theory]
+    [InlineData(".")]
+    [InlineData("^a.b")]
+    [InlineData(@"^(?!amq\.).*")]
+    public void A_pattern_is_a_regular_expression(string pattern) =>
+        Fill(Classic, "", Written.Policy("max-length=3", pattern)).ShouldBe((3, 0, 0));
+
+    [Fact]
+    public void An_operator_policy_holds_beside_a_policy_of_the_same_name()
+    {
+        Fill(Classic, "", Written.Policy($"max-length=8 {ToDead}"), Written.Policy("max-length=3", isOperator: true))
+            .ShouldBe((3, 7, 0));
+
+        _engine.Do(new DeletePolicy(0, Utf8Text.Of("p")) { IsOperator = true });
+
+        _engine.Queue("a-b").Settings.MaxMessages.ShouldBe(8);
+    }
+
+    [Fact]
+    public void A_policy_gives_an_alternate_exchange_to_exchanges_without_one()
+    {
+        _engine.Declare("rest");
+        _engine.Do(new Bind(0, Utf8Text.Of("amq.fanout"), Utf8Text.Of("rest"), default));
+        Declare("x-old", new ExchangeSettings(ExchangeType.Direct));
+        Declare("x-own", new ExchangeSettings(ExchangeType.Direct) { HasEmptyAlternate = true });
+        Routed("x-old").ShouldBe(0);
+
+        _engine.Do(new SetPolicy(Written.Policy("alternate-exchange=amq.fanout", "^x")));
+        Routed("x-old").ShouldBe(1, "the cached route is gone");
+        Declare("x-new", new ExchangeSettings(ExchangeType.Direct));
+        (Routed("x-new"), Routed("x-own")).ShouldBe((1, 0));
+
+        _engine.Do(new SetPolicy(Written.Policy("alternate-exchange=amq.fanout", "^x", PolicyScope.Queues)));
+        Routed("x-old").ShouldBe(0);
+
+        void Declare(string name, ExchangeSettings settings) => _engine.Do(new DeclareExchange(0, Utf8Text.Of(name), settings));
+
+        int Routed(string exchange) =>
+            _engine.Do(new Publish(new MessageContent(Utf8Text.Of(exchange).Bytes, default, "m"u8.ToArray()))).Count;
+    }
+
+    [Fact]
+    public void A_costly_pattern_for_many_queues_is_refused_and_changes_nothing()
+    {
+        for (int i = 0; i < 200; i++)
+        {
+            _engine.Declare($"{i}".PadLeft(255, 'a'));
+        }
+
+        _engine.Do(new SetPolicy(Written.Policy("max-length=3", "(a?){400}"))).Refusal.ShouldBe(Refusal.TooMuchWork);
+
+        _engine.Engine.Policies().ShouldBeEmpty();
+        _engine.Engine.Queues().ShouldAllBe(queue => queue.Settings.MaxMessages == null);
+        _engine.Do(new SetPolicy(Written.Policy("max-length=3", "^a+"))).Refusal.ShouldBe(Refusal.None);
+    }
+
+    [Fact]
+    public void The_patterns_of_a_virtual_host_stay_cheap_enough_for_any_new_name()
+    {
+        Refusal[] refusals = [.. Enumerable.Range(0, 40)
+            .Select(i => _engine.Do(new SetPolicy(Written.Policy("max-length=3", "(a?){1000}", name: $"{i}"))).Refusal)];
+
+        refusals.Distinct().ShouldBe([Refusal.None, Refusal.TooMuchWork]);
+    }
+
+    [Fact]
+    public void A_compiled_pattern_counts_as_memory_until_its_policy_is_deleted()
+    {
+        long before = _engine.Engine.Used(0, Resource.MemoryBytes);
+
+        _engine.Do(new SetPolicy(Written.Policy("max-length=3", "a{2000}")));
+        (_engine.Engine.Used(0, Resource.MemoryBytes) - before).ShouldBeGreaterThan(2_000 * NameRegex.StateBytes);
+
+        _engine.Do(new DeletePolicy(0, Utf8Text.Of("p")));
+        _engine.Engine.Used(0, Resource.MemoryBytes).ShouldBe(before);
+    }
+
+    /// <summary>Sets the policies after the queue was declared, publishes, and waits a second.</summary>
+    private (long Kept, long Dead, int Refused) Fill(QueueType type, string arguments, params Policy[] policies)
+    {
+        _engine.Declare("dead");
+        _engine.Do(new DeclareQueue(QueueName.Of("a-b"), Written.Queue(type, arguments)));
+        Array.ForEach(policies, policy => _engine.Do(new SetPolicy(policy)).Refusal.ShouldBe(Refusal.None));
+        int refused = Enumerable.Range(0, 10).Count(_ => _engine.Publish("a-b", new string('m', 150)).Refusal != Refusal.None);
+        _engine.Wait(1_000);
+        return (_engine.Queue("a-b").Ready, _engine.Queue("dead").Ready, refused);
+    }
+}
