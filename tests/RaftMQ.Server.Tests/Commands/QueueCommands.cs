@@ -21,7 +21,7 @@ public sealed class QueueCommands
 
         api.Requests.Single().ShouldBe(
             "PUT /v1/queues/a%20b "
-            + """{"maxFailures":5,"maxMessages":null,"deadLetterQueue":"failed","singleActiveConsumer":true}""");
+            + """{"maxFailures":5,"singleActiveConsumer":true,"maxMessages":null,"deadLetterQueue":"failed"}""");
     }
 
     [Fact]

@@ -96,6 +96,31 @@ public sealed partial class ReferencePages
     }
 
     [Fact]
+    public void Every_argument_and_policy_key_is_documented_with_the_defaults_of_the_types()
+    {
+        string[] page = Page("queues.md");
+        foreach (SettingRow row in SettingTable.Rows.Where(row => !row.Keys.IsEmpty))
+        {
+            string keys = string.Join(", ", row.Keys.Select(key => $"`{key.Argument}`{NotesOf(key)}"));
+            string both = !row.Keys.Any(key => key.Use.HasFlag(KeyUse.PolicyKey)) ? "no policy key" : row.Merge switch
+            {
+                SettingMerge.Queue => "the argument",
+                SettingMerge.PolicyInQuorumQueue => "classic: the argument; quorum: the policy",
+                _ => "the lower",
+            };
+            page.ShouldContain($"| {keys} | `{row.Name}` | {DefaultOf(QueueType.Classic)} | {DefaultOf(QueueType.Quorum)} | {both} |");
+
+            string DefaultOf(QueueType type) => SettingText.ValueOf(row.Setting, row.Get(EffectiveSettings.DefaultsOf(type)) ?? -1);
+        }
+
+        SettingTable.KeysWithoutEffect.Where(key => key.Use != KeyUse.Removed)
+            .ShouldAllBe(key => page.Any(line => line.Contains($"`{key.Name}`", StringComparison.Ordinal)));
+
+        static string NotesOf(RabbitKey key) => key.Use.HasFlag(KeyUse.Extension) ? " (RaftMQ)"
+            : key.Types == Targets.Queues ? "" : $" ({$"{key.Types}".ToLowerInvariant()})";
+    }
+
+    [Fact]
     public void The_documented_example_is_a_valid_configuration()
     {
         string page = string.Join('\n', Page("configuration.md"));

@@ -250,7 +250,7 @@ internal static class BadRequestTable
         Queue("PUT", "", """{"\ud800":5}""", Reason.BadJson, "Unicode"),
         Queue("PUT", "", """{"maxFailures":"5"}""", Reason.WrongType, "\"maxFailures\" is a string"),
         Queue("PUT", "", """{"maxFailures":null}""", Reason.WrongType, "\"maxFailures\" is null"),
-        Queue("PUT", "", """{"maxFailures":4096}""", Reason.BadValue, "from 0 to 4095"),
+        Queue("PUT", "", """{"maxFailures":1048576}""", Reason.BadValue, "from 0 to 1048575"),
         Queue("PUT", "", """{"maxFailures":1.5}""", Reason.BadValue, "whole number"),
         Queue("PUT", "", """{"retryFactor":0}""", Reason.BadValue, "from 1 to 10"),
         Queue("PUT", "", """{"maxMessages":-1}""", Reason.BadValue, "from 0 to"),

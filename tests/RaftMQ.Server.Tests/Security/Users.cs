@@ -76,7 +76,7 @@ public sealed class Users : IAsyncLifetime
         (await Admin.Put("/api/users/ops", """{"password": "password 1", "tags": "management, monitoring"}"""))
             .Status.ShouldBe(201);
         (await Admin.Get("/api/users/ops"))
-            .ShouldAnswer(200, """{"name":"ops","tags":["monitoring"],"password_hash":"","limits":{}}""");
+            .ShouldAnswer(200, """{"name":"ops","tags":["management","monitoring"],"password_hash":"","limits":{}}""");
         (await Admin.Put("/api/users/ops", """{"tags": ["policymaker"]}""")).Status.ShouldBe(204);
         (await _node.As("ops", "password 1").Get("/api/whoami")).ShouldAnswer(200, """{"name":"ops","tags":["management"]}""");
         (await Admin.Put("/api/users/ops", """{"password_hash": "abc"}""")).Status.ShouldBe(400);
