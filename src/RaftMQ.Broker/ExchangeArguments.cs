@@ -48,13 +48,15 @@ public static class ExchangeArguments
             ("auto_delete", settings => settings.AutoDelete),
             ("internal", settings => settings.IsInternal),
             ("x-delayed-type", settings => NameOf(settings.Type)),
-            (Alternate, settings => settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false } ? null : settings.Alternate),
+            (Alternate, settings =>
+                settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false } ? null : settings.Alternate),
         ];
         return compared.Where(each => !Equals(each.Get(received), each.Get(exchange.Settings))).Select(each =>
             $"inequivalent arg '{each.Name}' for exchange '{exchange.Name}' in vhost '{virtualHost}': "
             + $"received {Show(each.Get(received))} but current is {Show(each.Get(exchange.Settings))}").FirstOrDefault();
 
-        static string Show(object? value) => value is null ? "none" : value is bool flag ? flag ? "'true'" : "'false'" : $"'{value}'";
+        static string Show(object? value) =>
+            value is null ? "none" : value is bool flag ? flag ? "'true'" : "'false'" : $"'{value}'";
     }
 
     /// <summary>The type as it was declared.</summary>

@@ -32,7 +32,8 @@ public static class PropertyRules
             }
             else if (name.SequenceEqual(DeduplicationHeader))
             {
-                publish = publish with { Id = header.Value.Length > byte.MaxValue ? SHA256.HashData(header.Value.Span) : header.Value };
+                publish =
+                    publish with { Id = header.Value.Length > byte.MaxValue ? SHA256.HashData(header.Value.Span) : header.Value };
             }
         }
 

@@ -10,7 +10,9 @@ public static class QueueArguments
 {
     private const string TypeArgument = QueueDeclaration.TypeArgument;
 
-    /// <summary>Makes the operation for a declaration. It adds the type to the arguments if they have none, as RabbitMQ does.</summary>
+    /// <summary>
+    /// Makes the operation for a declaration. It adds the type to the arguments if they have none, as RabbitMQ does.
+    /// </summary>
     /// <param name="name">The queue.</param>
     /// <param name="arguments">As the client wrote them.</param>
     /// <param name="flags">AMQP's flags. The owner is the session of an exclusive queue, otherwise 0.</param>
@@ -30,7 +32,8 @@ public static class QueueArguments
             arguments = FieldTable.Join([.. arguments, .. FieldTable.Of([new(TypeArgument, implied)])]);
         }
 
-        QueueType type = TypeOf(Find(arguments, TypeArgument)!.Value.ToObject(), $"invalid arg '{TypeArgument}' for queue '{name}'");
+        QueueType type =
+            TypeOf(Find(arguments, TypeArgument)!.Value.ToObject(), $"invalid arg '{TypeArgument}' for queue '{name}'");
         RequireSize(arguments, QueueDeclaration.MaxArgumentBytes, $"queue '{name}'");
         var declaration = QueueDeclaration.Of(type, arguments, flags.Durable && flags.Owner == 0, flags.AutoDelete);
         fault = declaration.Fault() is var (argument, advice) ? $"invalid arg '{argument}' for queue '{name}': {advice}"

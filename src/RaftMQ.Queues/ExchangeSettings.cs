@@ -37,7 +37,9 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     /// <summary>Whether it was declared as <c>x-delayed-message</c>. It routes as <see cref="Type"/> says.</summary>
     public bool IsDelayed { get; init; }
 
-    /// <summary>Whether the arguments name the default exchange as the alternate one. That routes nothing, but beats a policy.</summary>
+    /// <summary>
+    /// Whether the arguments name the default exchange as the alternate one. That routes nothing, but beats a policy.
+    /// </summary>
     public bool HasEmptyAlternate { get; init; }
 
     internal bool NamesAlternate => HasEmptyAlternate || !Alternate.IsEmpty;

@@ -107,7 +107,8 @@ public sealed record QueueSettings
 
     /// <summary>The values that a setting may have; none if there is no such setting.</summary>
     public static ValueRange RangeOf(QueueSetting setting) =>
-        setting > QueueSetting.None && (int)setting <= SettingTable.Rows.Length ? SettingTable.Of(setting).Range : ValueRange.Empty;
+        setting > QueueSetting.None && (int)setting <= SettingTable.Rows.Length
+            ? SettingTable.Of(setting).Range : ValueRange.Empty;
 
     /// <summary>The first setting with another value there, or <see cref="QueueSetting.None"/>. The type is no setting.</summary>
     internal QueueSetting FirstDifference(QueueSettings other) => SettingTable.Rows.FirstOrDefault(row =>

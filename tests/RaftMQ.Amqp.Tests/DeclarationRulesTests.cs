@@ -16,7 +16,8 @@ public sealed class DeclarationRulesTests : ChannelTest
     [InlineData("", true, false, false, "server-named")]
     public async Task A_quorum_queue_refuses_flags_of_temporary_queues(
         string name, bool durable, bool exclusive, bool autoDelete, string reason) =>
-        (await RefusalAsync(Channel.QueueDeclareAsync(name, durable, exclusive, autoDelete, Quorum))).ShouldMatch($"^406.*{reason}");
+        (await RefusalAsync(Channel.QueueDeclareAsync(name, durable, exclusive, autoDelete, Quorum))).ShouldMatch(
+            $"^406.*{reason}");
 
     [Fact]
     public async Task An_argument_of_the_other_type_is_refused_only_for_a_new_queue()
@@ -131,7 +132,8 @@ public sealed class DeclarationRulesTests : ChannelTest
 
         foreach (object id in (object[])["one", "one", 2, 2, new string('x', 300), new string('x', 300), new string('x', 301)])
         {
-            var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-deduplication-header"] = id } };
+            var properties =
+                new BasicProperties { Headers = new Dictionary<string, object?> { ["x-deduplication-header"] = id } };
             await channel.BasicPublishAsync("", "a", false, properties, default);
         }
 

@@ -252,7 +252,8 @@ internal sealed class MessageAssembler(AmqpChannel channel, Publisher publisher,
             MayBePartial = true,
         };
         bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0
-            || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0 || _properties.Span.IndexOf(PropertyRules.DeduplicationHeader) >= 0;
+            || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
+            || _properties.Span.IndexOf(PropertyRules.DeduplicationHeader) >= 0;
         if (!isSpecial)
         {
             return operation;

@@ -147,7 +147,8 @@ internal sealed class QueueMethods(AmqpChannel channel)
         VirtualHostInfo host =
             (await channel.Session.Queues.ReadLocalAsync(state => state.FindVirtualHost(atLogin.Name), default)).Value ?? atLogin;
         DeclareQueue declare = QueueArguments.Read(
-            name, arguments, ((flags & Durable) != 0, (flags & AutoDelete) != 0, owner), host.DefaultQueueType, out string? fault);
+            name, arguments, ((flags & Durable) != 0, (flags & AutoDelete) != 0, owner), host.DefaultQueueType,
+            out string? fault);
         if (isServerNamed && declare.Declaration.Type == QueueType.Quorum)
         {
             throw new AmqpException(ReplyCode.PreconditionFailed, "cannot declare a server-named quorum queue; give it a name");

@@ -59,7 +59,9 @@ public sealed class Caller
     /// <summary>Adds the name of the user to a request, so that the log says who sent it.</summary>
     public QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
 
-    /// <summary>Whether its messages may have this <c>user_id</c>: its own name, or any with the tag <c>impersonator</c>.</summary>
+    /// <summary>
+    /// Whether its messages may have this <c>user_id</c>: its own name, or any with the tag <c>impersonator</c>.
+    /// </summary>
     public bool MayPublishAs(string user) => user == Login.User || Tags?.Split(',').Contains(UserRules.Impersonator) == true;
 
     /// <summary>Whether it has a permission in a virtual host.</summary>

@@ -44,7 +44,8 @@ internal sealed class BindingRoutes(ClusterState cluster)
     public static async Task<bool> AddAsync(ClusterState cluster, HttpContext context, Bind bind)
     {
         bind = BindingArguments.Normalize(bind);
-        if (BindingArguments.HasInvalidMatch(bind) && await cluster.ReadAsync(context, state => BindingArguments.IsRefused(state, bind)))
+        if (BindingArguments.HasInvalidMatch(bind)
+            && await cluster.ReadAsync(context, state => BindingArguments.IsRefused(state, bind)))
         {
             throw new ProblemException(Problem.Of(Reason.BadValue, BindingArguments.InvalidMatch));
         }

@@ -71,7 +71,8 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
     {
         VirtualHostInfo host = await cluster.HostAsync(context);
         ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
-        ManagementAnswer.Done(context, await DeclareAsync(cluster, context, host.Number, NameOf(context), fields, isImport: false));
+        ManagementAnswer.Done(
+            context, await DeclareAsync(cluster, context, host.Number, NameOf(context), fields, isImport: false));
     }
 
     private async Task DeleteAsync(HttpContext context)

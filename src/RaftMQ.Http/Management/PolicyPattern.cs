@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>Shows the pattern of a policy of <c>/v1</c>, where <c>*</c> stands for any characters, to RabbitMQ's clients.</summary>
+/// <summary>
+/// Shows the pattern of a policy of <c>/v1</c>, where <c>*</c> stands for any characters, to RabbitMQ's clients.
+/// </summary>
 internal static partial class PolicyPattern
 {
     /// <summary>The shortest regular expression that means the same.</summary>

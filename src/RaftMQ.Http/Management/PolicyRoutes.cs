@@ -63,7 +63,8 @@ internal sealed class PolicyRoutes(ClusterState cluster, bool isOperator)
         }
 
         var head = new Policy(
-            host, Utf8Text.Of(name), Utf8Text.Of(fields.Required("pattern")), fields.Number("priority") ?? 0, new SettingChanges());
+            host, Utf8Text.Of(name), Utf8Text.Of(fields.Required("pattern")), fields.Number("priority") ?? 0,
+            new SettingChanges());
         Policy policy = Policy.Create(head, isOperator, scope, fields.Table("definition"), out string? error)
             ?? throw Refused(name, error!);
         HashSet<string> keys = [.. fields.Object("definition").Names()];
@@ -84,14 +85,15 @@ internal sealed class PolicyRoutes(ClusterState cluster, bool isOperator)
             if ((Policy.TargetsOf(scope) & ~policy.Targets).HasFlag(type == QueueType.Classic ? Targets.Classic : Targets.Quorum))
             {
                 ManagementAnswer.Warn(
-                    context, $"policy '{name}': does not apply to {QueueArguments.NameOf(type)} queues, which lack one of its keys");
+                    context, $"policy '{name}': does not apply to {QueueArguments.NameOf(type)} queues, which lack a key");
             }
         }
     }
 
     private static string NameOf(PolicyScope scope) => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{scope}");
 
-    private static ProblemException Refused(string name, string why) => new(Problem.Of(Reason.BadValue, $"policy '{name}': {why}"));
+    private static ProblemException Refused(string name, string why) =>
+        new(Problem.Of(Reason.BadValue, $"policy '{name}': {why}"));
 
     private async Task ListAsync(HttpContext context)
     {

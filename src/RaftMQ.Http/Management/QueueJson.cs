@@ -32,7 +32,8 @@ internal static class QueueJson
             ["arguments"] = FieldJson.ToNode(queue.Declaration.CurrentArguments),
             ["policy"] = queue.Policy?.ToString(),
             ["operator_policy"] = queue.OperatorPolicy?.ToString(),
-            ["effective_policy_definition"] = FieldJson.ToNode(EffectiveSettings.DefinitionOf(policies.Policy, policies.Operator)),
+            ["effective_policy_definition"] =
+                FieldJson.ToNode(EffectiveSettings.DefinitionOf(policies.Policy, policies.Operator)),
             ["delivery_limit"] = queue.Settings.MaxFailures - 1,
             ["consumers"] = queue.Subscribed,
             ["messages"] = ready + queue.Held + queue.Parked,

@@ -74,7 +74,8 @@ internal sealed class UserRoutes(ClusterState cluster)
     }
 
     private static string Join(string[] tags) =>
-        string.Join(',', tags) is var text && Encoding.UTF8.GetByteCount(text) <= byte.MaxValue && !tags.Any(tag => tag.Contains(','))
+        string.Join(',', tags) is var text && Encoding.UTF8.GetByteCount(text) <= byte.MaxValue
+            && !tags.Any(tag => tag.Contains(','))
             ? text
             : throw new ProblemException(
                 Problem.Of(Reason.BadValue, "the tags are not allowed", "use 255 bytes in all, and no comma within a tag"));
@@ -98,7 +99,9 @@ internal sealed class UserRoutes(ClusterState cluster)
         return described;
     }
 
-    /// <summary>The tags are those that were written. If <c>/v1</c> has set another role since, its tag replaces theirs.</summary>
+    /// <summary>
+    /// The tags are those that were written. If <c>/v1</c> has set another role since, its tag replaces theirs.
+    /// </summary>
     private static JsonObject Describe(string name, UserRole role, string? written)
     {
         string[] tags = written?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];

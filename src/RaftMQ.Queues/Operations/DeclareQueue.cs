@@ -2,7 +2,9 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Creates a queue. If it exists with an equivalent declaration, nothing changes, but the queue counts as used.</summary>
+/// <summary>
+/// Creates a queue. If it exists with an equivalent declaration, nothing changes, but the queue counts as used.
+/// </summary>
 /// <param name="Queue">Its name.</param>
 /// <param name="Declaration">Its type and arguments.</param>
 /// <param name="Owner">The number of the session that has it alone, within the run of the batch; 0

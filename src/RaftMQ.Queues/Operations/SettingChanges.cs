@@ -63,7 +63,9 @@ public sealed class SettingChanges
             .Select(pair => $"{(QueueSetting)pair.Key} = {pair.Value}")
             .Concat(_namesDeadLetters ? [$"DeadLetters = {DeadLetters}"] : []));
 
-    /// <summary>Settings with these changes. The same object if nothing changes, so that most queues share their defaults.</summary>
+    /// <summary>
+    /// Settings with these changes. The same object if nothing changes, so that most queues share their defaults.
+    /// </summary>
     public QueueSettings ApplyTo(QueueSettings settings)
     {
         foreach ((byte number, long? value) in _values)
@@ -105,7 +107,8 @@ public sealed class SettingChanges
     {
         SettingChanges changes = Where((setting, _) => setting != QueueSetting.Overflow, _namesDeadLetters);
         long mode = _values.GetValueOrDefault((byte)QueueSetting.Overflow) ?? (long)QueueOverflow.Reject;
-        return EffectiveSettings.HasLimit(this) && (QueueOverflow)mode is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter
+        return EffectiveSettings.HasLimit(this)
+            && (QueueOverflow)mode is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter
             ? changes.Set(QueueSetting.Overflow, mode)
             : changes;
     }

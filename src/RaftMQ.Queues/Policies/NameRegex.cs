@@ -163,7 +163,9 @@ internal struct Bits
         }
     }
 
-    /// <summary>The numbers of both sets, or with <paramref name="inverts"/> those of this set and all that the other lacks.</summary>
+    /// <summary>
+    /// The numbers of both sets, or with <paramref name="inverts"/> those of this set and all that the other lacks.
+    /// </summary>
     public readonly Bits Union(Bits other, bool inverts = false)
     {
         for (int i = 0; i < 4; i++)

@@ -103,13 +103,13 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <param name="head">The virtual host, the name, the regular expression and the priority.</param>
     /// <param name="isOperator">Whether it is an operator policy.</param>
     /// <param name="scope">RabbitMQ's <c>apply-to</c>.</param>
-    /// <param name="definition">The keys and values. The caller decides whether it allows <see cref="KeyUse.Removed"/> keys.</param>
+    /// <param name="definition">As written. The caller decides whether it allows <see cref="KeyUse.Removed"/> keys.</param>
     /// <param name="error">What is wrong and what is allowed, if the result is null.</param>
     public static Policy? Create(Policy head, bool isOperator, PolicyScope scope, FieldTable definition, out string? error)
     {
         Dictionary<string, Field> fields = RabbitKey.Index(definition);
         error = head.Pattern.Bytes.Length > MaxPatternBytes ? $"the pattern is too long; use at most {MaxPatternBytes} bytes"
-            : definition.Encoded.Length > MaxDefinitionBytes ? $"the definition is too long; use at most {MaxDefinitionBytes} bytes"
+            : definition.Encoded.Length > MaxDefinitionBytes ? $"the definition may have {MaxDefinitionBytes} bytes"
             : fields.Count == 0 ? "no policy provided; the definition needs at least one key"
             : fields.Select(pair => FaultOf(pair.Key, pair.Value, isOperator)).FirstOrDefault(fault => fault is not null);
         if (error is not null)

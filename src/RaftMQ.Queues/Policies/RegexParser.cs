@@ -25,7 +25,9 @@ internal sealed class RegexParser
 
     private RegexParser(Utf8Text pattern) => _pattern = Encoding.Latin1.GetString(pattern.Bytes.Span);
 
-    /// <summary>Adds the states of a part of the pattern before the state <paramref name="next"/>, and returns the first.</summary>
+    /// <summary>
+    /// Adds the states of a part of the pattern before the state <paramref name="next"/>, and returns the first.
+    /// </summary>
     private delegate int Part(int next);
 
     private bool IsAtEnd => _place >= _pattern.Length || _error is not null;

@@ -134,7 +134,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             foreach (T item in items.TakeWhile(_ => steps <= state.Limits.MaxWorkPerRequest))
             {
                 (Targets target, ReadOnlyMemory<byte> name) = describe(item);
-                if (former?.Matches(target, name.Span, ref steps) == true || policy?.Matches(target, name.Span, ref steps) == true)
+                if (former?.Matches(target, name.Span, ref steps) == true
+                    || policy?.Matches(target, name.Span, ref steps) == true)
                 {
                     matching.Add((item, PolicyTable.Choose(next, target, name.Span, ref steps)));
                 }

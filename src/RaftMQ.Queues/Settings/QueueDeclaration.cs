@@ -55,7 +55,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         }
     }
 
-    /// <summary>The settings of a native queue with the same arguments. Declarations of two protocols are compared by these.</summary>
+    /// <summary>
+    /// The settings of a native queue with the same arguments. Declarations of two protocols are compared by these.
+    /// </summary>
     public QueueSettings AsNative
     {
         get
@@ -95,7 +97,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         return changes.IsEmpty ? Default : new QueueDeclaration(settings.Type, null, default, changes);
     }
 
-    /// <summary>A queue as a client of RabbitMQ declares it. Only a declaration without a <see cref="Fault"/> may create one.</summary>
+    /// <summary>
+    /// A queue as a client of RabbitMQ declares it. Only a declaration without a <see cref="Fault"/> may create one.
+    /// </summary>
     /// <param name="type">Classic or quorum.</param>
     /// <param name="arguments">At most <see cref="MaxArgumentBytes"/>.</param>
     /// <param name="durable">AMQP's flag.</param>
@@ -103,7 +107,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     public static QueueDeclaration Of(QueueType type, FieldTable arguments, bool durable, bool autoDelete) =>
         new(type, durable, arguments, autoDelete ? new SettingChanges().Set(QueueSetting.AutoDelete, 1) : new SettingChanges());
 
-    /// <summary>The first argument that RabbitMQ refuses for a new queue of this type, and what to do; null if there is none.</summary>
+    /// <summary>
+    /// The first argument that RabbitMQ refuses for a new queue of this type, and what to do; null if there is none.
+    /// </summary>
     public (string Argument, string Advice)? Fault()
     {
         Dictionary<string, Field> fields = RabbitKey.Index(Arguments);
@@ -202,7 +208,8 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         return type == QueueType.Native && changes.IsEmpty ? Default : new QueueDeclaration(type, durable, arguments, changes);
     }
 
-    private static bool Accepts(RabbitKey key, Field field) => (key.Values.ForArgument ?? key.Values).Accepts(KeyValues.Of(field));
+    private static bool Accepts(RabbitKey key, Field field) =>
+        (key.Values.ForArgument ?? key.Values).Accepts(KeyValues.Of(field));
 
     /// <summary>The arguments of the other type count, too: a native queue is compared with them.</summary>
     private SettingChanges ReadArguments()

@@ -81,7 +81,9 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
         return fields;
     }
 
-    /// <summary>The settings that some fields set. If two keys set the same one, the lower limit or the later key holds.</summary>
+    /// <summary>
+    /// The settings that some fields set. If two keys set the same one, the lower limit or the later key holds.
+    /// </summary>
     /// <param name="find">The field of a key, if the table has it and its value is allowed.</param>
     internal static SettingChanges Read(Func<RabbitKey, Field?> find)
     {

@@ -40,7 +40,9 @@ public enum QueueSetting : byte
 /// </summary>
 public static class SettingTable
 {
-    /// <summary>RabbitMQ's overflow mode, which becomes a <see cref="QueueOverflow"/> when the dead-letter target is known.</summary>
+    /// <summary>
+    /// RabbitMQ's overflow mode, which becomes a <see cref="QueueOverflow"/> when the dead-letter target is known.
+    /// </summary>
     internal const long DropHead = 4;
 
     internal static readonly RabbitKey DeadLetterExchange = new("dead-letter-exchange", Argument | PolicyKey, Name);
@@ -93,7 +95,8 @@ public static class SettingTable
             Merge = SettingMerge.Lower,
             Keys = [new("message-ttl", Everywhere, Duration(0))],
         },
-        new(QueueSetting.MaxPriority, new(0, Position.MaxPriority), s => s.MaxPriority, (s, v) => s with { MaxPriority = (int)v! })
+        new(QueueSetting.MaxPriority, new(0, Position.MaxPriority), s => s.MaxPriority,
+            (s, v) => s with { MaxPriority = (int)v! })
         {
             Help = "The highest priority of a message. Higher priorities count as this one.",
 
@@ -180,7 +183,8 @@ public static class SettingTable
             Keys =
             [
                 new("dead-letter-strategy", Argument | PolicyKey, Words(null, "at-most-once", "at-least-once"), Targets.Quorum),
-                new("park-dead-letters", Own, Switch(on: (long)DeadLetterStrategy.Park, off: (long)DeadLetterStrategy.AtMostOnce)),
+                new("park-dead-letters", Own,
+                    Switch(on: (long)DeadLetterStrategy.Park, off: (long)DeadLetterStrategy.AtMostOnce)),
             ],
         },
         new(QueueSetting.MaxParked, Limit, s => s.MaxParked, (s, v) => s with { MaxParked = v })

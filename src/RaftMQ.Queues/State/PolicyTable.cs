@@ -16,8 +16,11 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
     public long TextBytes { get; private set; }
 
-    /// <summary>The first policy and the first operator policy that match a name. It adds its <see cref="Work"/> to the steps.</summary>
-    public static (Policy? Policy, Policy? Operator) Choose(Policy[] policies, Targets target, ReadOnlySpan<byte> name, ref long steps)
+    /// <summary>
+    /// The first policy and the first operator policy that match a name. It adds its <see cref="Work"/> to the steps.
+    /// </summary>
+    public static (Policy? Policy, Policy? Operator) Choose(
+        Policy[] policies, Targets target, ReadOnlySpan<byte> name, ref long steps)
     {
         (Policy? found, Policy? ofOperator) = (null, null);
         steps += Work.Definition + (policies.Length / 16);
@@ -30,7 +33,9 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         return (found, ofOperator);
     }
 
-    /// <summary>Sets the effective settings after a change. A new expiry counts from now, or it would delete an idle queue.</summary>
+    /// <summary>
+    /// Sets the effective settings after a change. A new expiry counts from now, or it would delete an idle queue.
+    /// </summary>
     public static void Change(Queue queue, Policy? policy, Policy? operatorPolicy, long nowMs)
     {
         long formerExpiryMs = queue.Settings.ExpiresUnusedMs;

@@ -16,7 +16,9 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
     /// <summary>The limits of its connections and channels in the whole cluster.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
-    /// <summary>Its tags as the management API got them, with commas between; at most 255 bytes. Null for a user of <c>/v1</c>.</summary>
+    /// <summary>
+    /// Its tags as the management API got them, with commas between; at most 255 bytes. Null for a user of <c>/v1</c>.
+    /// </summary>
     public string? Tags { get; init; }
 
     /// <summary>The number by which the engine counts the consumers of a user: a hash of the name, never 0.</summary>

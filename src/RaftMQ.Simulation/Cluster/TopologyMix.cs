@@ -70,7 +70,8 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
     private static Policy DrawPolicy(RandomSource random, uint host)
     {
         int pattern = random.Below(_patterns.Length);
-        var policy = new Policy(host, DrawPolicyName(random), Utf8Text.Of(_patterns[pattern]), random.Below(2), DrawChanges(random));
+        var policy =
+            new Policy(host, DrawPolicyName(random), Utf8Text.Of(_patterns[pattern]), random.Below(2), DrawChanges(random));
         if (random.Percent(60))
         {
             return policy;
@@ -81,7 +82,8 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
             new("overflow", random.OneOf<string>(["drop-head", "reject-publish"]))]);
         return Policy.Create(
             policy with { Pattern = Utf8Text.Of(_expressions[pattern]) }, isOperator: random.Percent(30),
-            random.OneOf<PolicyScope>([PolicyScope.All, PolicyScope.QuorumQueues, PolicyScope.ClassicQueues]), definition, out _)!;
+            random.OneOf<PolicyScope>([PolicyScope.All, PolicyScope.QuorumQueues, PolicyScope.ClassicQueues]),
+            definition, out _)!;
     }
 
     private static SettingChanges DrawChanges(RandomSource random) => random.Below(4) switch

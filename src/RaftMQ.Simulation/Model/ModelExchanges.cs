@@ -170,7 +170,8 @@ internal sealed class ModelExchanges(ModelEngine engine)
             : declare.Settings;
         Refusal refusal = !IsValid(declare.Exchange) ? Refusal.InvalidName
             : !HasVirtualHost(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
-            : existing is not null && existing.Settings != compared with { Arguments = existing.Settings.Arguments } ? Refusal.SettingsDiffer
+            : existing is not null && existing.Settings != compared with { Arguments = existing.Settings.Arguments }
+                ? Refusal.SettingsDiffer
             : existing is null && exchange.IsPredefined ? Refusal.Reserved
             : Refusal.None;
         if (refusal != Refusal.None || existing is not null)

@@ -17,7 +17,8 @@ internal sealed class ModelPolicies(ModelEngine engine)
 
     /// <summary>The policy that holds for an exchange, if there is one.</summary>
     public Policy? Of(ModelExchange exchange) => InOrder.FirstOrDefault(policy =>
-        policy.VirtualHost == exchange.VirtualHost && policy.Targets.HasFlag(Targets.Exchanges) && Matches(policy, exchange.Name));
+        policy.VirtualHost == exchange.VirtualHost && policy.Targets.HasFlag(Targets.Exchanges)
+        && Matches(policy, exchange.Name));
 
     /// <summary>The alternate exchange: that of the exchange itself, or else that of its policy.</summary>
     public Utf8Text AlternateOf(ModelExchange exchange) =>
@@ -35,7 +36,8 @@ internal sealed class ModelPolicies(ModelEngine engine)
         .ThenBy(policy => policy.IsOperator);
 
     /// <summary>The merge is a pure function with tests of its own, so the model shares it.</summary>
-    public QueueSettings SettingsOf(ModelQueue queue) => EffectiveSettings.Of(queue.Declaration, Of(queue), Of(queue, isOperator: true));
+    public QueueSettings SettingsOf(ModelQueue queue) =>
+        EffectiveSettings.Of(queue.Declaration, Of(queue), Of(queue, isOperator: true));
 
     public RequestResult Do(SetPolicy set)
     {
@@ -90,5 +92,6 @@ internal sealed class ModelPolicies(ModelEngine engine)
     private static bool Matches(Policy policy, Utf8Text name) => policy.Kind == PolicyKind.Native
         ? ModelPatterns.FitsName(policy.Pattern, new QueueName(name.Bytes))
         : Regex.IsMatch(
-            Encoding.Latin1.GetString(name.Bytes.Span), Encoding.Latin1.GetString(policy.Pattern.Bytes.Span), RegexOptions.ECMAScript);
+            Encoding.Latin1.GetString(name.Bytes.Span), Encoding.Latin1.GetString(policy.Pattern.Bytes.Span),
+            RegexOptions.ECMAScript);
 }

@@ -15,7 +15,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 
     private static readonly string[] Limits =
     [
-        "max-length=2", "max-length=4", "max-length-bytes=20", "message-ttl=20", "expires=60", "delivery-limit=1", "max-failures=2",
+        "max-length=2", "max-length=4", "max-length-bytes=20", "message-ttl=20", "expires=60", "delivery-limit=1",
+        "max-failures=2",
         "overflow=reject-publish", "overflow=reject-publish-dlx", "overflow=drop-head",
     ];
 

@@ -108,9 +108,11 @@ public sealed partial class ReferencePages
                 SettingMerge.PolicyInQuorumQueue => "classic: the argument; quorum: the policy",
                 _ => "the lower",
             };
-            page.ShouldContain($"| {keys} | `{row.Name}` | {DefaultOf(QueueType.Classic)} | {DefaultOf(QueueType.Quorum)} | {both} |");
+            string defaults = $"{DefaultOf(QueueType.Classic)} | {DefaultOf(QueueType.Quorum)}";
+            page.ShouldContain($"| {keys} | `{row.Name}` | {defaults} | {both} |");
 
-            string DefaultOf(QueueType type) => SettingText.ValueOf(row.Setting, row.Get(EffectiveSettings.DefaultsOf(type)) ?? -1);
+            string DefaultOf(QueueType type) =>
+                SettingText.ValueOf(row.Setting, row.Get(EffectiveSettings.DefaultsOf(type)) ?? -1);
         }
 
         SettingTable.KeysWithoutEffect.Where(key => key.Use != KeyUse.Removed)

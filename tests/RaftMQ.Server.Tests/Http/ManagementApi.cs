@@ -233,8 +233,8 @@ public sealed class ManagementApi
         queue.GetProperty("effective_policy_definition").GetRawText().ShouldBe("""{"delivery-limit":-1}""");
         (await service.Get("/api/policies")).ShouldAnswer(
             200,
-            """[{"vhost":"/","name":"unlimited","pattern":"^jobs$","apply-to":"quorum_queues","definition":{"delivery-limit":-1}"""
-            + ""","priority":100}]""");
+            """[{"vhost":"/","name":"unlimited","pattern":"^jobs$","apply-to":"quorum_queues","definition":"""
+            + """{"delivery-limit":-1},"priority":100}]""");
         (await service.Put("/api/policies/%2F/other", """{"pattern":"a","definition":{"federation-upstream":"x"}}"""))
             .Status.ShouldBe(400);
     }

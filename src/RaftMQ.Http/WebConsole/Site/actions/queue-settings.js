@@ -26,7 +26,8 @@ const inputOf = (id, { type, enum: words }) => (
         : type === 'boolean' ? { kind: 'flag', format: value => (value ? 'yes' : 'no') }
             : id.endsWith('Ms') ? { kind: 'number', format: duration, unit: 'ms' }
                 : { kind: 'number', format: id.endsWith('Bytes') ? bytes : number });
-const row = id => ({ id, label: labelOf(id), usual: SCHEMA[id].default, hint: SCHEMA[id].description, ...inputOf(id, SCHEMA[id]) });
+const row = id =>
+    ({ id, label: labelOf(id), usual: SCHEMA[id].default, hint: SCHEMA[id].description, ...inputOf(id, SCHEMA[id]) });
 const name = (id, label, hint) => ({ id, label, usual: null, hint });
 
 const COMMON = [
