@@ -26,10 +26,12 @@ public static class QueueArguments
     {
         string? property = flags.AutoDelete ? "auto-delete" : flags.Owner != 0 ? "exclusive-owner"
             : !flags.Durable ? "non-durable" : null;
-        if (Find(arguments, TypeArgument) is null)
+        if (Find(arguments, TypeArgument) is not { } written || written.ToObject() is "undefined")
         {
+            List<Field> others = [.. arguments];
+            others.RemoveAll(field => new Utf8Text(field.Name) == Utf8Text.Of(TypeArgument));
             string implied = NameOf(defaultType == QueueType.Quorum && property is null ? QueueType.Quorum : QueueType.Classic);
-            arguments = FieldTable.Join([.. arguments, .. FieldTable.Of([new(TypeArgument, implied)])]);
+            arguments = FieldTable.Join([.. others, .. FieldTable.Of([new(TypeArgument, implied)])]);
         }
 
         QueueType type =

@@ -1,5 +1,4 @@
 using System.Buffers;
-using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;

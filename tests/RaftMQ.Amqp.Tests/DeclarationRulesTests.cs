@@ -37,6 +37,7 @@ public sealed class DeclarationRulesTests : ChannelTest
         await Cluster.DoAsync(new CreateVirtualHost(Utf8Text.Of("/")) { DefaultQueueType = QueueType.Quorum });
 
         await DeclareAsync("a");
+        await DeclareAsync("a", ("x-queue-type", "undefined"));
         await Channel.QueueDeclareAsync();
     }
 

@@ -29,14 +29,9 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     private async ValueTask DeclareAsync(ReadOnlyMemory<byte> payload)
     {
         (Utf8Text name, string type, byte flags, FieldTable arguments) = ReadDeclaration(payload);
-        if (name.IsEmpty)
-        {
-            throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange");
-        }
-
         if ((flags & Passive) != 0)
         {
-            await Bindings.RequireExchangeAsync(channel.Session, name);
+            await Bindings.RequireExchangeAsync(channel.Session, NotDefault(name));
         }
         else
         {
@@ -46,8 +41,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
                 AutoDelete = (flags & AutoDelete) != 0,
                 IsInternal = (flags & Internal) != 0,
             };
-            await DeclareAsync(!name.IsEmpty ? new DeclareExchange(Host, name, settings)
-                : throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange"));
+            await DeclareAsync(new DeclareExchange(Host, NotDefault(name), settings));
         }
 
         ReplyUnless(flags, NoWait, AmqpMethod.ExchangeDeclareOk);
@@ -74,6 +68,9 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
             }
         }
     }
+
+    private static Utf8Text NotDefault(Utf8Text name) =>
+        name.IsEmpty ? throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange") : name;
 
     private static (Utf8Text Name, string Type, byte Flags, FieldTable Arguments) ReadDeclaration(ReadOnlyMemory<byte> payload)
     {

@@ -78,7 +78,7 @@ public sealed class Users : IAsyncLifetime
         (await Admin.Get("/api/users/ops"))
             .ShouldAnswer(200, """{"name":"ops","tags":["management","monitoring"],"password_hash":"","limits":{}}""");
         (await Admin.Put("/api/users/ops", """{"tags": ["policymaker"]}""")).Status.ShouldBe(204);
-        (await _node.As("ops", "password 1").Get("/api/whoami")).ShouldAnswer(200, """{"name":"ops","tags":["management"]}""");
+        (await _node.As("ops", "password 1").Get("/api/whoami")).ShouldAnswer(200, """{"name":"ops","tags":["policymaker"]}""");
         (await Admin.Put("/api/users/ops", """{"password_hash": "abc"}""")).Status.ShouldBe(400);
 
         (await Admin.Put("/api/permissions/%2F/ops", """{"configure": "a", "write": "b", "read": "c"}""")).Status.ShouldBe(201);
