@@ -10,7 +10,7 @@ public sealed record QueueSettings
     public static QueueSettings Default { get; } = new();
 
     /// <summary>
-    /// A message that has failed this often is parked. 0 to 4,095; 0 means never. Default 10.
+    /// A message that has failed this often is parked. 0 means never. Default 10.
     /// </summary>
     public int MaxFailures { get; init; } = 10;
 
@@ -33,7 +33,7 @@ public sealed record QueueSettings
     public long? TimeToLiveMs { get; init; }
 
     /// <summary>
-    /// The highest priority of a message. Higher ones are lowered to it. 0 to 15. Default 0.
+    /// The highest priority of a message. Higher ones are lowered to it. Default 0.
     /// </summary>
     public int MaxPriority { get; init; }
 
