@@ -13,7 +13,7 @@ internal static class Bindings
     /// <exception cref="AmqpException">It was refused.</exception>
     public static async ValueTask ChangeAsync(ClientSession session, Bind bind)
     {
-        bind = BindingArguments.Normalize(bind with { Exchange = Stripped(bind.Exchange), Target = Stripped(bind.Target) });
+        bind = BindingArguments.Normalize(bind);
         if (BindingArguments.HasInvalidMatch(bind) && await session.ReadAsync(state => BindingArguments.IsRefused(state, bind)))
         {
             throw new AmqpException(ReplyCode.PreconditionFailed, BindingArguments.InvalidMatch);
@@ -45,8 +45,4 @@ internal static class Bindings
             throw new AmqpException(ReplyCode.NotFound, $"no exchange '{name}' in vhost '{session.VirtualHost.Name}'");
         }
     }
-
-    /// <summary>A name without line breaks. RabbitMQ removes them when it declares, binds or deletes.</summary>
-    public static Utf8Text Stripped(Utf8Text name) => !name.Bytes.Span.ContainsAny("\r\n"u8) ? name
-        : new Utf8Text(Array.FindAll(name.Bytes.ToArray(), each => each is not ((byte)'\r' or (byte)'\n')));
 }

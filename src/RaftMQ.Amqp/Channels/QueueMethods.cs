@@ -53,7 +53,6 @@ internal sealed class QueueMethods(AmqpChannel channel)
         reader.Short();
         (ReadOnlyMemory<byte> given, byte flags, FieldTable arguments) = (reader.Name(), reader.Octet(), reader.Table());
         bool isPassive = (flags & Passive) != 0;
-        given = Bindings.Stripped(new Utf8Text(given)).Bytes;
         QueueName name = given.IsEmpty && !isPassive ? NewName() : Named(given);
         bool isPseudoQueue = name.ToString().StartsWith(DirectReplies.QueueName, StringComparison.Ordinal);
         if (!isPassive && !isPseudoQueue)
@@ -214,7 +213,6 @@ internal sealed class QueueMethods(AmqpChannel channel)
     private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName name, byte flags) = ReadName(payload);
-        name = channel.Session.QueueNamed(Bindings.Stripped(new Utf8Text(name.Utf8)).Bytes);
         var delete = new DeleteQueue(name, channel.Session.Number)
         {
             IfUnused = (flags & 1) != 0,
