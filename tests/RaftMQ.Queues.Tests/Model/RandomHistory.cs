@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests.Model;
@@ -47,7 +48,11 @@ internal sealed class RandomHistory
 
     private void Plan(bool isTimeDue)
     {
-        if (_model.Queues.Count == 0 && _seed % 2 == 0 && _model.Limits == new EngineLimits())
+        if (_seed % 200 == 6 && _model.Limits == new EngineLimits())
+        {
+            PlanDeadLettersWithoutSpace();
+        }
+        else if (_model.Queues.Count == 0 && _seed % 2 == 0 && _model.Limits == new EngineLimits())
         {
             _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(_requests.SmallLimits()))));
         }
@@ -72,6 +77,21 @@ internal sealed class RandomHistory
         {
             PlanBatch(_random.Next(1, _requests.HasLongQueues ? 60 : 4));
         }
+    }
+
+    /// <summary>A start that random requests rarely reach: the cluster is full, and each dead letter needs two copies.</summary>
+    private void PlanDeadLettersWithoutSpace()
+    {
+        var fanout = Utf8Text.Of("amq.fanout");
+        var expiring = new QueueSettings { TimeToLiveMs = 5, DeadLetters = new DeadLetterTarget(fanout, null) };
+        _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(new EngineLimits { MaxMessages = 1 }))));
+        _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Number, 0, [
+            Request.Encode(new DeclareQueue(QueueName.Of("a"), expiring), []),
+            .. ((string[])["b", "c"]).SelectMany(queue => (byte[][])[
+                Request.Encode(new DeclareQueue(QueueName.Of(queue), QueueSettings.Default), []),
+                Request.Encode(new Bind(0, fanout, Utf8Text.Of(queue), default), [])]),
+            Request.Encode(TestEngine.Message("a", "expires"), [])]));
+        _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 10));
     }
 
     private void PlanBatch(int count)

@@ -1,4 +1,5 @@
-// The settings of a queue (docs/reference/queues.md). The node makes setting-schema.js from its table of settings.
+// The settings of a queue (docs/reference/queues.md). The node makes setting-schema.js from its
+// table of settings.
 import { bytes, duration, number } from '../lib/format.js';
 import { SCHEMA } from './setting-schema.js';
 
