@@ -25,7 +25,7 @@ internal static class Footprint
     /// <summary>A queue without its names.</summary>
     public const int Queue = 2_700;
 
-    /// <summary>What a queue of AMQP derives from its arguments. Their bytes count besides.</summary>
+    /// <summary>What a queue of AMQP derives from its arguments. Their bytes count twice besides.</summary>
     public const int QueueArguments = 640;
 
     public const int Consumer = 400;
