@@ -19,7 +19,7 @@ public enum FailureCounting : byte
     /// <summary>A reported failure, a <c>basic.reject</c> with requeue, the end of a lease, and a lost connection.</summary>
     Failures = 0,
 
-    /// <summary>Also a release, a <c>basic.nack</c> with requeue, a closed channel and a lost node, as in quorum queues.</summary>
+    /// <summary>Also a release, a <c>basic.nack</c> with requeue, a closed channel and a lost node.</summary>
     AllReturns = 1,
 
     /// <summary>No return, as in a classic queue.</summary>

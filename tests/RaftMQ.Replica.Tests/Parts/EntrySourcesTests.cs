@@ -2,6 +2,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Batches;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Peers;
@@ -19,7 +20,7 @@ public sealed class EntrySourcesTests
         var delayed = new Publish(MessageContent.For(QueueName.Of("orders"), default)) { DelayMs = 1 };
         node.Apply(Ask.Create("orders"), QueueRequest.Of(delayed));
         var sources = new EntrySources(
-            node.Context, new DiskCapacity(node.Context), new PeerDirectory(node.Context));
+            node.Context, new DiskCapacity(node.Context), new PeerDirectory(node.Context), new ContentLoader(node.Context));
         sources.Update();
         LogIndex last = node.Context.Core.Log.Last.Index;
 

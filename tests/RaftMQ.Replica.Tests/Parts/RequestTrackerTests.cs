@@ -18,8 +18,9 @@ public sealed class RequestTrackerTests
         ReplicaContext context = _node.Replica;
         context.UpdateTime(new TickInput(1_000, 1_700_000_000_000));
         var capacity = new DiskCapacity(context);
-        var entries = new EntrySources(context, capacity, new PeerDirectory(context));
-        _requests = new RequestTracker(context, entries.Own, new ContentLoader(context), capacity);
+        var contents = new ContentLoader(context);
+        var entries = new EntrySources(context, capacity, new PeerDirectory(context), contents);
+        _requests = new RequestTracker(context, entries.Own, contents, capacity);
     }
 
     private int LeaderWaitMs => _node.Replica.Options.LeaderWaitMilliseconds;
