@@ -16,7 +16,8 @@ public sealed class OperationKinds
     private static readonly Utf8Text _name = Utf8Text.Of("name");
 
     /// <summary>No client can send these.</summary>
-    private static readonly OperationKind[] _ofNodes = [OperationKind.OpenRun, OperationKind.EndRun, OperationKind.AdvanceTime];
+    private static readonly OperationKind[] _ofNodes =
+        [OperationKind.OpenRun, OperationKind.EndRun, OperationKind.AdvanceTime, OperationKind.RouteDeadLetters];
 
     /// <summary>These use the default row of the permissions on purpose.</summary>
     private static readonly IOperation[] _ofAdministrators =
