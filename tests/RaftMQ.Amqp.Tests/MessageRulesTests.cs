@@ -342,6 +342,21 @@ public sealed class MessageRulesTests : ChannelTest
         Delivered.Skip(4).ShouldBe(["next:1", "next:2", "next:3", "next:4", "next:5"]);
     }
 
+    [Fact]
+    public async Task A_small_queue_with_a_free_consumer_refuses_none_of_the_letters_that_die_together()
+    {
+        await DeclareAsync("failed", ("x-max-length", 1), RejectPublish);
+        await DeclareAsync("jobs", DeadLettersTo("failed"));
+        await PublishAsync("", "jobs", "1", "2", "3");
+        await BodiesAsync("jobs", 3);
+        await ConsumeAsync("failed", "c");
+
+        await Channel.BasicNackAsync(3, multiple: true, requeue: false);
+
+        await WhenDeliveredAsync(3);
+        Delivered.ShouldBe(["c:1", "c:2", "c:3"]);
+    }
+
     private static (string, object?)[] DeadLettersTo(string queue) =>
         [("x-dead-letter-exchange", ""), ("x-dead-letter-routing-key", queue)];
 

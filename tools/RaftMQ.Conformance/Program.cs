@@ -15,6 +15,7 @@ internal static class Program
     private static readonly Option<int?> Seed = new("--seed") { Description = "of the first program; default: a new one" };
     private static readonly Option<int> Jobs = Number("--jobs", 24, "how many programs run at once");
     private static readonly Option<int> Examples = Number("--examples", 1, "programs to print for each kind of difference");
+    private static readonly Option<int> Allowed = Number("--allowed", 0, "programs to print for each allowed difference");
     private static readonly Option<int> Repeats = Number("--repeats", 4, "how often RabbitMQ must do the same again");
     private static readonly Option<bool> NoShrink = new("--no-shrink") { Description = "print differing programs as they are" };
     private static readonly Option<bool> Events = new("--events") { Description = "also print the events before a difference" };
@@ -32,7 +33,7 @@ internal static class Program
     {
         Command run = new("run", "Compares RaftMQ with RabbitMQ. Recorded programs need no RabbitMQ.")
         {
-            Rabbit, Count, Seed, From, Jobs, Nodes, Examples, NoShrink, Events, Save,
+            Rabbit, Count, Seed, From, Jobs, Nodes, Examples, Allowed, NoShrink, Events, Save,
         };
         Command record = new("record", "Writes programs to a file, with what RabbitMQ does.")
         {
@@ -78,6 +79,7 @@ internal static class Program
 
             bool shrinks = rabbit is not null && !line.GetValue(NoShrink);
             await referee.PrintDifferencesAsync(Console.Out, line.GetValue(Examples), shrinks, line.GetValue(Events));
+            referee.PrintAllowed(Console.Out, line.GetValue(Allowed), line.GetValue(Events));
             referee.Coverage.Print(Console.Out);
             referee.PrintSummary(Console.Out);
             return referee.Differences.Count == 0 ? 0 : 1;

@@ -92,6 +92,12 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             return;
         }
 
+        RemoveCancelled();
+        if (_consumers.ContainsKey(tag))
+        {
+            throw new AmqpException(ReplyCode.NotAllowed, $"attempt to reuse consumer tag '{tag}'");
+        }
+
         if (priority is null)
         {
             await queues.RequireAsync(queue);
@@ -107,16 +113,11 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
                 $"queue '{queue}' in vhost '{channel.Session.VirtualHost.Name}' does not support global qos; turn global off");
         }
 
-        RemoveCancelled();
         var consumer = new AmqpConsumer(channel, tag, needsNoAck: (flags & NoAck) != 0, repliesAtOnce: (flags & NoWait) == 0)
         {
             Queue = queue,
         };
-        if (!_consumers.TryAdd(tag, consumer))
-        {
-            throw new AmqpException(ReplyCode.NotAllowed, $"attempt to reuse consumer tag '{tag}'");
-        }
-
+        _consumers.Add(tag, consumer);
         channel.Memory.Add(consumer.Bytes);
         Credit credit = consumer.CreditFor(PrefetchOfEach);
         var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, credit.Messages)

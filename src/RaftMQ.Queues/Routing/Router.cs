@@ -121,14 +121,23 @@ internal sealed class Router(EngineState state)
                 }
             }
 
-            if (search.Found.Count == 0
-                && state.Topology.Find(exchange.VirtualHost, exchange.Alternate) is { } alternate
-                && seen.Add(alternate))
+            if (search.Found.Count == 0 && AlternateOf(exchange, search) is { } alternate && seen.Add(alternate))
             {
                 waiting.Enqueue(alternate);
             }
         }
 
         return InOrder(queues);
+    }
+
+    /// <summary>As an alternate exchange, the default exchange has no bindings, but a policy may give it an alternate.</summary>
+    private Exchange? AlternateOf(Exchange exchange, RouteSearch search)
+    {
+        long steps = 0;
+        Utf8Text? name = exchange.Alternate is { IsEmpty: true }
+            ? state.Policies.OfDefaultExchange(exchange.VirtualHost, ref steps)?.Alternate
+            : exchange.Alternate;
+        search.TrySpend(steps);
+        return name is { } found ? state.Topology.Find(exchange.VirtualHost, found) : null;
     }
 }

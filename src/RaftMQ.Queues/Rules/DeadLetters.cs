@@ -171,8 +171,10 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         return kept > 0 && (kept == routed || strategy != DeadLetterStrategy.Park);
     }
 
+    /// <summary>In a classic queue, messages that a consumer is about to get do not cost a dead letter its place.</summary>
     private bool IsFull(Queue queue, in Message message) =>
-        space.CheckQueue(queue, message.Length, message.BodyLength).Refusal != Refusal.None;
+        space.CheckQueue(queue, message.Length, message.BodyLength).Refusal != Refusal.None
+        && !(queue is { Settings.Type: QueueType.Classic, Messages.Ready: > 0 } && queue.Consumers.Next(queue, idle: false) != 0);
 
     private static DeadLetterOutcome OutcomeOf(in RequestResult check) => check.Refusal switch
     {

@@ -37,6 +37,9 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
         }
 
         scope.Change(queue);
+
+        // Also a purge that finds no message begins the turns anew.
+        queue.PriorityTurn = treatment is Treatment.Purge or Treatment.PurgeWithParked ? (byte)0 : queue.PriorityTurn;
         below = below == 0 ? queue.NextSequence : below;
         int count = 0;
         for (int seen = 0; TryGetNext(queue, below, treatment, ref from, out StoredMessage stored); seen++)

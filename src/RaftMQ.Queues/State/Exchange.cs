@@ -19,8 +19,8 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
     /// <summary>The policy that holds for it; derived.</summary>
     public Policy? Policy { get; set; }
 
-    /// <summary>Its alternate exchange: its own, or else that of its policy. Empty for none.</summary>
-    public Utf8Text Alternate => settings.NamesAlternate ? settings.Alternate : Policy?.Alternate ?? default;
+    /// <summary>Its alternate exchange: its own, or else that of its policy. Null for none.</summary>
+    public Utf8Text? Alternate => settings.NamesAlternate ? settings.Alternate : Policy?.Alternate;
 
     /// <summary>Finds the bindings that fit a message; derived.</summary>
     public IBindingIndex Index { get; } = IBindingIndex.For(settings.Type);

@@ -44,6 +44,10 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         queue.UsedAtMs = queue.Settings.ExpiresUnusedMs == formerExpiryMs ? queue.UsedAtMs : nowMs;
     }
 
+    /// <summary>It adds its <see cref="Work"/> to the steps.</summary>
+    public Policy? OfDefaultExchange(uint virtualHost, ref long steps) =>
+        Choose(Of(virtualHost), Targets.Exchanges, name: [], ref steps).Policy;
+
     public Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
         Array.Find(Of(virtualHost), policy => policy.Name == name && policy.IsOperator == isOperator);
 

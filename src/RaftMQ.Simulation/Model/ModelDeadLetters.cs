@@ -191,7 +191,11 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         Utf8Text[] visited =
             [.. origin.Deaths.TakeWhile(death => death.Reason != DeathReason.Rejected).Select(each => each.Queue)];
         ModelQueue[] open = [.. routed.Where(to => !visited.Contains(new Utf8Text(to.Name.Utf8)))];
-        ModelQueue[] full = [.. open.Where(to => ModelPublishing.CheckSpace(to, message, []).Refusal != Refusal.None)];
+        ModelQueue[] full =
+        [
+            .. open.Where(to => ModelPublishing.CheckSpace(to, message, []).Refusal != Refusal.None
+                && !(to.Settings.Type == QueueType.Classic && to.IsAboutToDeliver)),
+        ];
         ModelQueue[] takers = [.. open.Where(to => !full.Contains(to) || (strategy == DeadLetterStrategy.AtMostOnce
             && (to.Settings.Type == QueueType.Quorum || ModelPublishing.DeadLettersRefused(to))))];
         ModelQueue[] owed = strategy == DeadLetterStrategy.AtLeastOnce ? full : [];

@@ -21,10 +21,13 @@ internal sealed class ModelPolicies(ModelEngine engine)
         && Matches(policy, exchange.Name));
 
     /// <summary>The alternate exchange: that of the exchange itself, or else that of its policy.</summary>
-    public Utf8Text AlternateOf(ModelExchange exchange) =>
-        exchange.Settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false }
-            ? Of(exchange)?.Alternate ?? default
+    public Utf8Text AlternateOf(ModelExchange exchange)
+    {
+        Utf8Text? name = exchange.Settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false }
+            ? Of(exchange)?.Alternate
             : exchange.Settings.Alternate;
+        return (name is { IsEmpty: true } ? Of(exchange with { Name = default })?.Alternate : name) ?? default;
+    }
 
     /// <summary>
     /// Those with the highest priority first, then by the bytes of their names.

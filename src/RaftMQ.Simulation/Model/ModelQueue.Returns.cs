@@ -244,7 +244,7 @@ internal sealed partial class ModelQueue
                 _ => Holder.IsNobody(message.Holder),
             }),
             below);
-        _newDepartures = treated.Length > 0 ? 0 : _newDepartures;
+        _newDepartures = 0;
         Messages.RemoveAll(treated.Contains);
         Counters = Counters with { Purged = Counters.Purged + treated.Length };
         return (treated.Length, isMoreLeft);

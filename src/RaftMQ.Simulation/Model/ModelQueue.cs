@@ -137,8 +137,10 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         engine.MarkChanged(this);
     }
 
+    public bool IsAboutToDeliver => Ready.Any() && Next(idle: false) is not null;
+
     public bool HasWork => NextEnded is not null
-        || (Isolated.Any() && Next(idle: true) is not null) || (Ready.Any() && Next(idle: false) is not null)
+        || (Isolated.Any() && Next(idle: true) is not null) || IsAboutToDeliver
         || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || CannotWait(Head);
 
     /// <summary>In a classic queue, a time to live of 0 allows one delivery, and only on arrival.</summary>

@@ -77,6 +77,9 @@ public sealed class PolicyTests
         Declare("x-new", new ExchangeSettings(ExchangeType.Direct));
         (Routed("x-new"), Routed("x-own")).ShouldBe((1, 0));
 
+        _engine.Do(new SetPolicy(Written.Policy("alternate-exchange=amq.fanout", "^$")));
+        (Routed("x-new"), Routed("x-own")).ShouldBe((0, 1), "its alternate is the default exchange, which has one now");
+
         _engine.Do(new SetPolicy(Written.Policy("alternate-exchange=amq.fanout", "^x", PolicyScope.Queues)));
         Routed("x-old").ShouldBe(0);
 

@@ -28,7 +28,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public string Name => _nodes.Count == 1 ? "RaftMQ" : $"RaftMQ with {_nodes.Count} nodes";
 
-    /// <summary>The last lines that the nodes have logged.</summary>
+    /// <summary>The last lines that the nodes have logged, without the audit log.</summary>
     public string Log => string.Join('\n', _log);
 
     /// <exception cref="IOException">A node has ended, or is not ready after two minutes.</exception>
@@ -97,7 +97,11 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     private void Keep(string? line)
     {
-        _log.Enqueue(line ?? "");
+        if (line?.Contains(" audit: ", StringComparison.Ordinal) == false)
+        {
+            _log.Enqueue(line);
+        }
+
         if (_log.Count > 30)
         {
             _log.TryDequeue(out _);

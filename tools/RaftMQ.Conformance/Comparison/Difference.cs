@@ -43,9 +43,12 @@ internal sealed class Difference
         .Where(pair => pair.First != pair.Second)
         .Cast<(Method, Method)?>().FirstOrDefault();
 
-    /// <summary><see cref="FirstOtherDelivery"/>, if it is not the same message with other fields.</summary>
-    public (Method Expected, Method Actual)? FirstOtherMessage =>
-        FirstOtherDelivery is (Method theirs, Method ours) pair && theirs.Body != ours.Body ? pair : null;
+    /// <summary>Whether only deliveries and counts differ, and no reply code, confirm or return.</summary>
+    public bool IsOnlyInMessages => Missing.Concat(Extra).All(seen => seen.IsDelivery || seen.Name == Method.QueueState);
+
+    /// <summary>Whether the brokers deliver different things, of which at least one is a dead letter.</summary>
+    public bool IsInDeadLetters =>
+        FirstOtherDelivery is (Method theirs, Method ours) && theirs.LastDeathQueue + ours.LastDeathQueue != "";
 
     /// <summary>The queues with another number of ready messages, and how many more RaftMQ has.</summary>
     public IReadOnlyList<(string Queue, long Surplus)> OtherCounts =>

@@ -19,7 +19,23 @@ internal sealed class History(Recording recording)
 
     /// <summary>Whether the client or RabbitMQ has closed a channel or a connection.</summary>
     public bool HasClosedChannel => recording.Steps.Concat(recording.Observations.SelectMany(events => events))
-        .Any(line => line.Name is "channel.close" or "connection.close" or "socket.kill");
+        .Any(line => line.IsClose);
+
+    /// <summary>Whether a step after the first publish may have moved several messages at once.</summary>
+    public bool HasMovedSeveral => recording.Steps.Index()
+        .SkipWhile(each => each.Item.Name != "basic.publish")
+        .Any(each => each.Item.MayMoveSeveral || recording.Observations[each.Index].Any(seen => seen.IsClose));
+
+    /// <inheritdoc cref="Committed"/>
+    public IEnumerable<List<Method>> Commits => recording.Steps.Select((_, index) => Committed(index));
+
+    /// <summary>
+    /// Whether a queue retries its dead letters, and their target can have refused one: it may be full, or its route is new.
+    /// </summary>
+    public bool MayHoldDeadLetters => AnyQueueHas("dead-letter-strategy", "at-least-once")
+        && (Queues.Any(HasLimit)
+            || recording.Steps.SkipWhile(step => step.Name != "basic.publish")
+                .Any(step => step.Channel == 0 || MayChangeRoutes(step)));
 
     private IEnumerable<Method> Declarations =>
         _accepted.Where(step => step.Name == "queue.declare" && !step.Fields.Flag("passive"));
@@ -34,9 +50,10 @@ internal sealed class History(Recording recording)
     [
         .. Declarations.Where(step => NameOf(step) == queue).SelectMany(step => step.Arguments)
             .Select(argument => (Regex.Replace(argument.Key, "^x-", ""), argument.Value)),
-        .. _accepted.Where(step => step.Channel == 0 && Regex.IsMatch(queue, step.Fields.Text("pattern")))
-            .SelectMany(step => step.Fields.Nested("definition")).Select(setting => (setting.Key, setting.Value)),
+        .. DefinitionsFor(queue).SelectMany(definition => definition).Select(setting => (setting.Key, setting.Value)),
     ];
+
+    public bool HasInPolicy(string queue, string key) => DefinitionsFor(queue).Any(definition => definition.ContainsKey(key));
 
     /// <summary>Whether <see cref="SettingsOf"/> has this key, and this value unless it is null.</summary>
     public bool Has(string queue, string key, object? value = null) =>
@@ -44,33 +61,53 @@ internal sealed class History(Recording recording)
 
     public bool AnyQueueHas(string key, object? value = null) => Queues.Any(queue => Has(queue, key, value));
 
-    /// <summary>Whether it matters to a message of this queue that a consumer is free in the moment of its arrival.</summary>
-    public bool GivesUpMessages(string queue) => Has(queue, "max-length") || Has(queue, "max-length-bytes")
-        || HasShortTime(queue);
+    /// <summary>Whether a message of this queue may be dropped or expire.</summary>
+    public bool GivesUpMessages(string queue) => HasLimit(queue) || HasShortTime(queue);
+
+    /// <summary>Whether the priorities of messages decide which of them the queue gives up.</summary>
+    public bool RanksAndGivesUp(string queue) => GivesUpMessages(queue) && (IsQuorum(queue) || Has(queue, "max-priority"))
+        && _accepted.Exists(step => step.Name == "basic.publish" && step.Fields.Integer("priority") > 0);
+
+    public bool HasLimit(string queue) => Has(queue, "max-length") || Has(queue, "max-length-bytes");
 
     /// <summary>Whether messages of this queue may expire during the program.</summary>
     public bool HasShortTime(string queue) =>
         SettingsOf(queue).Any(setting => setting.Key == "message-ttl" && Setting.IsShortTime(setting.Value))
         || _accepted.Exists(step => Setting.IsShortTime(step.Fields.GetValueOrDefault("expiration")));
 
-    /// <summary>Whether the queue has had more messages than before the last step, or may hold invisible dead letters.</summary>
+    /// <summary>Whether the queue has had more messages than now or another limit, or may hold invisible dead letters.</summary>
     public bool MayHaveBeenFull(string queue)
     {
         long[] counts =
             [.. recording.Observations.SkipLast(1).SelectMany(events => events)
                 .Where(seen => seen.Name == Method.QueueState && seen.Queue == queue).Select(state => state.Messages)];
-        return counts.Any(count => count > counts[^1]) || Has(queue, "dead-letter-strategy", "at-least-once");
+        return counts.Any(count => count > counts[^1]) || Has(queue, "dead-letter-strategy", "at-least-once")
+            || HasInPolicy(queue, "max-length") || HasInPolicy(queue, "max-length-bytes");
     }
 
-    public bool HasReturnedToQuorumQueue(Method delivery) =>
+    /// <summary>Whether a quorum queue has delivered this message before the last step.</summary>
+    public bool CameFromQuorumQueue(Method delivery) =>
         Deliveries.Any(earlier => earlier.Body == delivery.Body && IsQuorum(earlier.Queue));
 
-    /// <summary>The steps of all channels since the channel of the last step began its transaction.</summary>
-    public IReadOnlyList<Method> SinceTransactionBegan() =>
+    /// <summary>Whether two messages may have returned to a quorum queue, or one to a queue without a delivery limit.</summary>
+    public bool MayHaveAnotherHead(string queue) =>
+        IsQuorum(queue) && Deliveries.Count(each => each.Queue == queue) > (Has(queue, "delivery-limit", -1L) ? 0 : 1);
+
+    /// <summary>How many consumers and <c>basic.get</c> a channel has had.</summary>
+    public int SourcesOf(int channel) =>
+        _accepted.Count(step => step.Channel == channel && step.Name is "basic.consume" or "basic.get");
+
+    /// <summary>The steps of all channels during a transaction; none if the step at this index is no commit.</summary>
+    public IEnumerable<Method> TransactionBefore(Index index) => recording.Steps[index] is { Name: "tx.commit" } commit
+        ? recording.Steps.Take(..index).Reverse()
+            .TakeWhile(step => step.Channel != commit.Channel || step.Name is not ("tx.commit" or "tx.rollback")).Reverse()
+        : [];
+
+    /// <summary>The publishes and settlements of <see cref="TransactionBefore"/>.</summary>
+    public List<Method> Committed(Index index) =>
     [
-        .. recording.Steps.SkipLast(1).Reverse()
-            .TakeWhile(step => step.Channel != recording.Steps[^1].Channel || step.Name is not ("tx.commit" or "tx.rollback"))
-            .Reverse(),
+        .. TransactionBefore(index).Where(step => step.Channel == recording.Steps[index].Channel
+            && step.Name is "basic.publish" or "basic.ack" or "basic.nack" or "basic.reject"),
     ];
 
     public bool MayChangeRoutes(Method step) => step.Name switch
@@ -92,9 +129,13 @@ internal sealed class History(Recording recording)
         && steps.Any(step => step.Name == "basic.consume" && step.Queue == queue)
         && steps.Count(step => step.Name is "basic.consume" or "basic.get") > 1);
 
-    private static string NameOf(Method declaration) => declaration.Fields.Text("alias") + declaration.Queue;
-
     /// <summary>The <c>basic.consume</c> that a delivery belongs to.</summary>
-    private Method? SubscriptionOf(Method delivery) =>
+    public Method? SubscriptionOf(Method delivery) =>
         _accepted.FindLast(step => step.Name == "basic.consume" && step.ConsumerTag == delivery.ConsumerTag);
+
+    private IEnumerable<Table> DefinitionsFor(string queue) => _accepted
+        .Where(step => step.Channel == 0 && Regex.IsMatch(queue, step.Fields.Text("pattern")))
+        .Select(step => step.Fields.Nested("definition"));
+
+    private static string NameOf(Method declaration) => declaration.Fields.Text("alias") + declaration.Queue;
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using RaftMQ.Conformance.Brokers;
 using RaftMQ.Conformance.Programs;
 
@@ -12,9 +13,9 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
     private static readonly int[] Repeats = [4, 1, 2, 1];
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<AllowedDifference, int> _hits = [];
-    private readonly List<(Difference Difference, LocalCluster Cluster)> _differences = [];
-    private int _cutShort;
+    private readonly Dictionary<AllowedDifference, List<Difference>> _hits =
+        AllowedDifference.All.ToDictionary(row => row, _ => new List<Difference>());
+    private readonly ConcurrentQueue<(Difference Difference, LocalCluster Cluster)> _differences = [];
     private long _steps;
     private long _comparedSteps;
 
@@ -24,6 +25,9 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
 
     /// <summary>The programs on which RabbitMQ disagreed with itself.</summary>
     public int Discarded { get; private set; }
+
+    /// <summary>The programs that an allowed difference ended before their last step was compared.</summary>
+    public int CutShort { get; private set; }
 
     public IReadOnlyList<Difference> Differences => [.. _differences.Select(each => each.Difference)];
 
@@ -60,7 +64,11 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
             }
 
             Count(recording, [.. results.Select(result => result.Verdict)]);
-            _differences.AddRange(results[^1] is ({ Difference: { } found }, var where) ? [(found, where)] : []);
+            if (results[^1] is ({ Difference: { } found }, var where))
+            {
+                _differences.Enqueue((found, where));
+            }
+
             return true;
         }
     }
@@ -86,16 +94,29 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
             await output.WriteAsync(text);
         });
 
+    /// <summary>Prints the shortest programs of each allowed difference, so that a reader can check its predicates.</summary>
+    public void PrintAllowed(TextWriter output, int examples, bool withEvents)
+    {
+        foreach ((AllowedDifference allowed, List<Difference> hits) in _hits)
+        {
+            foreach (Difference hit in hits.OrderBy(hit => hit.Recording.Steps.Count).Take(examples))
+            {
+                output.WriteLine($"allowed in program {hit.Recording.Name}: {allowed.Name}\n{hit.Describe(withEvents)}\n");
+            }
+        }
+    }
+
     public void PrintSummary(TextWriter output)
     {
-        output.WriteLine("Programs with each allowed difference:");
+        output.WriteLine("Programs with each allowed difference, or - if programs cannot reach it:");
         foreach (AllowedDifference allowed in AllowedDifference.All)
         {
-            output.WriteLine($"{_hits.GetValueOrDefault(allowed),7}  {allowed.Name}");
+            string hits = allowed.Predicates.Length == 0 ? "-" : $"{_hits[allowed].Count}";
+            output.WriteLine($"{hits,7}  {allowed.Name} ({allowed.Reason})");
         }
 
-        double percent = 100.0 * _cutShort / Math.Max(Compared, 1);
-        output.WriteLine($"An allowed difference cut {_cutShort} programs short ({percent:0.0} %). "
+        double percent = 100.0 * CutShort / Math.Max(Compared, 1);
+        output.WriteLine($"An allowed difference cut {CutShort} programs short ({percent:0.0} %). "
             + $"{_comparedSteps} of {_steps} steps were compared.");
         output.WriteLine($"{Discarded} programs were discarded, because RabbitMQ disagreed with itself.");
         string names = string.Join(" and ", clusters.Select(cluster => cluster.Name));
@@ -125,11 +146,11 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
         int compared = verdicts.Min(verdict => verdict.ComparedSteps);
         Compared++;
         (_steps, _comparedSteps) = (_steps + recording.Steps.Count, _comparedSteps + compared);
-        _cutShort += compared < recording.Steps.Count && verdicts[^1].Difference is null ? 1 : 0;
+        CutShort += compared < recording.Steps.Count && verdicts[^1].Difference is null ? 1 : 0;
         Coverage.Add(recording.FirstSteps(compared));
-        foreach (AllowedDifference allowed in verdicts.SelectMany(verdict => verdict.Hits).Distinct())
+        foreach (var hit in verdicts.SelectMany(verdict => verdict.Hits).DistinctBy(hit => hit.Key))
         {
-            _hits[allowed] = _hits.GetValueOrDefault(allowed) + 1;
+            _hits[hit.Key].Add(hit.Value);
         }
     }
 }

@@ -7,9 +7,10 @@ namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>What a replay has shown.</summary>
 /// <param name="ComparedSteps">Fewer than the program has, if a difference ended it.</param>
-/// <param name="Hits">The allowed differences that occurred.</param>
+/// <param name="Hits">The allowed differences that occurred, each with an example.</param>
 /// <param name="Difference">The first difference that is not allowed.</param>
-internal sealed record Verdict(int ComparedSteps, IReadOnlySet<AllowedDifference> Hits, Difference? Difference);
+internal sealed record Verdict(
+    int ComparedSteps, IReadOnlyDictionary<AllowedDifference, Difference> Hits, Difference? Difference);
 
 /// <summary>Runs programs. After each step it waits until the broker has settled, so that the steps do not race.</summary>
 internal static class Runner
@@ -57,7 +58,7 @@ internal static class Runner
     {
         await using var client = new ProgramClient(broker);
         await client.StartAsync();
-        HashSet<AllowedDifference> hits = [];
+        Dictionary<AllowedDifference, Difference> hits = [];
         for (int index = 0; index < recording.Steps.Count; index++)
         {
             Difference? difference;
@@ -83,7 +84,7 @@ internal static class Runner
                 return new Verdict(index, hits, difference);
             }
 
-            hits.Add(allowed);
+            hits[allowed] = difference;
             if (allowed.EndsProgram)
             {
                 return new Verdict(index, hits, null);

@@ -14,6 +14,15 @@ internal sealed record Method(int Channel, string Name, Table Fields)
 
     public bool IsDelivery => Name is "basic.deliver" or "basic.get-ok";
 
+    public bool IsClose => Name is "channel.close" or "connection.close" or "socket.kill";
+
+    /// <summary>Whether the step can return, settle or drop several messages.</summary>
+    public bool MayMoveSeveral => IsClose || Fields.Flag("multiple") || Channel == 0 || Name is "basic.recover" or "tx.commit";
+
+    /// <summary>Tells the messages of a program apart: the body, or for an empty one the other fields.</summary>
+    public string Identity => Body != "" ? Body
+        : $"{Fields.Without("consumer-tag", "redelivered", "messages", "headers")} {Headers.Without("x-delivery-count")}";
+
     public string Queue => Fields.Text("queue");
 
     public string Body => Fields.Text("body");
@@ -21,6 +30,9 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     public string ConsumerTag => Fields.Text("consumer-tag");
 
     public long Messages => Fields.Integer("messages");
+
+    /// <summary>Empty unless it is the delivery of a dead letter.</summary>
+    public string LastDeathQueue => Headers.Text("x-last-death-queue");
 
     public Table Arguments => Fields.Nested("arguments");
 

@@ -1,0 +1,69 @@
+using RaftMQ.Conformance.Comparison;
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Tests.Comparison;
+
+public sealed class AllowedDifferenceTests
+{
+    private const string Quorum = "x-queue-type=quorum";
+
+    [Fact]
+    public void The_reference_has_the_same_rows_and_at_most_fifteen()
+    {
+        IEnumerable<string> rows = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "amqp.md"))
+            .SkipWhile(line => line != "## What is different from RabbitMQ").Skip(1).TakeWhile(line => !line.StartsWith('#'))
+            .Where(line => line.StartsWith('|')).Skip(2).Select(line => line.Split('|')[1].Trim());
+
+        rows.ShouldBe(AllowedDifference.All.Select(row => row.Name));
+        AllowedDifference.All.Count.ShouldBeLessThanOrEqualTo(15);
+    }
+
+    [Theory]
+    [InlineData(Quorum, "body=m2", "a returned message of a quorum queue")]
+    [InlineData(Quorum, "body=m1 priority=1", null)]
+    [InlineData("", "body=m2", null)]
+    public void Another_order_needs_a_return_to_a_quorum_queue(string arguments, string ours, string? row) => RowOf(
+        $$"""
+        1 queue.declare queue=q arguments={{{arguments}}}
+        1 basic.get queue=q
+          1 basic.get-ok body=m1
+        1 basic.get queue=q
+          1 basic.get-ok body=m1
+        """,
+        $"1 basic.get-ok {ours}").ShouldBe(row);
+
+    [Theory]
+    [InlineData($"{Quorum} x-overflow=reject-publish", 2, "a full queue with `reject-publish`")]
+    [InlineData($"{Quorum} x-overflow=reject-publish", 0, null)]
+    [InlineData($"{Quorum} x-overflow=drop-head", 2, null)]
+    [InlineData("x-overflow=reject-publish", 2, null)]
+    public void A_full_quorum_queue_may_accept_sooner_but_not_lose_a_message(string arguments, int ours, string? row) => RowOf(
+        $$"""
+        1 queue.declare queue=q arguments={x-max-length=1 {{arguments}}}
+          0 queue.state queue=q messages=2
+        1 basic.get queue=q
+          0 queue.state queue=q messages=1
+        1 basic.publish routing-key=q
+          0 queue.state queue=q messages=1
+        """,
+        $"0 queue.state queue=q messages={ours}").ShouldBe(row);
+
+    [Theory]
+    [InlineData("4 queue.unbind queue=q exchange=e", "a transaction")]
+    [InlineData("1 basic.ack pick=0", null)]
+    public void A_commit_may_route_differently_only_if_routes_have_changed(string between, string? row) => RowOf(
+        $"""
+        1 queue.declare queue=q
+        1 basic.publish exchange=e
+        {between}
+        1 tx.commit
+          0 queue.state queue=q messages=1
+        """,
+        "0 queue.state queue=q").ShouldBe(row);
+
+    private static string? RowOf(string recording, string actual)
+    {
+        var theirs = Recording.Parse($"program example\n{recording}");
+        return AllowedDifference.Explaining(new Difference(theirs, theirs.Steps.Count - 1, [Method.Parse(actual)]))?.Name;
+    }
+}

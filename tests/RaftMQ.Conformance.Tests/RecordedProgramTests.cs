@@ -1,0 +1,33 @@
+using RaftMQ.Conformance.Brokers;
+using RaftMQ.Conformance.Comparison;
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Tests;
+
+/// <summary>RaftMQ shows a client what RabbitMQ 4.2.5 did. docs/internals/conformance.md says how the file was made.</summary>
+public sealed class RecordedProgramTests
+{
+    private static readonly List<Recording> Programs = Recording.Load(Path.Combine(AppContext.BaseDirectory, "recorded.txt.br"));
+
+    /// <summary>Three nodes take twice the time, so they run half of the programs.</summary>
+    [Theory]
+    [InlineData(1, 300)]
+    [InlineData(3, 150)]
+    public async Task No_program_shows_a_difference_that_is_not_allowed(int nodes, int programs)
+    {
+        await using LocalCluster cluster = await LocalCluster.StartAsync(nodes);
+        var referee = new Referee(rabbit: null, [cluster], timeout: TimeSpan.FromSeconds(30));
+
+        // Each difference costs the whole timeout, so a few are enough.
+        await Parallel.ForEachAsync(
+            Programs.Take(programs).TakeWhile(_ => referee.Differences.Count == 0),
+            new ParallelOptions { MaxDegreeOfParallelism = 48 },
+            async (program, _) => await referee.CompareAsync(program));
+
+        using var report = new StringWriter();
+        await referee.PrintDifferencesAsync(report, examples: 1, shrink: false, withEvents: true);
+        referee.Differences.Count.ShouldBe(0, $"{report}{cluster.Log}");
+        referee.Compared.ShouldBe(programs);
+        referee.CutShort.ShouldBeLessThan(programs / 6, "allowed differences must not hide the others");
+    }
+}

@@ -1,0 +1,159 @@
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Comparison;
+
+/// <summary>
+/// The predicates of the allowed differences. Each asks for a symptom and for the steps that can cause it. All earlier steps
+/// have shown equal counts, so a predicate on the order of messages cannot hide a lost one.
+/// </summary>
+internal static class Causes
+{
+    public static bool PurgesParkedMessages(Difference difference, History history) =>
+        difference is { Missing: [{ Name: "queue.purge-ok" } theirs], Extra: [{ Name: "queue.purge-ok" } ours] }
+        && ours.Messages > theirs.Messages
+        && history.IsQuorum(difference.Step.Queue) && history.Has(difference.Step.Queue, "delivery-limit")
+        && ours.Messages - theirs.Messages <= history.Deliveries.Count(each => each.Queue == difference.Step.Queue);
+
+    /// <summary>The brokers deliver two different messages, and a quorum queue had delivered one of them before.</summary>
+    public static bool KeepsItsPlace(Difference difference, History history) =>
+        difference.FirstOtherDelivery is (Method theirs, Method ours) && theirs.Identity != ours.Identity
+        && (history.CameFromQuorumQueue(theirs) || history.CameFromQuorumQueue(ours));
+
+    /// <summary>Another returned message is the head, and its size or its time to live decides how many messages stay.</summary>
+    public static bool GivesUpAnotherHead(Difference difference, History history) => difference.OtherCounts.Any(other =>
+        history.MayHaveAnotherHead(other.Queue)
+        && (history.Has(other.Queue, "max-length-bytes") || history.HasShortTime(other.Queue)));
+
+    /// <summary>RaftMQ accepts a message for a quorum queue that has been full, or does not let a burst pass the limit.</summary>
+    public static bool LimitsQuorumQueueExactly(Difference difference, History history) => history.Queues
+        .Where(queue => history.IsQuorum(queue) && history.Has(queue, "overflow", "reject-publish") && history.HasLimit(queue))
+        .Any(queue =>
+        {
+            long surplus = difference.OtherCounts.FirstOrDefault(other => other.Queue == queue).Surplus;
+            bool accepts = surplus > 0 || difference.Missing.Any(seen => seen.Name is "basic.nack" or "channel.close");
+            bool refuses = surplus < 0 || difference.Extra.Any(seen => seen.Name == "basic.nack");
+            bool isBurst = difference.Step.Fields.Integer("copies") > 1
+                || (history.AnyQueueHas("dead-letter-strategy", "at-least-once") && difference.Step.MayMoveSeveral);
+            return (refuses && isBurst)
+                || (accepts && difference.Step.Name is "basic.publish" or "tx.commit" && history.MayHaveBeenFull(queue));
+        });
+
+    public static bool DropsNoneForPolicy(Difference difference, History history) =>
+        difference.Step.Channel == 0 && difference.OtherCounts.Any(other =>
+            other.Surplus > 0 && !history.IsQuorum(other.Queue) && history.HasInPolicy(other.Queue, "overflow"));
+
+    public static bool DeletesQuorumQueueConditionally(Difference difference, History history) =>
+        difference.Step is { Name: "queue.delete" } step && history.IsQuorum(step.Queue)
+        && (step.Fields.Flag("if-empty") || step.Fields.Flag("if-unused"))
+        && difference.Missing.Contains(Method.Parse("0 connection.close reply-code=540"));
+
+    public static bool CommitsAllOrNothing(Difference difference, History history) =>
+        difference.Step.Name == "tx.commit" && difference.Actual.Any(seen => seen.Fields.Integer("reply-code") == 406)
+        && (history.AnyQueueHas("overflow", "reject-publish") || history.AnyQueueHas("overflow", "reject-publish-dlx"));
+
+    public static bool RoutesAtCommit(Difference difference, History history) => history.TransactionBefore(^1)
+        .SkipWhile(step => step.Name != "basic.publish" || step.Channel != difference.Step.Channel).Any(history.MayChangeRoutes);
+
+    /// <summary>
+    /// A commit has published a message together with another one or with a settlement. Their order shows in priorities, in
+    /// returned messages, and in what a queue gives up. The last may show only in a later step.
+    /// </summary>
+    public static bool StoresCommitTogether(Difference difference, History history)
+    {
+        List<Method> last = history.Committed(^1);
+        bool givesUp = history.Queues.Any(history.GivesUpMessages);
+        return difference.IsOnlyInMessages && (IsSeveral(last)
+            ? givesUp || last.Exists(step => step.Name is "basic.nack" or "basic.reject" || step.Fields.ContainsKey("priority"))
+            : givesUp && history.Commits.Any(IsSeveral)
+                && (difference.IsInDeadLetters
+                    || (difference.FirstOtherDelivery is not null && history.Queues.Any(history.RanksAndGivesUp))));
+
+        static bool IsSeveral(List<Method> steps) =>
+            steps.Exists(step => step.Name == "basic.publish" && (steps.Count > 1 || step.Fields.Integer("copies") > 1));
+    }
+
+    /// <summary>
+    /// A message comes before another one. They are from two different queues, or from a queue and a publisher, or they are dead
+    /// letters that arrived together, and the higher priority went first.
+    /// </summary>
+    public static bool OrdersArrivals(Difference difference, History history) =>
+        difference.FirstOtherDelivery is (Method theirs, Method ours) && history.AnyQueueHas("dead-letter-exchange")
+        && (theirs.LastDeathQueue != ours.LastDeathQueue
+            || (ours.LastDeathQueue != "" && ours.Fields.Integer("priority") > theirs.Fields.Integer("priority")
+                && difference.Step.Name is not ("basic.consume" or "basic.get")));
+
+    /// <summary>One step has freed several consumers of a channel, and the same messages go to other ones of them.</summary>
+    public static bool ChoosesAnotherConsumer(Difference difference, History history)
+    {
+        IEnumerable<string> Unassigned(IEnumerable<Method> events) => events
+            .Select(seen => $"{seen.Name} {seen.Fields.Without("consumer-tag")} {history.SubscriptionOf(seen)?.Queue}").Order();
+        return difference.Step.MayMoveSeveral && !difference.Missing.ToHashSet().SetEquals(difference.Extra)
+            && Unassigned(difference.Missing).SequenceEqual(Unassigned(difference.Extra));
+    }
+
+    /// <summary>RabbitMQ returns the messages of an open channel consumer by consumer, and delivers in between.</summary>
+    public static bool ReturnsTogether(Difference difference, History history) =>
+        difference.Step is { MayMoveSeveral: true, IsClose: false } && history.SourcesOf(difference.Step.Channel) > 1
+        && difference.IsOnlyInMessages && difference.Missing.Any(seen => seen.Fields.Flag("redelivered"))
+        && (difference.FirstOtherDelivery is (Method theirs, Method ours)
+            ? theirs.Identity != ours.Identity
+            : history.Queues.Any(history.HasLimit));
+
+    /// <summary>A return has made a queue too long, and has also freed a consumer. RaftMQ gives it a head that is new.</summary>
+    public static bool DeliversHeadBeforeDropping(Difference difference, History history) =>
+        (difference.Step.Fields.Flag("requeue") || difference.Step.Name == "tx.commit") && difference.IsOnlyInMessages
+        && difference.Extra.Any(seen => seen.IsDelivery && !seen.Fields.Flag("redelivered")
+            && history.SubscriptionOf(seen)?.Queue is { } queue && history.Has(queue, "max-priority") && history.HasLimit(queue));
+
+    public static bool SendsNothingToClosingChannel(Difference difference, History history) => difference.Missing.Any(seen =>
+        seen is { Name: "basic.deliver", LastDeathQueue: not "" }
+        && difference.Expected.Any(end => end.Channel == seen.Channel && end.Name is "channel.close" or "channel.close-ok"));
+
+    /// <summary>Several messages have moved at once, and dead letters go to a queue whose limit depends on their order.</summary>
+    public static bool CascadesInOneStep(Difference difference, History history) =>
+        difference.IsOnlyInMessages && history.Queues.Any(source => history.Has(source, "dead-letter-exchange")
+            && history.Queues.Any(target => history.RanksAndGivesUp(target)
+                || (target != source && history.GivesUpMessages(source) && history.GivesUpMessages(target))))
+        && (difference.Step.MayMoveSeveral || (difference.IsInDeadLetters && history.HasMovedSeveral));
+
+    /// <summary>RaftMQ has a dead letter of a queue with that strategy, or more messages, where RabbitMQ has not.</summary>
+    public static bool RetriesDeadLetterSooner(Difference difference, History history) =>
+        history.MayHoldDeadLetters && (difference.OtherCounts.Any(other => other.Surplus > 0)
+            || difference.Extra.Any(seen => history.Has(seen.LastDeathQueue, "dead-letter-strategy", "at-least-once")
+                && !difference.Missing.Any(theirs => theirs.Identity == seen.Identity)));
+
+    public static bool RetriesWithoutCopies(Difference difference, History history) =>
+        history.MayHoldDeadLetters && difference.IsOnlyInMessages && difference.Step.Name != "basic.publish"
+        && history.Queues.Any(queue => !history.IsQuorum(queue) && history.Has(queue, "overflow", "reject-publish-dlx"));
+
+    /// <summary>A message has overtaken others and expired. RabbitMQ looks at the new head only later.</summary>
+    public static bool ExpiresNewHeadSooner(Difference difference, History history) =>
+        difference.Step.Name is not ("basic.get" or "basic.consume") && difference.OtherCounts.Any(other =>
+            other.Surplus < 0 && history.Has(other.Queue, "max-priority") && history.HasShortTime(other.Queue));
+
+    public static bool CountsNoClosedChannels(Difference difference, History history)
+    {
+        static Method WithoutCount(Method seen) =>
+            seen.With(seen.Fields.Without("redelivered").With("headers", seen.Headers.Without("x-delivery-count")));
+        return difference.Missing.Count == difference.Extra.Count && history.HasClosedChannel
+            && difference.Missing.Zip(difference.Extra).All(pair =>
+                pair.First.LastDeathQueue != "" && history.CameFromQuorumQueue(pair.First)
+                && pair.First.Headers.Integer("x-delivery-count") != pair.Second.Headers.Integer("x-delivery-count")
+                && WithoutCount(pair.First) == WithoutCount(pair.Second));
+    }
+
+    public static bool ChangesRunningConsumers(Difference difference, History history) =>
+        difference.Missing.Concat(difference.Extra).Any(seen => seen.Name == "basic.deliver" && history.HasNewPrefetch(seen));
+
+    /// <summary>A queue whose consumer shares a prefetch with others has fewer ready messages.</summary>
+    public static bool ReservesForEachConsumer(Difference difference, History history) =>
+        difference.OtherCounts.Any(other => other.Surplus < 0 && history.HasSharedPrefetch(other.Queue));
+
+    public static bool RefusesType(Difference difference, History history) =>
+        (difference.Step.Arguments.Text("x-queue-type") == "stream" || difference.Step.Fields.Text("type") == "x-local-random")
+        && History.IsRefusal(difference.Extra);
+
+    public static bool RefusesPattern(Difference difference, History history) =>
+        difference.Step.Fields.Text("pattern").Contains(@"\1", StringComparison.Ordinal)
+        && difference.Extra.SequenceEqual([Method.Parse("0 http.response reply-code=400")]);
+}
