@@ -24,6 +24,7 @@ internal sealed class BatchClient
     private long _noProposalBeforeMs;
     private long _nextCleaningMs;
     private bool _mayHaveMoreToSend;
+    private long _appliedMs = long.MinValue;
 
     public BatchClient(ReplicaContext context, BatchIntake intake)
     {
@@ -50,6 +51,9 @@ internal sealed class BatchClient
     /// <summary>Whether this node has a leader, and may send batches to it.</summary>
     public bool CanSend =>
         _context is { IsExcluded: false, IsLagging: false, Core.Leader: not null } && _context.Core.DurableIndex > LogIndex.Zero;
+
+    /// <summary>Whether the cluster has lately applied a batch of this node, so that the later ones only need time.</summary>
+    public bool MakesProgress => CanSend && _appliedMs >= _context.NowMs - _context.Options.LeaderWaitMilliseconds;
 
     /// <summary>Adds a request to the next batch.</summary>
     public void Add(PendingOperation operation)
@@ -135,6 +139,7 @@ internal sealed class BatchClient
         _mayHaveMoreToSend = true;
         if (_sender.IsNext(entry.Payload.Span))
         {
+            _appliedMs = _context.NowMs;
             return _sender.OnApplied(results, _context.NowMs);
         }
 

@@ -191,6 +191,10 @@ internal sealed class OperationTracker(
             case var _ when operation.DeadlineMs > context.NowMs:
                 deadlines.Set(operation, operation.DeadlineMs);
                 break;
+            case OperationStage.Sent when operation.Request.Chain is not null && batches.MakesProgress:
+                // A slow cluster slows a publisher down. An unknown outcome would close its connection.
+                operation.BeginWait(context, deadlines);
+                break;
             default:
                 Refuse(operation, RequestOutcome.OutcomeUnknown);
                 break;
