@@ -16,7 +16,8 @@ internal static class Causes
 
     /// <summary>The brokers deliver two different messages, and a quorum queue had delivered one of them before.</summary>
     public static bool KeepsItsPlace(Difference difference, History history) =>
-        difference.FirstOtherDelivery is (Method theirs, Method ours) && theirs.Identity != ours.Identity
+        difference.FirstOtherDelivery is (Method theirs, Method ours)
+        && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder)
         && (history.CameFromQuorumQueue(theirs) || history.CameFromQuorumQueue(ours));
 
     /// <summary>Another returned message is the head, and its size or its time to live decides how many messages stay.</summary>
@@ -33,7 +34,7 @@ internal static class Causes
             bool accepts = surplus > 0 || difference.Missing.Any(seen => seen.Name is "basic.nack" or "channel.close");
             bool refuses = surplus < 0 || difference.Extra.Any(seen => seen.Name == "basic.nack");
             bool isBurst = difference.Step.Fields.Integer("copies") > 1
-                || (history.AnyQueueHas("dead-letter-strategy", "at-least-once") && difference.Step.MayMoveSeveral);
+                || (history.AnyQueueHas("dead-letter-strategy", "at-least-once") && difference.MayMoveSeveral);
             return (refuses && isBurst)
                 || (accepts && difference.Step.Name is "basic.publish" or "tx.commit" && history.MayHaveBeenFull(queue));
         });
@@ -51,8 +52,12 @@ internal static class Causes
         difference.Step.Name == "tx.commit" && difference.Actual.Any(seen => seen.Fields.Integer("reply-code") == 406)
         && (history.AnyQueueHas("overflow", "reject-publish") || history.AnyQueueHas("overflow", "reject-publish-dlx"));
 
-    public static bool RoutesAtCommit(Difference difference, History history) => history.TransactionBefore(^1)
-        .SkipWhile(step => step.Name != "basic.publish" || step.Channel != difference.Step.Channel).Any(history.MayChangeRoutes);
+    /// <summary>RabbitMQ closes the connection with 506 if a queue of a message has gone before the commit.</summary>
+    public static bool RoutesAtCommit(Difference difference, History history) =>
+        (difference.Step.Name == "tx.commit" && difference.Missing.Contains(Method.Parse("0 connection.close reply-code=506")))
+        || history.TransactionBefore(^1)
+            .SkipWhile(step => step.Name != "basic.publish" || step.Channel != difference.Step.Channel)
+            .Any(history.MayChangeRoutes);
 
     /// <summary>
     /// A commit has published a message together with another one or with a settlement. Their order shows in priorities, in
@@ -73,22 +78,27 @@ internal static class Causes
     }
 
     /// <summary>
-    /// A message comes before another one. They are from two different queues, or from a queue and a publisher, or they are dead
+    /// A message comes before another one. They have come on different paths, or they are dead
     /// letters that arrived together, and the higher priority went first.
     /// </summary>
     public static bool OrdersArrivals(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours) && history.AnyQueueHas("dead-letter-exchange")
         && (theirs.LastDeathQueue != ours.LastDeathQueue
+            || (!theirs.Deaths.SequenceEqual(ours.Deaths) && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder))
             || (ours.LastDeathQueue != "" && ours.Fields.Integer("priority") > theirs.Fields.Integer("priority")
                 && difference.Step.Name is not ("basic.consume" or "basic.get")));
 
-    /// <summary>One step has freed several consumers of a channel, and the same messages go to other ones of them.</summary>
+    /// <summary>
+    /// The same messages go to other consumers. This step has freed several at once. Or they have equal priorities, and their
+    /// turns have shifted: by such a step, or by a message that was given up while they were busy.
+    /// </summary>
     public static bool ChoosesAnotherConsumer(Difference difference, History history)
     {
-        IEnumerable<string> Unassigned(IEnumerable<Method> events) => events
-            .Select(seen => $"{seen.Name} {seen.Fields.Without("consumer-tag")} {history.SubscriptionOf(seen)?.Queue}").Order();
-        return difference.Step.MayMoveSeveral && !difference.Missing.ToHashSet().SetEquals(difference.Extra)
-            && Unassigned(difference.Missing).SequenceEqual(Unassigned(difference.Extra));
+        IEnumerable<string> Unassigned(IEnumerable<Method> events) => events.Select(seen =>
+            $"{seen.Name} {seen.Fields.Without("consumer-tag")} {history.SubscriptionOf(seen)?.Queue} "
+            + $"{(difference.MayMoveSeveral ? 0 : history.SubscriptionOf(seen)?.Arguments.Integer("x-priority"))}").Order();
+        return !difference.IsOnlyInOrder && Unassigned(difference.Missing).SequenceEqual(Unassigned(difference.Extra))
+            && (history.HasMovedSeveral || history.Queues.Any(history.GivesUpMessages));
     }
 
     /// <summary>RabbitMQ returns the messages of an open channel consumer by consumer, and delivers in between.</summary>
@@ -114,12 +124,15 @@ internal static class Causes
         difference.IsOnlyInMessages && history.Queues.Any(source => history.Has(source, "dead-letter-exchange")
             && history.Queues.Any(target => history.RanksAndGivesUp(target)
                 || (target != source && history.GivesUpMessages(source) && history.GivesUpMessages(target))))
-        && (difference.Step.MayMoveSeveral || (difference.IsInDeadLetters && history.HasMovedSeveral));
+        && (difference.MayMoveSeveral || difference.Step.MayPublishSeveral
+            || (difference.IsInDeadLetters && (history.HasMovedSeveral || history.HasPublishedSeveral)));
 
     /// <summary>RaftMQ has a dead letter of a queue with that strategy, or more messages, where RabbitMQ has not.</summary>
     public static bool RetriesDeadLetterSooner(Difference difference, History history) =>
         history.MayHoldDeadLetters && (difference.OtherCounts.Any(other => other.Surplus > 0)
-            || difference.Extra.Any(seen => history.Has(seen.LastDeathQueue, "dead-letter-strategy", "at-least-once")
+            || difference.Extra.Sum(seen => seen.Messages) > difference.Missing.Sum(seen => seen.Messages)
+            || difference.Extra.Any(seen =>
+                seen.Deaths.Any(death => history.Has(death.Queue, "dead-letter-strategy", "at-least-once"))
                 && !difference.Missing.Any(theirs => theirs.Identity == seen.Identity)));
 
     public static bool RetriesWithoutCopies(Difference difference, History history) =>
@@ -145,9 +158,11 @@ internal static class Causes
     public static bool ChangesRunningConsumers(Difference difference, History history) =>
         difference.Missing.Concat(difference.Extra).Any(seen => seen.Name == "basic.deliver" && history.HasNewPrefetch(seen));
 
-    /// <summary>A queue whose consumer shares a prefetch with others has fewer ready messages.</summary>
+    /// <summary>A queue whose consumer shares a prefetch with others has fewer ready messages, or had reserved one.</summary>
     public static bool ReservesForEachConsumer(Difference difference, History history) =>
-        difference.OtherCounts.Any(other => other.Surplus < 0 && history.HasSharedPrefetch(other.Queue));
+        difference.OtherCounts.Any(other => other.Surplus < 0 && history.HasSharedPrefetch(other.Queue))
+        || (difference.IsOnlyInMessages && difference.Extra.Any(seen => seen.Name == "basic.deliver"
+            && history.SubscriptionOf(seen) is { } consumer && history.HasSharedPrefetch(consumer.Queue)));
 
     public static bool RefusesType(Difference difference, History history) =>
         (difference.Step.Arguments.Text("x-queue-type") == "stream" || difference.Step.Fields.Text("type") == "x-local-random")

@@ -43,6 +43,11 @@ internal sealed class Difference
         .Where(pair => pair.First != pair.Second)
         .Cast<(Method, Method)?>().FirstOrDefault();
 
+    /// <summary>Whether the step can move several messages, also because RabbitMQ closed a channel.</summary>
+    public bool MayMoveSeveral => Step.MayMoveSeveral || Expected.Any(seen => seen.IsClose);
+
+    public bool IsOnlyInOrder => Missing.ToHashSet().SetEquals(Extra);
+
     /// <summary>Whether only deliveries and counts differ, and no reply code, confirm or return.</summary>
     public bool IsOnlyInMessages => Missing.Concat(Extra).All(seen => seen.IsDelivery || seen.Name == Method.QueueState);
 

@@ -26,6 +26,8 @@ internal sealed class History(Recording recording)
         .SkipWhile(each => each.Item.Name != "basic.publish")
         .Any(each => each.Item.MayMoveSeveral || recording.Observations[each.Index].Any(seen => seen.IsClose));
 
+    public bool HasPublishedSeveral => _accepted.Exists(step => step.MayPublishSeveral);
+
     /// <inheritdoc cref="Committed"/>
     public IEnumerable<List<Method>> Commits => recording.Steps.Select((_, index) => Committed(index));
 
@@ -113,8 +115,10 @@ internal sealed class History(Recording recording)
     public bool MayChangeRoutes(Method step) => step.Name switch
     {
         "queue.bind" or "queue.unbind" or "exchange.bind" or "exchange.unbind" or "queue.delete" or "exchange.delete" => true,
-        "queue.declare" or "exchange.declare" =>
-            _accepted.Exists(earlier => earlier.Name.EndsWith(".delete", StringComparison.Ordinal)),
+        "queue.declare" or "exchange.declare" => _accepted.Exists(earlier => earlier.Name is "queue.delete" or "exchange.delete"
+            || earlier.Fields.Flag("auto-delete") || earlier.Fields.Flag("exclusive")) || AnyQueueHas("expires"),
+        _ when step.IsClose || step.Name == "basic.cancel" =>
+            Declarations.Any(queue => queue.Fields.Flag("auto-delete") || queue.Fields.Flag("exclusive")),
         _ => step.Channel == 0
             && _accepted.Exists(policy => policy.Fields.Nested("definition").ContainsKey("alternate-exchange")),
     };

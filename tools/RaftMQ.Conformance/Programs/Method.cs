@@ -19,6 +19,14 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     /// <summary>Whether the step can return, settle or drop several messages.</summary>
     public bool MayMoveSeveral => IsClose || Fields.Flag("multiple") || Channel == 0 || Name is "basic.recover" or "tx.commit";
 
+    /// <summary>Whether the step is a publish that can add several messages to queues.</summary>
+    public bool MayPublishSeveral => Name == "basic.publish"
+        && (Fields.Text("exchange") != "" || Fields.ContainsKey("copies") || Headers.Keys.Any(key => key is "CC" or "BCC"));
+
+    /// <summary>The entries of the header <c>x-death</c>.</summary>
+    public IEnumerable<(string Queue, string Reason)> Deaths => (Headers.GetValueOrDefault("x-death") as List<object?> ?? [])
+        .OfType<Table>().Select(death => (death.Text("queue"), death.Text("reason")));
+
     /// <summary>Tells the messages of a program apart: the body, or for an empty one the other fields.</summary>
     public string Identity => Body != "" ? Body
         : $"{Fields.Without("consumer-tag", "redelivered", "messages", "headers")} {Headers.Without("x-delivery-count")}";
