@@ -121,6 +121,19 @@ public sealed class Changing
         _engine.Do(declaration, "key").ShouldBe(first with { IsDuplicate = true }, "it is the same request");
     }
 
+    [Fact]
+    public void The_settings_of_a_queue_count_as_memory_while_they_are_no_defaults()
+    {
+        _engine.Declare("a");
+        long before = _engine.Engine.Used(0, Resource.MemoryBytes);
+
+        _engine.Do(new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.MaxMessages, 5)));
+        (_engine.Engine.Used(0, Resource.MemoryBytes) - before).ShouldBeGreaterThan(450);
+
+        _engine.Do(new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.MaxMessages, null)));
+        _engine.Engine.Used(0, Resource.MemoryBytes).ShouldBe(before);
+    }
+
     private void DeclareUnderPolicy()
     {
         _engine.Declare("a");

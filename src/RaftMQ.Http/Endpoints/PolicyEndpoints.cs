@@ -23,6 +23,44 @@ internal sealed class PolicyEndpoints(HttpService service)
 
     private readonly ResultWriter _results = new(service.Queues);
 
+    /// <summary>The fields that <see cref="Read"/> knows.</summary>
+    public static IReadOnlyList<string> Names { get; } = [Pattern, Priority, Settings];
+
+    /// <summary>Reads a policy of <c>/v1</c>.</summary>
+    /// <exception cref="ProblemException">A field is missing, or its value is not allowed.</exception>
+    public static Policy Read(uint host, string name, JsonFields fields)
+    {
+        byte[] pattern = fields.Text(Pattern) ?? throw fields.Missing(Pattern);
+        if (pattern.Length > MaxPatternBytes)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, $"the pattern has {pattern.Length} bytes", $"{MaxPatternBytes} are allowed") with
+            {
+                Field = Pattern,
+            });
+        }
+
+        JsonFields settings = fields.Object(Settings, QueueFields.Names) ?? throw fields.Missing(Settings);
+        return new Policy(
+            host, Utf8Text.Of(name), new Utf8Text(pattern),
+            (int)(fields.Number(Priority, 0, Policy.MaxPriority) ?? 0), QueueFields.Read(settings));
+    }
+
+    /// <summary>Writes all fields of a policy but its name.</summary>
+    public static void WriteFields(Utf8JsonWriter writer, Policy policy)
+    {
+        writer.WriteString(Pattern, policy.Pattern.ToString());
+        if (policy.Kind != PolicyKind.Native)
+        {
+            writer.WriteBoolean("isRegex", true);
+        }
+
+        writer.WriteNumber(Priority, policy.Priority);
+        writer.WriteStartObject(Settings);
+        QueueFields.Write(writer, policy);
+        writer.WriteEndObject();
+    }
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/v1/policies", ListAsync);
@@ -60,21 +98,8 @@ internal sealed class PolicyEndpoints(HttpService service)
     {
         string name = ExactPaths.NameOf(context, "policy");
         QueryFields.Read(context.Request);
-        JsonFields fields = await service.ReadJsonAsync(context.Request, Example, [Pattern, Priority, Settings]);
-        byte[] pattern = fields.Text(Pattern) ?? throw fields.Missing(Pattern);
-        if (pattern.Length > MaxPatternBytes)
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, $"the pattern has {pattern.Length} bytes", $"{MaxPatternBytes} are allowed") with
-            {
-                Field = Pattern,
-            });
-        }
-
-        JsonFields settings = fields.Object(Settings, QueueFields.Names) ?? throw fields.Missing(Settings);
-        var policy = new Policy(
-            VirtualHost.NumberOf(context), Utf8Text.Of(name), new Utf8Text(pattern),
-            (int)(fields.Number(Priority, 0, Policy.MaxPriority) ?? 0), QueueFields.Read(settings));
+        JsonFields fields = await service.ReadJsonAsync(context.Request, Example, Names);
+        Policy policy = Read(VirtualHost.NumberOf(context), name, fields);
         QueueRequest request = QueueRequest.Of(new SetPolicy(policy), RequestKey.Read(context.Request));
         OperationResult result = await context.SubmitAsync(request);
         if (_results.TryAccept(context, result, name))
@@ -122,15 +147,6 @@ internal sealed class PolicyEndpoints(HttpService service)
     private static void Write(Utf8JsonWriter writer, Policy policy)
     {
         writer.WriteString("policy", policy.Name.ToString());
-        writer.WriteString(Pattern, policy.Pattern.ToString());
-        if (policy.Kind != PolicyKind.Native)
-        {
-            writer.WriteBoolean("isRegex", true);
-        }
-
-        writer.WriteNumber(Priority, policy.Priority);
-        writer.WriteStartObject(Settings);
-        QueueFields.Write(writer, policy);
-        writer.WriteEndObject();
+        WriteFields(writer, policy);
     }
 }

@@ -60,6 +60,9 @@ internal static class QueueFields
     public static void Write(Utf8JsonWriter writer, Policy policy) => WriteSettings(
         writer, EffectiveSettings.Of(QueueDeclaration.Default, policy, null), policy.Settings.Names);
 
+    /// <summary>Writes the settings that a queue has set itself.</summary>
+    public static void Write(Utf8JsonWriter writer, QueueDeclaration queue) => WriteSettings(writer, queue.Settings, queue.Sets);
+
     private static void WriteSettings(Utf8JsonWriter writer, QueueSettings settings, Func<QueueSetting, bool> isWanted)
     {
         foreach (SettingRow row in _rows.Where(row => isWanted(row.Setting)))

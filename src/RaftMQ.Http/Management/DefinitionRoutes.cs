@@ -1,6 +1,9 @@
+using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Http.Answers;
+using RaftMQ.Http.Endpoints;
+using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
@@ -15,6 +18,12 @@ namespace RaftMQ.Http.Management;
 /// <param name="cluster">The replicated state.</param>
 internal sealed class DefinitionRoutes(ClusterState cluster)
 {
+    /// <summary>A queue or a policy of <c>/v1</c> has its exact form in this field. RabbitMQ ignores the field.</summary>
+    public const string NativeField = "raftmq_native";
+
+    /// <summary>Policies of <c>/v1</c> for which RabbitMQ has no key. It would refuse them, but ignores this list.</summary>
+    private const string NativePolicies = "raftmq_policies";
+
     /// <summary>So many requests are under way at a time.</summary>
     private const int AtOnce = 100;
 
@@ -51,11 +60,9 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
             .. Describe(visible.Where(host => host.Limits.Resources.Any()), host => host.Number, LimitRoutes.ParameterOf),
             .. Describe(policies.Where(policy => policy.IsOperator), policy => policy.VirtualHost, PolicyRoutes.ParameterOf)]);
 
-        // RabbitMQ refuses a policy without a key.
-        await WriteAsync("policies", Describe(
-            policies.Where(policy => !policy.IsOperator && !policy.Definition.IsEmpty),
-            policy => policy.VirtualHost,
-            PolicyRoutes.Describe));
+        ILookup<bool, Policy> byEmpty = policies.Where(each => !each.IsOperator).ToLookup(each => each.Definition.IsEmpty);
+        await WriteAsync("policies", Describe(byEmpty[false], policy => policy.VirtualHost, DescribePolicy));
+        await WriteAsync(NativePolicies, Describe(byEmpty[true], policy => policy.VirtualHost, DescribePolicy));
         await WriteAsync(
             "queues", Describe(all.Where(queue => queue.Owner == 0), queue => queue.Name.VirtualHost, DescribeQueue));
         await WriteAsync("exchanges", Describe(
@@ -88,6 +95,30 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         }
     }
 
+    private static JsonObject DescribePolicy(Policy policy, string host)
+    {
+        JsonObject described = PolicyRoutes.Describe(policy, host);
+        if (policy.Kind == PolicyKind.Native)
+        {
+            described[NativeField] = ObjectOf(writer => PolicyEndpoints.WriteFields(writer, policy));
+        }
+
+        return described;
+    }
+
+    private static JsonNode? ObjectOf(Action<Utf8JsonWriter> writeFields)
+    {
+        var json = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(json))
+        {
+            writer.WriteStartObject();
+            writeFields(writer);
+            writer.WriteEndObject();
+        }
+
+        return JsonNode.Parse(json.WrittenSpan);
+    }
+
     private static JsonObject DescribeQueue(QueueInfo queue, string host)
     {
         JsonObject arguments = FieldJson.ToNode(queue.Declaration.CurrentArguments);
@@ -101,7 +132,7 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         };
         if (queue.Declaration.Type == QueueType.Native)
         {
-            described[QueueRoutes.NativeField] = true;
+            described[NativeField] = ObjectOf(writer => QueueFields.Write(writer, queue.Declaration));
             if (arguments.ContainsKey("x-delivery-limit") || arguments.ContainsKey("x-dead-letter-strategy"))
             {
                 // RabbitMQ has these for quorum queues only.
@@ -120,6 +151,7 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
     {
         string? only = context.Request.RouteValues.ContainsKey("vhost") ? ExactPaths.TextOf(context, "vhost") : null;
         ManagementFields all = await ManagementFields.ReadAsync(cluster.Service, context, isImport: true);
+        WarnOfSkipped(context, all, isWhole: only is null);
         await ForEachAsync(only is null ? all.List("vhosts") : [], host =>
             cluster.DoAsync(context, VirtualHostRoutes.Read(host.Required("name"), host), host.Required("name")));
         var hosts = (await cluster.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))
@@ -132,9 +164,9 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
                 .SetAsync(context, HostOf(each), each.Required("name"), each.Object("value"), isImport: true));
 
         // The highest priority first, so that no queue is under a lower policy in between.
-        IEnumerable<ManagementFields> policies = all.List("policies").OrderByDescending(policy => policy.Number("priority") ?? 0);
-        await ForEachAsync(policies, policy => new PolicyRoutes(cluster, isOperator: false)
-            .SetAsync(context, HostOf(policy), policy.Required("name"), policy, isImport: true));
+        IEnumerable<ManagementFields> policies =
+            all.List("policies").Concat(all.List(NativePolicies)).OrderByDescending(policy => policy.Number("priority") ?? 0);
+        await ForEachAsync(policies, policy => SetPolicyAsync(context, HostOf(policy), policy.Required("name"), policy));
         await ForEachAsync(all.List("queues"), queue =>
             QueueRoutes.DeclareAsync(cluster, context, InfoOf(queue), queue.Required("name"), queue, isImport: true));
         await ForEachAsync(all.List("exchanges"), exchange => ExchangeRoutes.DeclareAsync(
@@ -154,6 +186,26 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         {
             string name = only ?? item.Text("vhost") ?? "/";
             return hosts.TryGetValue(name, out VirtualHostInfo host) ? host : throw ClusterState.NotFound($"no vhost '{name}'");
+        }
+    }
+
+    private Task SetPolicyAsync(HttpContext context, uint host, string name, ManagementFields policy) =>
+        policy.NativeObject(NativeField, PolicyEndpoints.Names) is { } native
+            ? cluster.DoAsync(context, new SetPolicy(PolicyEndpoints.Read(host, name, native)), name)
+            : new PolicyRoutes(cluster, isOperator: false).SetAsync(context, host, name, policy, isImport: true);
+
+    private static void WarnOfSkipped(HttpContext context, ManagementFields all, bool isWhole)
+    {
+        string[] skipped =
+        [
+            .. all.NamesOfLists().Where(name => !isWhole || name != "vhosts")
+                .Except(["parameters", "policies", NativePolicies, "queues", "exchanges", "bindings"]),
+            .. all.List("parameters").Where(each => !LimitRoutes.IsParameter(each)).Select(each => each.Text("component"))
+                .Except([PolicyRoutes.OperatorComponent]).Select(component => $"parameters of '{component}'"),
+        ];
+        if (skipped.Length > 0)
+        {
+            ManagementAnswer.Warn(context, $"not imported: {string.Join(", ", skipped)}");
         }
     }
 

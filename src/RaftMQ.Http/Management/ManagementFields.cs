@@ -87,6 +87,16 @@ internal readonly struct ManagementFields(JsonElement json)
         : value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0 ? default
         : throw Refused(name, "an object");
 
+    /// <summary>An object in the format of <c>/v1</c>; null if it is missing.</summary>
+    /// <exception cref="ProblemException">It is something else, or has an unknown field.</exception>
+    public JsonFields? NativeObject(string name, IReadOnlyList<string> known) =>
+        Find(name) is { } value ? JsonFields.Of(value, $"\"{name}\"", Example, known) : null;
+
+    /// <summary>The names of the fields that are lists with at least one item.</summary>
+    public IEnumerable<string> NamesOfLists() => json.ValueKind != JsonValueKind.Object ? [] : json.EnumerateObject()
+        .Where(field => field.Value.ValueKind == JsonValueKind.Array && field.Value.GetArrayLength() > 0)
+        .Select(field => field.Name);
+
     /// <summary>A list of objects. A missing one is empty.</summary>
     /// <exception cref="ProblemException">It is something else.</exception>
     public IEnumerable<ManagementFields> List(string name) => Find(name) is not { } value ? []

@@ -1,10 +1,12 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Http.Management;
@@ -13,8 +15,8 @@ namespace RaftMQ.Http.Management;
 /// <param name="cluster">The replicated state.</param>
 internal sealed class QueueRoutes(ClusterState cluster)
 {
-    /// <summary>Marks a queue of <c>/v1</c> in a file of definitions. RabbitMQ ignores the field.</summary>
-    public const string NativeField = "raftmq_native";
+    private static readonly HashSet<string> _argumentsWithEffect =
+        [QueueDeclaration.TypeArgument, .. SettingTable.Rows.SelectMany(row => row.Keys).Select(key => key.Argument)];
 
     private readonly string _node = NodeRoutes.NameOf(cluster.Service.Options.Node);
 
@@ -41,14 +43,21 @@ internal sealed class QueueRoutes(ClusterState cluster)
         DeclareQueue declare = QueueArguments.Read(
             name, fields.Table("arguments"), (fields.OptionalFlag("durable") ?? isImport, fields.Flag("auto_delete"), 0),
             host.DefaultQueueType, out string? fault);
-        if (isImport && fields.Flag(NativeField))
+        if (isImport && fields.NativeObject(DefinitionRoutes.NativeField, QueueFields.Names) is { } settings)
         {
-            declare = new DeclareQueue(name, declare.Declaration.AsNative);
+            declare = new DeclareQueue(name, QueueDeclaration.Of(QueueFields.Read(settings)));
         }
 
         try
         {
-            return (await cluster.DoAsync(context, declare, queue, InWordsOfRabbitMq)).Reply.Count > 0;
+            bool isNew = (await cluster.DoAsync(context, declare, queue, InWordsOfRabbitMq)).Reply.Count > 0;
+            List<Field> arguments = [.. declare.Declaration.Arguments];
+            if (arguments.Select(field => $"{new Utf8Text(field.Name)}").Except(_argumentsWithEffect).ToArray() is [_, ..] idle)
+            {
+                ManagementAnswer.Warn(context, $"queue '{queue}': no effect: {string.Join(", ", idle)}");
+            }
+
+            return isNew;
         }
         catch (ProblemException refused) when (refused.Problem.Reason == Reason.SettingsDiffer)
         {

@@ -23,10 +23,16 @@ internal static class Footprint
     public const int SharedBody = 48;
 
     /// <summary>A queue without its names.</summary>
-    public const int Queue = 2_700;
+    public const int Queue = 2_732;
 
     /// <summary>What a queue of AMQP derives from its arguments. Their bytes count twice besides.</summary>
     public const int QueueArguments = 640;
+
+    /// <summary>What a queue holds if it has settings of <c>/v1</c>, without <see cref="QueueSetting"/>.</summary>
+    public const int QueueSettings = 512;
+
+    /// <summary>Each of these settings.</summary>
+    public const int QueueSetting = 64;
 
     public const int Consumer = 400;
 

@@ -22,6 +22,9 @@ public sealed class SettingChanges
     /// <summary>The new dead-letter target; null if it is removed or not named.</summary>
     public DeadLetterTarget? DeadLetters { get; private set; }
 
+    /// <summary>How many settings are named.</summary>
+    internal int Count => _values.Count + (_namesDeadLetters ? 1 : 0);
+
     /// <summary>The changes that lead from the defaults of their type to these settings.</summary>
     public static SettingChanges To(QueueSettings settings)
     {
@@ -94,9 +97,9 @@ public sealed class SettingChanges
         return later._namesDeadLetters ? both.SetDeadLetters(later.DeadLetters) : both;
     }
 
-    /// <summary>These changes without the values that some settings have already.</summary>
-    internal SettingChanges Except(QueueSettings settings) =>
-        Where((setting, value) => value != settings[setting], _namesDeadLetters && DeadLetters != settings.DeadLetters);
+    /// <summary>Some of these changes, as a new object.</summary>
+    internal SettingChanges Where(Func<QueueSetting, bool> keeps) =>
+        Where((setting, _) => keeps(setting), _namesDeadLetters && keeps(QueueSetting.DeadLetters));
 
     /// <summary>These changes without the limits that they remove, so that a policy can set those.</summary>
     internal SettingChanges WithoutNulls(QueueType type) =>
@@ -105,7 +108,7 @@ public sealed class SettingChanges
     /// <summary>Settings of <c>/v1</c> as RabbitMQ needs them: its default overflow mode is the other one.</summary>
     internal SettingChanges ForRabbitMq()
     {
-        SettingChanges changes = Where((setting, _) => setting != QueueSetting.Overflow, _namesDeadLetters);
+        SettingChanges changes = Where(setting => setting != QueueSetting.Overflow);
         long mode = _values.GetValueOrDefault((byte)QueueSetting.Overflow) ?? (long)QueueOverflow.Reject;
         return EffectiveSettings.HasLimit(this)
             && (QueueOverflow)mode is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter

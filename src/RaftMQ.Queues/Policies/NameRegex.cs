@@ -22,7 +22,14 @@ internal sealed class NameRegex
     /// <summary>The lookarounds, inner ones first, and at last the whole pattern.</summary>
     private readonly (int Entry, bool IsForward)[] _programs;
 
-    public NameRegex(RegexState[] states, (int Entry, bool IsForward)[] programs) => (_states, _programs) = (states, programs);
+    /// <summary>Whether a match can only begin at the start of the name.</summary>
+    private readonly bool _isAnchored;
+
+    public NameRegex(RegexState[] states, (int Entry, bool IsForward)[] programs)
+    {
+        (_states, _programs) = (states, programs);
+        _isAnchored = IsAnchored(programs[^1].Entry);
+    }
 
     public int States => _states.Length;
 
@@ -38,7 +45,7 @@ internal sealed class NameRegex
         int visits = States;
         for (int i = 0; i < _programs.Length; i++)
         {
-            ends[i] = Run(_programs[i].Entry, _programs[i].IsForward, name, ends, scratch, ref visits);
+            ends[i] = Run(i, name, ends, scratch, ref visits);
         }
 
         steps += 1 + (visits / VisitsPerStep);
@@ -47,10 +54,11 @@ internal sealed class NameRegex
 
     /// <summary>
     /// Starts a program at every position, and returns the positions at which it ends. A lookahead is compiled and run backwards,
-    /// so it ends where it holds.
+    /// so it ends where it holds. The whole pattern stops as soon as its result is known.
     /// </summary>
-    private Bits Run(int entry, bool isForward, ReadOnlySpan<byte> name, Span<Bits> ends, Span<int> scratch, ref int visits)
+    private Bits Run(int program, ReadOnlySpan<byte> name, Span<Bits> ends, Span<int> scratch, ref int visits)
     {
+        (int entry, bool isForward) = _programs[program];
         Span<int> seenAt = scratch[..States];
         Span<int> advanced = scratch.Slice(States, States);
         Span<int> stack = scratch[(2 * States)..];
@@ -92,9 +100,37 @@ internal sealed class NameRegex
                     stack[depth++] = state.Next;
                 }
             }
+
+            if (program == _programs.Length - 1 && (!found.IsEmpty || (_isAnchored && count == 0)))
+            {
+                break;
+            }
         }
 
         return found;
+    }
+
+    /// <summary>Whether every path from the entry passes a <c>^</c> before it reads a byte or ends.</summary>
+    private bool IsAnchored(int entry)
+    {
+        HashSet<int> seen = [];
+        var waiting = new Stack<int>([entry]);
+        while (waiting.TryPop(out int index))
+        {
+            RegexState state = _states[index];
+            if (state.Kind is StateKind.Byte or StateKind.Accept)
+            {
+                return false;
+            }
+
+            if (state.Kind != StateKind.Start && seen.Add(index))
+            {
+                waiting.Push(state.Next);
+                waiting.Push(state.Kind == StateKind.Split ? state.Other : state.Next);
+            }
+        }
+
+        return true;
     }
 
     private static bool Holds(in RegexState state, ReadOnlySpan<byte> name, int position, Span<Bits> ends) => state.Kind switch

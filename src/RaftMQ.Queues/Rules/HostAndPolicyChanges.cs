@@ -88,8 +88,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             : new RequestResult { Refusal = Refusal.NoSuchPolicy };
 
     /// <summary>
-    /// Replaces, adds or removes a policy. It first finds the new policies of all queues and exchanges that one of the two
-    /// matches, and changes nothing if that takes too much work.
+    /// Replaces, adds or removes a policy. It first finds the queues and exchanges that get another policy, and changes nothing
+    /// if that takes too much work. It tries only the patterns whose result the present policy of a name does not tell.
     /// </summary>
     private RequestResult Replace(Policy? former, Policy? policy)
     {
@@ -102,46 +102,58 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             return tooCostly;
         }
 
+        bool isOperator = (policy ?? former)!.IsOperator;
+        Policy[] successors = [.. next.Where(each => each.IsOperator == isOperator
+            && (ReferenceEquals(each, policy) || (former is not null && PolicyTable.Compare(former, each) < 0)))];
         bool hasExchanges = ((former?.Targets ?? 0) | (policy?.Targets ?? 0)).HasFlag(Targets.Exchanges);
         long steps = state.Queues.Count + (hasExchanges ? state.Topology.Exchanges.Count : 0);
         var queues = Rematch(
             state.Queues.InOrder.Where(queue => queue.Host.Number == host),
-            queue => (RabbitKey.TargetOf(queue.Declaration.Type), queue.Name.Utf8));
+            queue => (
+                isOperator ? queue.OperatorPolicy : queue.Policy, RabbitKey.TargetOf(queue.Declaration.Type), queue.Name.Utf8));
         var exchanges = Rematch(
             hasExchanges ? state.Topology.Exchanges.Where(exchange => exchange.VirtualHost == host) : [],
-            exchange => (Targets.Exchanges, exchange.Name.Bytes));
+            exchange => (exchange.Policy, Targets.Exchanges, exchange.Name.Bytes));
         scope.Work += steps;
-        if (state.CheckWork(steps) is { Refusal: not Refusal.None } refused)
+
+        // Matching and deriving the settings have a limit each, so that ordinary patterns work for all queues of a cluster.
+        long settingSteps = (long)queues.Count * Work.Definition;
+        if (state.CheckWork(Math.Max(steps, settingSteps)) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }
 
         state.Policies.Replace(former, policy);
-        foreach ((Queue queue, (Policy? found, Policy? ofOperator)) in queues)
+        scope.Work += settingSteps;
+        foreach ((Queue queue, Policy? found) in queues)
         {
-            PolicyTable.Change(queue, found, ofOperator, state.NowMs);
+            PolicyTable.Change(queue, isOperator ? queue.Policy : found, isOperator ? found : queue.OperatorPolicy, state.NowMs);
             scope.Change(queue);
         }
 
-        exchanges.ForEach(each => each.Item.Policy = each.Policies.Policy);
+        exchanges.ForEach(each => state.Topology.SetPolicy(each.Item, each.Policy));
         state.Topology.ForgetRoutes();
         return default;
 
-        List<(T Item, (Policy? Policy, Policy? Operator) Policies)> Rematch<T>(
-            IEnumerable<T> items, Func<T, (Targets, ReadOnlyMemory<byte>)> describe)
+        List<(T Item, Policy? Policy)> Rematch<T>(
+            IEnumerable<T> items, Func<T, (Policy?, Targets, ReadOnlyMemory<byte>)> describe)
         {
-            List<(T, (Policy?, Policy?))> matching = [];
+            List<(T, Policy?)> changed = [];
             foreach (T item in items.TakeWhile(_ => steps <= state.Limits.MaxWorkPerRequest))
             {
-                (Targets target, ReadOnlyMemory<byte> name) = describe(item);
-                if (former?.Matches(target, name.Span, ref steps) == true
-                    || policy?.Matches(target, name.Span, ref steps) == true)
+                (Policy? present, Targets target, ReadOnlyMemory<byte> name) = describe(item);
+                if (former is not null && ReferenceEquals(present, former))
                 {
-                    matching.Add((item, PolicyTable.Choose(next, target, name.Span, ref steps)));
+                    changed.Add((item, Array.Find(successors, each => each.Matches(target, name.Span, ref steps))));
+                }
+                else if (policy is not null && (present is null || PolicyTable.Compare(policy, present) < 0)
+                    && policy.Matches(target, name.Span, ref steps))
+                {
+                    changed.Add((item, policy));
                 }
             }
 
-            return matching;
+            return changed;
         }
     }
 }

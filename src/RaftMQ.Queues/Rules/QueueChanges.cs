@@ -92,7 +92,10 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     public RequestResult Execute(in ChangeQueue change)
     {
         Queue queue = state.Queues.Find(change.Queue)!;
-        QueueDeclaration declared = queue.Declaration.With(change.Changes.Except(queue.Settings));
+        QueueDeclaration declared = queue.Declaration.With(change.Changes, queue.Policy, queue.OperatorPolicy);
+
+        // Each value is tried in up to two declarations.
+        scope.Work += Work.Definition + (2 * change.Changes.Count * (Work.Definition + declared.WorkToRead));
         int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declaration);
         if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } refused)
         {
@@ -100,7 +103,6 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        scope.Work += Work.Definition + (change.Changes.IsEmpty ? 0 : declared.WorkToRead);
         state.Queues.Declare(queue, declared);
         PolicyTable.Change(queue, queue.Policy, queue.OperatorPolicy, state.NowMs);
         scope.Change(queue);

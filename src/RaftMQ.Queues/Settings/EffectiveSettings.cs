@@ -15,7 +15,7 @@ public static class EffectiveSettings
 
     /// <summary>The settings of a queue under the policies that apply to it.</summary>
     public static QueueSettings Of(QueueDeclaration queue, Policy? policy, Policy? operatorPolicy) =>
-        policy is null && operatorPolicy is null ? queue.Settings : Of(queue.Type, queue.Own, policy, operatorPolicy);
+        policy is null && operatorPolicy is null ? queue.Settings : Merge(queue, policy, operatorPolicy);
 
     /// <summary>The keys of a policy and an operator policy together, as RabbitMQ shows them for a queue.</summary>
     public static FieldTable DefinitionOf(Policy? policy, Policy? operatorPolicy)
@@ -33,12 +33,10 @@ public static class EffectiveSettings
         return FieldTable.Join(fields.Values);
     }
 
-    /// <param name="type">Gives the defaults.</param>
-    /// <param name="own">What the queue has set by itself.</param>
-    /// <param name="policy">Its policy.</param>
-    /// <param name="operatorPolicy">Its operator policy.</param>
-    internal static QueueSettings Of(QueueType type, SettingChanges own, Policy? policy, Policy? operatorPolicy)
+    /// <summary>As <see cref="Of"/>, without the settings that the declaration has cached.</summary>
+    internal static QueueSettings Merge(QueueDeclaration queue, Policy? policy, Policy? operatorPolicy)
     {
+        (QueueType type, SettingChanges own) = (queue.Type, queue.Own);
         var merged = new SettingChanges();
         foreach (SettingRow row in SettingTable.Rows)
         {
@@ -56,9 +54,9 @@ public static class EffectiveSettings
         }
 
         // If nobody names a mode, the one who sets the limit gets the default that it knows: /v1 refuses, RabbitMQ drops.
-        bool refusesByDefault = HasLimit(own) ? type == QueueType.Native
-            : HasLimit(policy?.Settings) ? policy!.Kind == PolicyKind.Native
-            : !HasLimit(operatorPolicy?.Settings) && type == QueueType.Native;
+        bool refusesByDefault = HasLimit(queue.Changes)
+            || (policy?.Kind == PolicyKind.Native && HasLimit(policy.Settings.Where(setting => !own.Names(setting))))
+            || (type == QueueType.Native && !HasLimit(policy?.Settings) && !HasLimit(operatorPolicy?.Settings));
         long overflow = merged.TryGet(QueueSetting.Overflow, out long? named) ? named!.Value
             : refusesByDefault ? (long)QueueOverflow.Reject
             : SettingTable.DropHead;

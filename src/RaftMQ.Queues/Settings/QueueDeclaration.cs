@@ -16,10 +16,8 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// <summary>The argument that names the type.</summary>
     public const string TypeArgument = "x-queue-type";
 
-    private readonly SettingChanges _changes;
-
     private QueueDeclaration(QueueType type, bool? durable, FieldTable arguments, SettingChanges changes) =>
-        (Type, Durable, Arguments, _changes) = (type, durable, arguments, changes);
+        (Type, Durable, Arguments, Changes) = (type, durable, arguments, changes);
 
     /// <summary>A native queue with the default settings.</summary>
     public static QueueDeclaration Default { get; } = new(QueueType.Native, null, default, new SettingChanges());
@@ -34,14 +32,14 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     public FieldTable Arguments { get; }
 
     /// <summary>The settings without any policy.</summary>
-    public QueueSettings Settings => field ??= EffectiveSettings.Of(Type, Own, null, null);
+    public QueueSettings Settings => field ??= EffectiveSettings.Merge(this, null, null);
 
     /// <summary>The arguments with the changes that were made through <c>/v1</c>. Clients of RabbitMQ see these.</summary>
     public FieldTable CurrentArguments
     {
         get
         {
-            HashSet<string> replaced = [.. SettingTable.Rows.Where(row => _changes.Names(row.Setting))
+            HashSet<string> replaced = [.. SettingTable.Rows.Where(row => Changes.Names(row.Setting))
                 .SelectMany(row => row.Keys).Select(key => key.Argument)];
             if (replaced.Count == 0)
             {
@@ -49,7 +47,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
             }
 
             List<Field> written = [.. Arguments];
-            FieldTable changed = FieldTable.Of(RabbitKey.Write(Type == QueueType.Native ? _changes.ForRabbitMq() : _changes, Type)
+            SettingChanges changes =
+                Type != QueueType.Native && Own.Names(QueueSetting.Overflow) ? Changes : Changes.ForRabbitMq();
+            FieldTable changed = FieldTable.Of(RabbitKey.Write(changes, Type)
                 .Select(pair => KeyValuePair.Create(pair.Key.Argument, (object?)pair.Value)));
             return FieldTable.Join([.. written.Where(each => !replaced.Contains($"{new Utf8Text(each.Name)}")), .. changed]);
         }
@@ -73,12 +73,15 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         }
     }
 
+    /// <summary>What was set through <c>/v1</c>, and AMQP's flag auto-delete. Never change the object.</summary>
+    internal SettingChanges Changes { get; }
+
     /// <summary>The values that the queue sets itself. A policy does not replace them as it replaces defaults.</summary>
-    internal SettingChanges Own => field ??= Durable is null ? _changes : ReadArguments().Then(_changes).WithoutNulls(Type);
+    internal SettingChanges Own => field ??= Durable is null ? Changes : ReadArguments().Then(Changes).WithoutNulls(Type);
 
     /// <summary>The bytes of its names and arguments.</summary>
     internal int TextBytes => Arguments.Encoded.Length
-        + (_changes.DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0);
+        + (Changes.DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0);
 
     /// <summary>The steps of <see cref="Work"/> for reading or comparing its arguments. A field has at least 2 bytes.</summary>
     internal int WorkToRead => Durable is null ? 0 : Work.Definition + Arguments.Encoded.Length;
@@ -97,6 +100,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         return changes.IsEmpty ? Default : new QueueDeclaration(settings.Type, null, default, changes);
     }
 
+    /// <summary>A native queue that <see cref="Sets"/> these values, even those that equal the default.</summary>
+    public static QueueDeclaration Of(SettingChanges changes) => Default.Having(changes.WithoutNulls(QueueType.Native));
+
     /// <summary>
     /// A queue as a client of RabbitMQ declares it. Only a declaration without a <see cref="Fault"/> may create one.
     /// </summary>
@@ -106,6 +112,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// <param name="autoDelete">AMQP's flag.</param>
     public static QueueDeclaration Of(QueueType type, FieldTable arguments, bool durable, bool autoDelete) =>
         new(type, durable, arguments, autoDelete ? new SettingChanges().Set(QueueSetting.AutoDelete, 1) : new SettingChanges());
+
+    /// <summary>Whether the queue has its own value for a setting.</summary>
+    public bool Sets(QueueSetting setting) => Own.Names(setting);
 
     /// <summary>
     /// The first argument that RabbitMQ refuses for a new queue of this type, and what to do; null if there is none.
@@ -180,10 +189,33 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// <summary>The type and the values that are no defaults, for logs and tests.</summary>
     public override string ToString() => $"{Type}: {Own}";
 
-    /// <summary>This declaration after a <see cref="ChangeQueue"/>.</summary>
-    internal QueueDeclaration With(SettingChanges changes) => changes.IsEmpty ? this
-        : Durable is null ? Of(changes.ApplyTo(Settings))
-        : new QueueDeclaration(Type, Durable, Arguments, _changes.Then(changes));
+    /// <summary>
+    /// This declaration after a <see cref="ChangeQueue"/>. A value that the arguments and defaults give anyway removes the
+    /// earlier change, so a change can be undone. A value that is in effect already is not stored, because it may be a policy's.
+    /// </summary>
+    internal QueueDeclaration With(SettingChanges changes, Policy? policy = null, Policy? operatorPolicy = null)
+    {
+        // A derived mode comes after the settings that it depends on.
+        IEnumerable<QueueSetting> named = SettingTable.Rows.Select(row => row.Setting).Where(changes.Names)
+            .OrderBy(setting => setting != QueueSetting.DeadLetters);
+        QueueDeclaration next = this;
+        foreach (QueueSetting setting in named)
+        {
+            SettingChanges change = changes.Where(each => each == setting);
+            QueueDeclaration without = Having(next.Changes.Where(each => each != setting));
+
+            // The overflow mode decides whether messages are lost, so even its default holds against a policy.
+            bool isUndone = Has(without.Settings)
+                && (setting != QueueSetting.Overflow || Has(EffectiveSettings.Of(without, policy, operatorPolicy)));
+            next = isUndone ? without
+                : Has(EffectiveSettings.Of(next, policy, operatorPolicy)) ? next
+                : Having(next.Changes.Then(change));
+
+            bool Has(QueueSettings settings) => change.ApplyTo(settings) == settings;
+        }
+
+        return next;
+    }
 
     internal void Write(PayloadWriter writer)
     {
@@ -195,7 +227,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
             writer.Table(Arguments);
         }
 
-        _changes.Write(writer);
+        Changes.Write(writer);
     }
 
     internal static QueueDeclaration Read(ref PayloadReader reader)
@@ -210,6 +242,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
 
     private static bool Accepts(RabbitKey key, Field field) =>
         (key.Values.ForArgument ?? key.Values).Accepts(KeyValues.Of(field));
+
+    private QueueDeclaration Having(SettingChanges changes) =>
+        Type == QueueType.Native && changes.IsEmpty ? Default : new QueueDeclaration(Type, Durable, Arguments, changes);
 
     /// <summary>The arguments of the other type count, too: a native queue is compared with them.</summary>
     private SettingChanges ReadArguments()

@@ -28,6 +28,11 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
     /// <summary>Whether it is one of <see cref="QueueTable.Remains"/>.</summary>
     public bool IsDeleted { get; private init; }
 
+    /// <summary>The name of its policy, or empty. It is stored because matching all queues again can take very long.</summary>
+    public Utf8Text Policy { get; private init; }
+
+    public Utf8Text OperatorPolicy { get; private init; }
+
     public static QueueRecord Of(Queue queue) => new(queue.Number, queue.Name, queue.Declaration, queue.Owner, queue.Counters)
     {
         NextSequence = queue.NextSequence,
@@ -40,6 +45,8 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
         PriorityTurn = queue.PriorityTurn,
         HadConsumer = queue.HadConsumer,
         IsDeleted = queue.IsDeleted,
+        Policy = queue.IsDeleted ? default : queue.Policy?.Name ?? default,
+        OperatorPolicy = queue.IsDeleted ? default : queue.OperatorPolicy?.Name ?? default,
     };
 
     public void Write(PayloadWriter writer)
@@ -59,6 +66,8 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
         writer.Byte(PriorityTurn);
         writer.Flag(HadConsumer);
         writer.Flag(IsDeleted);
+        writer.Text(Policy);
+        writer.Text(OperatorPolicy);
     }
 
     public static QueueRecord Read(ref PayloadReader reader)
@@ -78,6 +87,8 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
             PriorityTurn = reader.Byte(),
             HadConsumer = reader.Flag(),
             IsDeleted = reader.Flag(),
+            Policy = reader.Text(),
+            OperatorPolicy = reader.Text(),
         };
     }
 
@@ -85,7 +96,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
     {
         // The name must not hold on to the memory of the snapshot.
         var name = new QueueName(Name.Utf8.ToArray(), Name.VirtualHost);
-        return new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Number, name, Owner)
+        var queue = new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Number, name, Owner)
         {
             Declaration = Declared,
             Settings = Declared.Settings,
@@ -101,6 +112,10 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
             HadConsumer = HadConsumer,
             IsDeleted = IsDeleted,
         };
+        PolicyTable.Change(
+            queue, state.Policies.Restore(name.VirtualHost, Policy, isOperator: false),
+            state.Policies.Restore(name.VirtualHost, OperatorPolicy, isOperator: true), UsedAtMs);
+        return queue;
     }
 
     public static void Write(PayloadWriter writer, in QueueCounters counters)

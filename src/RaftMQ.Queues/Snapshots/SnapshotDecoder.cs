@@ -38,19 +38,19 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
             _state.VirtualHosts.Set(host).ServedLast = servedLast;
         }
 
+        for (long i = 0; i < policies; i++)
+        {
+            _state.Policies.Add(Next(Policy.Read));
+        }
+
         for (long i = 0; i < exchanges; i++)
         {
-            Exchange exchange = Next((ref PayloadReader reader) => Exchange.Read(ref reader, _state.VirtualHosts));
+            Exchange exchange = Next((ref PayloadReader reader) => Exchange.Read(ref reader, _state));
             Require(
                 _state.Topology.Find(exchange.Number) is null
                     && (exchange.IsDeleted || _state.Topology.Find(exchange.VirtualHost, exchange.Name) is null),
                 "an exchange is there twice");
             _state.Topology.Add(exchange);
-        }
-
-        for (long i = 0; i < policies; i++)
-        {
-            _state.Policies.Add(Next(Policy.Read));
         }
 
         for (long i = 0; i < consumers; i++)
@@ -209,14 +209,8 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
             queue!.Consumers.Add(consumer);
         }
 
-        foreach (Exchange exchange in _state.Topology.Exchanges)
-        {
-            _state.Policies.Apply(exchange);
-        }
-
         foreach (Queue queue in _state.Queues.InOrder)
         {
-            _state.Policies.Apply(queue);
             _state.Queues.Reindex(queue);
         }
     }

@@ -52,6 +52,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
             + memory.EncodedOriginBytes
             + ((state.Queues.Count + state.Queues.Remains.Count) * MaxQueueBytes) + state.Queues.NameBytes
+            + ((state.Queues.Count + state.Queues.Remains.Count) * 2L * (1 + state.Policies.MaxNameBytes))
             + (memory.Ready.Items * MessageDifference.MaxBytes)
             + (memory.Held.Items * (MessageDifference.MaxBytes + MaxHoldBytes))
             + ((memory.RequestKeys.Items + memory.MessageIds.Items) * MaxKeyBytes);
@@ -100,15 +101,15 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        foreach ((Exchange exchange, bool isDeleted) in topology.Exchanges)
-        {
-            exchange.Write(_writer, isDeleted);
-            yield return default;
-        }
-
         foreach (Policy policy in topology.Policies)
         {
             policy.Write(_writer);
+            yield return default;
+        }
+
+        foreach ((Exchange exchange, bool isDeleted, Policy? policy) in topology.Exchanges)
+        {
+            exchange.Write(_writer, isDeleted, policy);
             yield return default;
         }
 

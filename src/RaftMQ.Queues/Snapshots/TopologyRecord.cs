@@ -10,8 +10,8 @@ internal sealed class TopologyRecord(EngineState state)
     public (VirtualHostInfo Info, uint ServedLast)[] Hosts { get; } =
         [.. state.VirtualHosts.States.Select(host => (host.Info, host.ServedLast))];
 
-    public (Exchange Exchange, bool IsDeleted)[] Exchanges { get; } =
-        [.. state.Topology.Exchanges.Select(exchange => (exchange, exchange.IsDeleted))];
+    public (Exchange Exchange, bool IsDeleted, Policy? Policy)[] Exchanges { get; } =
+        [.. state.Topology.Exchanges.Select(exchange => (exchange, exchange.IsDeleted, exchange.Policy))];
 
     public Binding[] Bindings { get; } = [.. state.Topology.Bindings];
 

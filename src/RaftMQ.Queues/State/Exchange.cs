@@ -16,7 +16,7 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
 
     public ExchangeSettings Settings => settings;
 
-    /// <summary>The policy that holds for it; derived.</summary>
+    /// <summary>The policy that holds for it. Once the topology has the exchange, use <see cref="Topology.SetPolicy"/>.</summary>
     public Policy? Policy { get; set; }
 
     /// <summary>Its alternate exchange: its own, or else that of its policy. Null for none.</summary>
@@ -43,21 +43,27 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
         + settings.Arguments.Encoded.Length;
 
     /// <param name="writer">Gets the fields.</param>
-    /// <param name="isDeleted"><see cref="IsDeleted"/> at the moment of the snapshot. Nothing else changes.</param>
-    public void Write(PayloadWriter writer, bool isDeleted)
+    /// <param name="isDeleted"><see cref="IsDeleted"/> at the moment of the snapshot.</param>
+    /// <param name="policy"><see cref="Policy"/> at that moment. Nothing else changes.</param>
+    public void Write(PayloadWriter writer, bool isDeleted, Policy? policy)
     {
         writer.Number(number);
         writer.Number(VirtualHost);
         writer.Text(name);
         settings.Write(writer);
         writer.Flag(isDeleted);
+        writer.Text(policy?.Name ?? default);
     }
 
-    public static Exchange Read(ref PayloadReader reader, VirtualHostTable hosts) => new(
-        reader.SmallNumber(), hosts.FindOrDeleted(reader.SmallNumber()), reader.Text().Copy(), ExchangeSettings.Read(ref reader))
+    public static Exchange Read(ref PayloadReader reader, EngineState state)
     {
-        IsDeleted = reader.Flag(),
-    };
+        (uint id, uint hostId) = (reader.SmallNumber(), reader.SmallNumber());
+        return new(id, state.VirtualHosts.FindOrDeleted(hostId), reader.Text().Copy(), ExchangeSettings.Read(ref reader))
+        {
+            IsDeleted = reader.Flag(),
+            Policy = state.Policies.Restore(hostId, reader.Text(), isOperator: false),
+        };
+    }
 
     public ExchangeInfo ToInfo() => new(VirtualHost, name, settings, Outgoing.Count) { Policy = Policy?.Name };
 }

@@ -16,6 +16,9 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
     public long TextBytes { get; private set; }
 
+    /// <summary>The bytes of the longest name.</summary>
+    public int MaxNameBytes { get; private set; }
+
     /// <summary>
     /// The first policy and the first operator policy that match a name. It adds its <see cref="Work"/> to the steps.
     /// </summary>
@@ -48,8 +51,21 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     public Policy? OfDefaultExchange(uint virtualHost, ref long steps) =>
         Choose(Of(virtualHost), Targets.Exchanges, name: [], ref steps).Policy;
 
+    /// <summary>Negative if the first policy is tried before the second.</summary>
+    public static int Compare(Policy one, Policy other) =>
+        one.Priority != other.Priority ? other.Priority.CompareTo(one.Priority)
+            : one.VirtualHost != other.VirtualHost ? one.VirtualHost.CompareTo(other.VirtualHost)
+            : one.Name != other.Name ? one.Name.Bytes.Span.SequenceCompareTo(other.Name.Bytes.Span)
+            : one.IsOperator.CompareTo(other.IsOperator);
+
     public Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
         Array.Find(Of(virtualHost), policy => policy.Name == name && policy.IsOperator == isOperator);
+
+    /// <summary>The policy that a snapshot names for a queue or an exchange; null for an empty name.</summary>
+    /// <exception cref="FormatException">There is no such policy.</exception>
+    public Policy? Restore(uint virtualHost, Utf8Text name, bool isOperator) => name.IsEmpty ? null
+        : Find(virtualHost, name, isOperator)
+            ?? throw new FormatException("the snapshot of the queues is damaged: a policy is missing");
 
     /// <summary>The policies that a virtual host would have after <see cref="Replace"/>.</summary>
     public Policy[] After(uint virtualHost, Policy? former, Policy? policy)
@@ -70,6 +86,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         Swap(_policies, former, policy);
         Count(former, -1);
         Count(policy, 1);
+        FindLongestName();
     }
 
     public void RemoveAllOf(uint virtualHost)
@@ -77,9 +94,10 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         Array.ForEach(Of(virtualHost), policy => Count(policy, -1));
         _policies.RemoveAll(policy => policy.VirtualHost == virtualHost);
         _ofHosts.Remove(virtualHost);
+        FindLongestName();
     }
 
-    /// <summary>Gives a new or restored queue its policies and effective settings.</summary>
+    /// <summary>Gives a new queue its policies and effective settings.</summary>
     /// <returns>The steps of <see cref="Work"/>.</returns>
     public long Apply(Queue queue)
     {
@@ -90,7 +108,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         return steps;
     }
 
-    /// <summary>Gives a new or restored exchange its policy.</summary>
+    /// <summary>Gives a new exchange its policy, before the topology gets the exchange.</summary>
     /// <returns>The steps of <see cref="Work"/>.</returns>
     public long Apply(Exchange exchange)
     {
@@ -100,6 +118,8 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     }
 
     private Policy[] Of(uint virtualHost) => _ofHosts.GetValueOrDefault(virtualHost, []);
+
+    private void FindLongestName() => MaxNameBytes = _policies.Max(policy => (int?)policy.Name.Bytes.Length) ?? 0;
 
     private void Count(Policy? policy, int sign)
     {
@@ -121,10 +141,4 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
             policies.Insert(place < 0 ? ~place : place, policy);
         }
     }
-
-    private static int Compare(Policy one, Policy other) =>
-        one.Priority != other.Priority ? other.Priority.CompareTo(one.Priority)
-            : one.VirtualHost != other.VirtualHost ? one.VirtualHost.CompareTo(other.VirtualHost)
-            : one.Name != other.Name ? one.Name.Bytes.Span.SequenceCompareTo(other.Name.Bytes.Span)
-            : one.IsOperator.CompareTo(other.IsOperator);
 }

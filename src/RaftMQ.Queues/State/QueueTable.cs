@@ -205,7 +205,8 @@ internal sealed class QueueTable(EngineMemory memory)
     /// <summary>The <see cref="Footprint"/> of a queue.</summary>
     public static int MemoryBytesOf(QueueName name, QueueDeclaration declared) =>
         Footprint.Queue + NameBytesOf(name, declared)
-        + (declared.Durable is null ? 0 : Footprint.QueueArguments + declared.Arguments.Encoded.Length);
+        + (declared.Durable is null ? 0 : Footprint.QueueArguments + declared.Arguments.Encoded.Length)
+        + (declared.Changes.IsEmpty ? 0 : Footprint.QueueSettings + (declared.Changes.Count * Footprint.QueueSetting));
 
     private void MarkChanged(Queue queue)
     {

@@ -138,8 +138,16 @@ internal sealed class Topology(EngineMemory memory)
         }
     }
 
-    /// <summary>Call it when the policy of an exchange has changed, so that no cached route is used.</summary>
+    /// <summary>Call it when a policy has changed, so that no cached route is used. The default exchange may have it.</summary>
     public void ForgetRoutes() => Version++;
+
+    /// <summary>Gives an exchange another policy.</summary>
+    public void SetPolicy(Exchange exchange, Policy? policy)
+    {
+        Count(HashOf(exchange, out int bytes), bytes, -1);
+        exchange.Policy = policy;
+        Count(HashOf(exchange, out bytes), bytes, 1);
+    }
 
     /// <summary>Gives the next request its budget for removing bindings.</summary>
     public void BeginRequest() => _removedBytes = 0;
@@ -282,7 +290,7 @@ internal sealed class Topology(EngineMemory memory)
     private static ulong HashOf(Exchange exchange, out int bytes)
     {
         var writer = new PayloadWriter();
-        exchange.Write(writer, exchange.IsDeleted);
+        exchange.Write(writer, exchange.IsDeleted, exchange.Policy);
         bytes = writer.Count;
         return RecordHash.OfBytes(Identity.Of(Identity.Exchange, 0), writer.Written.Span);
     }

@@ -73,21 +73,25 @@ internal sealed class ModelPolicies(ModelEngine engine)
     private Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
         All.Find(policy => policy.VirtualHost == virtualHost && policy.Name == name && policy.IsOperator == isOperator);
 
-    /// <summary>All queues whose names fit the former or the new pattern are served.</summary>
+    /// <summary>All queues that had the former policy or get the new one are served.</summary>
     private void Replace(Policy? former, Policy? next)
     {
         long[] expiries = [.. engine.Queues.Select(queue => queue.Settings.ExpiresUnusedMs)];
+        bool isOperator = (former ?? next)!.IsOperator;
+        List<ModelQueue> before = engine.Queues.FindAll(queue => Has(queue, former));
         All.RemoveAll(policy => ReferenceEquals(policy, former));
         All.AddRange(next is null ? [] : [next]);
-        engine.Queues.FindAll(queue => Fits(former, queue) || Fits(next, queue)).ForEach(engine.MarkChanged);
+        engine.Queues.FindAll(queue => before.Contains(queue) || Has(queue, next)).ForEach(engine.MarkChanged);
         foreach ((ModelQueue each, long expiryMs) in engine.Queues.Zip(expiries))
         {
             each.UsedMs = each.Settings.ExpiresUnusedMs == expiryMs ? each.UsedMs : engine.NowMs;
         }
+
+        bool Has(ModelQueue queue, Policy? policy) => policy is not null && ReferenceEquals(Of(queue, isOperator), policy);
     }
 
-    private static bool Fits(Policy? policy, ModelQueue queue) =>
-        policy?.VirtualHost == queue.Name.VirtualHost
+    private static bool Fits(Policy policy, ModelQueue queue) =>
+        policy.VirtualHost == queue.Name.VirtualHost
         && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Declaration.Type))
         && Matches(policy, new Utf8Text(queue.Name.Utf8));
 

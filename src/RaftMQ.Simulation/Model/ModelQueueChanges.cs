@@ -73,15 +73,8 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         QueueSettings before = queue!.Settings;
-        QueueSettings wanted = change.Changes.ApplyTo(before);
-        var changes = new SettingChanges();
-        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Get(wanted) != row.Get(before)))
-        {
-            changes.Set(row.Setting, row.Get(wanted));
-        }
-
-        queue.Declaration = queue.Declaration.With(
-            wanted.DeadLetters == before.DeadLetters ? changes : changes.SetDeadLetters(wanted.DeadLetters));
+        queue.Declaration =
+            queue.Declaration.With(change.Changes, engine.Policies.Of(queue), engine.Policies.Of(queue, isOperator: true));
         bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
         queue.UsedMs = change.Changes.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);

@@ -96,6 +96,19 @@ public sealed class NameRegexTests
         Unsafe.SizeOf<RegexState>().ShouldBeLessThanOrEqualTo(NameRegex.StateBytes);
     }
 
+    [Theory]
+    [InlineData(".*")]
+    [InlineData("^aa")]
+    [InlineData("^b|^(c|d)$")]
+    public void A_match_stops_when_its_result_is_known(string pattern)
+    {
+        long steps = 0;
+
+        RegexParser.Compile(Utf8Text.Of(pattern), out _)!.Matches(Encoding.ASCII.GetBytes(new string('a', 255)), ref steps);
+
+        steps.ShouldBeLessThan(10);
+    }
+
     private static bool Matches(string pattern, string name)
     {
         long steps = 0;

@@ -1,6 +1,8 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Snapshots;
+using RaftMQ.Queues.State;
 using RaftMQ.Queues.Tests.Settings;
 using static RaftMQ.Queues.PolicyScope;
 using static RaftMQ.Queues.QueueType;
@@ -97,11 +99,63 @@ public sealed class PolicyTests
             _engine.Declare($"{i}".PadLeft(255, 'a'));
         }
 
-        _engine.Do(new SetPolicy(Written.Policy("max-length=3", "(a?){400}"))).Refusal.ShouldBe(Refusal.TooMuchWork);
+        _engine.Do(new SetPolicy(Written.Policy("max-length=3", "(a?){400}b"))).Refusal.ShouldBe(Refusal.TooMuchWork);
 
         _engine.Engine.Policies().ShouldBeEmpty();
         _engine.Engine.Queues().ShouldAllBe(queue => queue.Settings.MaxMessages == null);
         _engine.Do(new SetPolicy(Written.Policy("max-length=3", "^a+"))).Refusal.ShouldBe(Refusal.None);
+    }
+
+    [Fact]
+    public void Ordinary_policies_can_be_set_and_deleted_with_the_most_queues()
+    {
+        (var engine, var results, ulong index) = (new QueueEngine(), new EngineResults(), 1);
+        engine.Apply(new CommittedEntry(index, 0, BatchWriter.Alone(new OpenRun(1, 0, 1))), results);
+        uint run = results.Requests[0].Number;
+
+        // One virtual host gets nine tenths of the limit.
+        Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxQueues, 40_000)));
+        for (int i = 0; i < 30_000; i++)
+        {
+            var name = QueueName.Of($"orders.europe.warehouse.notifications.consumer-{i}.retry");
+            Do(new DeclareQueue(name, QueueSettings.Default));
+        }
+
+        string[] patterns = [".*", @"^(?!amq\.).*", @"\.dlq$", "^(mail|invoices)$", @"^orders\.", @".*\.retry$"];
+        for (int i = 0; i < patterns.Length; i++)
+        {
+            Do(new SetPolicy(Written.Policy("max-length=3", patterns[i], priority: i, name: $"{i}")));
+        }
+
+        for (int i = patterns.Length - 1; i >= 0; i--)
+        {
+            Do(new DeletePolicy(0, Utf8Text.Of($"{i}")));
+        }
+
+        void Do<T>(in T operation)
+            where T : IOperation
+        {
+            var writer = new BatchWriter();
+            writer.TryAdd(Request.Encode(operation)).ShouldBeTrue();
+            byte[] batch = writer.Complete(run, index++);
+            engine.Apply(new CommittedEntry(index, 0, batch), results);
+            results.Requests[0].Refusal.ShouldBe(Refusal.None);
+        }
+    }
+
+    [Fact]
+    public void A_snapshot_is_loaded_without_matching_any_pattern()
+    {
+        _engine.Declare("a-b");
+        _engine.Do(new SetPolicy(Written.Policy("max-length=3", "^(a-b|amq)")));
+        byte[] snapshot = [.. _engine.Engine.Capture().Encode(10_000).SelectMany(chunk => chunk.ToArray())];
+        "^(x-y|xyz)"u8.CopyTo(snapshot.AsSpan(snapshot.AsSpan().IndexOf("^(a-b|amq)"u8)));
+        using IEnumerator<ReadOnlyMemory<byte>> chunks = new List<ReadOnlyMemory<byte>> { snapshot }.GetEnumerator();
+
+        EngineState loaded = new SnapshotDecoder(chunks, null).Decode();
+
+        loaded.Queues.Find(QueueName.Of("a-b"))!.Settings.MaxMessages.ShouldBe(3);
+        loaded.Topology.Exchanges.ShouldAllBe(exchange => exchange.Policy != null);
     }
 
     [Fact]

@@ -138,8 +138,52 @@ public sealed class EffectiveSettingsTests
         QueueDeclaration changed = Written.Queue(Classic, "max-length=5 message-ttl=7 unknown=1")
             .With(new SettingChanges().Set(QueueSetting.MaxMessages, 9).Set(QueueSetting.TimeToLiveMs, null));
 
-        changed.CurrentArguments.ShouldBe(Written.Queue(Classic, "unknown=1 max-length=9").Arguments);
-        changed.Settings.ShouldBe(Written.Queue(Classic, "max-length=9").Settings);
+        changed.CurrentArguments.ShouldBe(Written.Queue(Classic, "unknown=1 max-length=9 overflow=reject-publish").Arguments);
+        changed.Settings.ShouldBe(Written.Queue(Classic, "max-length=9 overflow=reject-publish").Settings);
+    }
+
+    [Theory]
+    [InlineData(Classic, "", QueueOverflow.Reject)]
+    [InlineData(Quorum, "max-length=5000", QueueOverflow.Reject)]
+    [InlineData(Classic, "overflow=drop-head", QueueOverflow.DropOldest)]
+    public void A_limit_of_v1_drops_messages_only_if_a_mode_says_so(QueueType type, string arguments, QueueOverflow overflow)
+    {
+        SettingChanges limit = new SettingChanges().Set(QueueSetting.MaxBytes, 100);
+        var policy = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, limit);
+
+        Written.Queue(type, arguments).With(limit).Settings.Overflow.ShouldBe(overflow);
+        EffectiveSettings.Of(Written.Queue(type, arguments), policy, null).Overflow.ShouldBe(overflow);
+    }
+
+    [Theory]
+    [InlineData(Classic)]
+    [InlineData(Native)]
+    public void A_change_that_names_an_overflow_mode_gets_it_under_a_policy(QueueType type)
+    {
+        QueueDeclaration queue = type == Native ? QueueDeclaration.Default : Written.Queue(type);
+        SettingChanges reject = new SettingChanges().Set(QueueSetting.Overflow, (long)QueueOverflow.Reject);
+        var ofV1 = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, new SettingChanges().Set(QueueSetting.MaxMessages, 9));
+
+        OverflowAfter(reject, Written.Policy("max-length=9")).ShouldBe(QueueOverflow.Reject);
+        OverflowAfter(reject.Set(QueueSetting.MaxMessages, 500), ofV1).ShouldBe(QueueOverflow.Reject);
+
+        QueueOverflow OverflowAfter(SettingChanges changes, Policy policy) =>
+            EffectiveSettings.Of(queue.With(changes, policy), policy, null).Overflow;
+    }
+
+    [Theory]
+    [InlineData("", QueueSetting.RetryDelayMs, 5_000L, 0L)]
+    [InlineData("", QueueSetting.MaxMessages, 5L, null)]
+    [InlineData("max-length=7", QueueSetting.MaxMessages, 5L, 7L)]
+    [InlineData("message-ttl=7", QueueSetting.TimeToLiveMs, null, 7L)]
+    [InlineData("max-length=7", QueueSetting.Overflow, (long)QueueOverflow.Reject, (long)QueueOverflow.DropOldest)]
+    public void A_change_through_v1_can_be_undone(string arguments, QueueSetting setting, long? value, long? former)
+    {
+        QueueDeclaration written = Written.Queue(Classic, arguments);
+        QueueDeclaration changed = written.With(new SettingChanges().Set(setting, value));
+        changed.Difference(written).ShouldNotBeNull();
+
+        changed.With(new SettingChanges().Set(setting, former)).ShouldBe(written);
     }
 
     private static QueueSettings Of(QueueType type, string arguments, string policy, string ofOperator = "") =>

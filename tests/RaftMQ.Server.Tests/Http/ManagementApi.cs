@@ -285,7 +285,8 @@ public sealed class ManagementApi
         (await second.Get("/api/definitions")).Body.ShouldBe(definitions);
         definitions.ShouldContain("x-match");
         definitions.ShouldContain("""{"x-delivery-limit":3,"x-dead-letter-exchange":"dead","x-queue-type":"quorum"}""");
-        definitions.ShouldNotContain("slow", customMessage: "RabbitMQ refuses a policy without a setting");
+        (await first.Get("/api/definitions")).Json.GetProperty("policies").GetRawText()
+            .ShouldNotContain("slow", customMessage: "RabbitMQ refuses a policy without a setting");
         (await second.Post("/api/definitions", """{"queues":[{"name":"a","vhost":"nope"}]}""")).Status.ShouldBe(404);
     }
 

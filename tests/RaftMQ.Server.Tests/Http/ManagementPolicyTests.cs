@@ -79,6 +79,35 @@ public sealed class ManagementPolicyTests : IAsyncLifetime
         (await second.Get("/api/policies?columns=name")).Body.ShouldBe("""[{"name":"p"}]""");
     }
 
+    [Theory]
+    [InlineData("""{"timeToLiveMs":5,"retryFactor":3,"maxBytes":null}""")]
+    [InlineData("""{"retryDelayMs":7,"isolatePoison":false}""")]
+    [InlineData("""{"maxMessages":9,"overflow":"reject-and-dead-letter"}""")]
+    [InlineData("""{"maxMessages":9,"overflow":"drop-oldest","deadLetterQueue":"dead"}""")]
+    [InlineData("""{"overflow":"dead-letter-oldest","deadLetterExchange":"x","deadLetterRoutingKey":"k"}""")]
+    public async Task Queues_and_policies_of_v1_survive_an_export(string settings)
+    {
+        (await _service.Put("/v1/queues/own", settings)).Status.ShouldBe(201);
+        (await _service.Put("/v1/policies/p", $$"""{"pattern":"j*.x","priority":2,"settings":{{settings}}}""")).Status
+            .ShouldBe(200);
+        await using Service second = await StartAsync();
+
+        Reply imported = await second.Post("/api/definitions", (await _service.Get("/api/definitions")).Body);
+
+        (imported.Status, imported.Header(Warning)).ShouldBe((204, null));
+        (await second.Get("/v1/queues/own")).Body.ShouldBe((await _service.Get("/v1/queues/own")).Body);
+        (await second.Get("/v1/policies/p")).Body.ShouldBe((await _service.Get("/v1/policies/p")).Body);
+    }
+
+    [Fact]
+    public async Task The_response_names_arguments_without_effect_and_what_an_import_skips()
+    {
+        (await _service.Put(Queue, """{"arguments":{"x-queue-mode":"lazy","x-max-length":1,"x-typo":1}}""")).Header(Warning)
+            .ShouldBe("queue 'jobs': no effect: x-queue-mode, x-typo");
+        (await _service.Post("/api/definitions", """{"users":[{}],"permissions":[],"parameters":[{"component":"shovel"}]}"""))
+            .Header(Warning).ShouldBe("not imported: users, parameters of 'shovel'");
+    }
+
     [Fact]
     public async Task Arguments_come_back_as_they_were_written()
     {
