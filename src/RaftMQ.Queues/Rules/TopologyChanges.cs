@@ -61,7 +61,6 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         Refusal refusal = bind.Exchange.IsEmpty || (bind.ToExchange && bind.Target.IsEmpty) ? Refusal.Reserved
             : source is null || (bind.ToExchange && exchange is null) ? Refusal.NoSuchExchange
             : !bind.ToExchange && queue is null ? Refusal.NoSuchQueue
-            : queue?.IsLockedFor(scope.Run, bind.Session) == true ? Refusal.Locked
             : Refusal.None;
         if (refusal != Refusal.None)
         {
@@ -75,8 +74,10 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             Queue = queue,
             Exchange = exchange,
         };
-        return Topology.Find(binding.Identity) is { } existing ? Change(existing, bind.Removes)
-            : bind.Removes ? default
+        Binding? existing = Topology.Find(binding.Identity);
+        return existing is null && bind.Removes ? default
+            : queue?.IsLockedFor(scope.Run, bind.Session) == true ? new RequestResult { Refusal = Refusal.Locked }
+            : existing is not null ? Change(existing, bind.Removes)
             : Add(binding);
     }
 

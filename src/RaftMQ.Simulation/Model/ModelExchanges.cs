@@ -214,7 +214,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             : Find(bind.VirtualHost, bind.Exchange) is null ? Refusal.NoSuchExchange
             : bind.ToExchange && Find(bind.VirtualHost, bind.Target) is null ? Refusal.NoSuchExchange
             : !bind.ToExchange && queue is null ? Refusal.NoSuchQueue
-            : queue is not null && !engine.MayUse(queue, bind.Session) ? Refusal.Locked
+            : queue is not null && !engine.MayUse(queue, bind.Session) && (existing is not null || !bind.Removes) ? Refusal.Locked
             : Refusal.None;
         RequestResult refused = refusal != Refusal.None ? new RequestResult { Refusal = refusal }
             : existing is not null || bind.Removes ? default
