@@ -17,7 +17,8 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         new("messages that move at the same time", "stronger: they move atomically",
             OrdersArrivals, ChoosesAnotherConsumer, ReturnsTogether, DeliversHeadBeforeDropping, SendsNothingToClosingChannel,
             CascadesInOneStep),
-        new("timers", "stronger: they act sooner", RetriesDeadLetterSooner, RetriesWithoutCopies, ExpiresNewHeadSooner),
+        new("waits", "stronger: they end sooner",
+            RetriesDeadLetterSooner, RetriesWithoutCopies, ExpiresNewHeadSooner, ResumesActiveConsumerSooner),
         new("`x-delivery-count` of a dead letter", "a limit: the 32 bytes of a message have no room", CountsNoClosedChannels)
         {
             EndsProgram = false,

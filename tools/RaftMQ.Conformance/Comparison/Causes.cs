@@ -144,6 +144,12 @@ internal static class Causes
         difference.Step.Name is not ("basic.get" or "basic.consume") && difference.OtherCounts.Any(other =>
             other.Surplus < 0 && history.Has(other.Queue, "max-priority") && history.HasShortTime(other.Queue));
 
+    /// <summary>A consumer with a higher priority has come and gone. RabbitMQ waits for the active one to settle.</summary>
+    public static bool ResumesActiveConsumerSooner(Difference difference, History history) =>
+        !difference.Missing.Any(seen => seen.IsDelivery) && difference.Extra.Any(seen => seen.Name == "basic.deliver"
+            && history.SubscriptionOf(seen) is { } active && history.IsQuorum(active.Queue)
+            && history.Has(active.Queue, "single-active-consumer", true) && history.WasOutranked(active));
+
     public static bool CountsNoClosedChannels(Difference difference, History history)
     {
         static Method WithoutCount(Method seen) =>

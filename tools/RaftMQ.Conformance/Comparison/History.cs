@@ -137,6 +137,11 @@ internal sealed class History(Recording recording)
     public Method? SubscriptionOf(Method delivery) =>
         _accepted.FindLast(step => step.Name == "basic.consume" && step.ConsumerTag == delivery.ConsumerTag);
 
+    /// <summary>Whether a later consumer of the same queue had a higher priority.</summary>
+    public bool WasOutranked(Method subscription) => _accepted.Skip(_accepted.LastIndexOf(subscription)).Any(step =>
+        step.Name == "basic.consume" && step.Queue == subscription.Queue
+        && step.Arguments.Integer("x-priority") > subscription.Arguments.Integer("x-priority"));
+
     private IEnumerable<Table> DefinitionsFor(string queue) => _accepted
         .Where(step => step.Channel == 0 && Regex.IsMatch(queue, step.Fields.Text("pattern")))
         .Select(step => step.Fields.Nested("definition"));
