@@ -88,6 +88,9 @@ internal sealed class LocalCluster : IAsyncDisposable
             {
                 RedirectStandardInput = true,
                 RedirectStandardError = true,
+
+                // A killed process would leave the pipes of its debugger in the temporary folder.
+                Environment = { ["DOTNET_EnableDiagnostics"] = "0" },
             })!;
             _processes.Add(process);
             process.ErrorDataReceived += (_, line) => Keep(line.Data);
