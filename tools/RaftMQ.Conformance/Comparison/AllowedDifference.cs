@@ -19,7 +19,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
             CascadesInOneStep),
         new("waits", "stronger: they end sooner",
             RetriesDeadLetterSooner, RetriesWithoutCopies, ExpiresNewHeadSooner, ResumesActiveConsumerSooner),
-        new("`x-delivery-count` of a dead letter", "a limit: the 32 bytes of a message have no room", CountsNoClosedChannels)
+        new("`x-delivery-count` of a dead letter", "an exception: a message has no room for it", CountsNoClosedChannels)
         {
             EndsProgram = false,
         },
@@ -39,6 +39,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
     public static AllowedDifference? Explaining(Difference difference)
     {
         var history = new History(difference.Recording);
-        return All.FirstOrDefault(row => row.Predicates.Any(explains => explains(difference, history)));
+        return difference.IsFailure ? null
+            : All.FirstOrDefault(row => row.Predicates.Any(explains => explains(difference, history)));
     }
 }

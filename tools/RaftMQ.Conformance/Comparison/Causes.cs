@@ -3,8 +3,8 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>
-/// The predicates of the allowed differences. Each asks for a symptom and for the steps that can cause it. All earlier steps
-/// have shown equal counts, so a predicate on the order of messages cannot hide a lost one.
+/// The predicates of the allowed differences. Each asks for a symptom and for the steps that can cause it. A predicate on the
+/// order of messages also asks for <see cref="Conserves"/>, so that it does not hide a lost or duplicated one.
 /// </summary>
 internal static class Causes
 {
@@ -17,7 +17,7 @@ internal static class Causes
     /// <summary>The brokers deliver two different messages, and a quorum queue had delivered one of them before.</summary>
     public static bool KeepsItsPlace(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours)
-        && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder)
+        && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder) && Conserves(difference, history)
         && (history.CameFromQuorumQueue(theirs) || history.CameFromQuorumQueue(ours));
 
     /// <summary>Another returned message is the head, and its size or its time to live decides how many messages stay.</summary>
@@ -41,7 +41,8 @@ internal static class Causes
 
     public static bool DropsNoneForPolicy(Difference difference, History history) =>
         difference.Step.Channel == 0 && difference.OtherCounts.Any(other =>
-            other.Surplus > 0 && !history.IsQuorum(other.Queue) && history.HasInPolicy(other.Queue, "overflow"));
+            other.Surplus > 0 && !history.IsQuorum(other.Queue) && history.HasInPolicy(other.Queue, "overflow")
+            && history.Rejects(other.Queue));
 
     public static bool DeletesQuorumQueueConditionally(Difference difference, History history) =>
         difference.Step is { Name: "queue.delete" } step && history.IsQuorum(step.Queue)
@@ -50,14 +51,14 @@ internal static class Causes
 
     public static bool CommitsAllOrNothing(Difference difference, History history) =>
         difference.Step.Name == "tx.commit" && difference.Actual.Any(seen => seen.Fields.Integer("reply-code") == 406)
-        && (history.AnyQueueHas("overflow", "reject-publish") || history.AnyQueueHas("overflow", "reject-publish-dlx"));
+        && history.Queues.Any(queue => history.Rejects(queue) && history.HasLimit(queue));
 
     /// <summary>RabbitMQ closes the connection with 506 if a queue of a message has gone before the commit.</summary>
     public static bool RoutesAtCommit(Difference difference, History history) =>
         (difference.Step.Name == "tx.commit" && difference.Missing.Contains(Method.Parse("0 connection.close reply-code=506")))
-        || history.TransactionBefore(^1)
+        || (difference.Missing.Concat(difference.Extra).All(IsOfRouting) && history.TransactionBefore(^1)
             .SkipWhile(step => step.Name != "basic.publish" || step.Channel != difference.Step.Channel)
-            .Any(history.MayChangeRoutes);
+            .Any(history.MayChangeRoutes));
 
     /// <summary>
     /// A commit has published a message together with another one or with a settlement. Their order shows in priorities, in
@@ -67,7 +68,7 @@ internal static class Causes
     {
         List<Method> last = history.Committed(^1);
         bool givesUp = history.Queues.Any(history.GivesUpMessages);
-        return difference.IsOnlyInMessages && (IsSeveral(last)
+        return Conserves(difference, history) && (IsSeveral(last)
             ? givesUp || last.Exists(step => step.Name is "basic.nack" or "basic.reject" || step.Fields.ContainsKey("priority"))
             : givesUp && history.Commits.Any(IsSeveral)
                 && (difference.IsInDeadLetters
@@ -83,8 +84,8 @@ internal static class Causes
     /// </summary>
     public static bool OrdersArrivals(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours) && history.AnyQueueHas("dead-letter-exchange")
-        && (theirs.LastDeathQueue != ours.LastDeathQueue
-            || (!theirs.Deaths.SequenceEqual(ours.Deaths) && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder))
+        && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder) && Conserves(difference, history)
+        && (theirs.LastDeathQueue != ours.LastDeathQueue || !theirs.Deaths.SequenceEqual(ours.Deaths)
             || (ours.LastDeathQueue != "" && ours.Fields.Integer("priority") > theirs.Fields.Integer("priority")
                 && difference.Step.Name is not ("basic.consume" or "basic.get")));
 
@@ -104,7 +105,7 @@ internal static class Causes
     /// <summary>RabbitMQ returns the messages of an open channel consumer by consumer, and delivers in between.</summary>
     public static bool ReturnsTogether(Difference difference, History history) =>
         difference.Step is { MayMoveSeveral: true, IsClose: false } && history.SourcesOf(difference.Step.Channel) > 1
-        && difference.IsOnlyInMessages && difference.Missing.Any(seen => seen.Fields.Flag("redelivered"))
+        && Conserves(difference, history) && difference.Missing.Any(seen => seen.Fields.Flag("redelivered"))
         && (difference.FirstOtherDelivery is (Method theirs, Method ours)
             ? theirs.Identity != ours.Identity
             : history.Queues.Any(history.HasLimit));
@@ -137,7 +138,9 @@ internal static class Causes
 
     public static bool RetriesWithoutCopies(Difference difference, History history) =>
         history.MayHoldDeadLetters && difference.IsOnlyInMessages && difference.Step.Name != "basic.publish"
-        && history.Queues.Any(queue => !history.IsQuorum(queue) && history.Has(queue, "overflow", "reject-publish-dlx"));
+        && history.Queues.Any(queue => !history.IsQuorum(queue) && history.Has(queue, "overflow", "reject-publish-dlx")
+            && history.HasLimit(queue) && history.Has(queue, "dead-letter-exchange"))
+        && (difference.FirstOtherDelivery is null || difference.IsInDeadLetters);
 
     /// <summary>A message has overtaken others and expired. RabbitMQ looks at the new head only later.</summary>
     public static bool ExpiresNewHeadSooner(Difference difference, History history) =>
@@ -162,11 +165,14 @@ internal static class Causes
     }
 
     public static bool ChangesRunningConsumers(Difference difference, History history) =>
-        difference.Missing.Concat(difference.Extra).Any(seen => seen.Name == "basic.deliver" && history.HasNewPrefetch(seen));
+        difference.Missing.Concat(difference.Extra).Any(seen => seen.Name == "basic.deliver" && history.HasNewPrefetch(seen))
+        && Conserves(difference, history)
+        && (difference.FirstOtherDelivery is not (Method theirs, Method ours) || theirs.Identity != ours.Identity);
 
     /// <summary>A queue whose consumer shares a prefetch with others has fewer ready messages, or had reserved one.</summary>
     public static bool ReservesForEachConsumer(Difference difference, History history) =>
-        difference.OtherCounts.Any(other => other.Surplus < 0 && history.HasSharedPrefetch(other.Queue))
+        difference.OtherCounts.Any(other =>
+            other.Surplus < 0 && -other.Surplus <= history.MaxReserved(other.Queue) && history.HasSharedPrefetch(other.Queue))
         || (difference.IsOnlyInMessages && difference.Extra.Any(seen => seen.Name == "basic.deliver"
             && history.SubscriptionOf(seen) is { } consumer && history.HasSharedPrefetch(consumer.Queue)));
 
@@ -177,4 +183,12 @@ internal static class Causes
     public static bool RefusesPattern(Difference difference, History history) =>
         difference.Step.Fields.Text("pattern").Contains(@"\1", StringComparison.Ordinal)
         && difference.Extra.SequenceEqual([Method.Parse("0 http.response reply-code=400")]);
+
+    /// <summary>Whether only messages differ, and both brokers have equally many unless a queue may give some up.</summary>
+    private static bool Conserves(Difference difference, History history) => difference.IsOnlyInMessages
+        && (difference.Surplus == 0
+            || history.Queues.Any(queue => history.GivesUpMessages(queue) || history.Has(queue, "delivery-limit")));
+
+    private static bool IsOfRouting(Method seen) => seen.IsDelivery || seen.Name is Method.QueueState or "basic.return"
+        or "tx.commit-ok" || (seen.Name == "channel.close" && seen.Fields.Integer("reply-code") is 404 or 406);
 }

@@ -65,6 +65,13 @@ internal sealed class Difference
            select (theirs.Queue, ours.Messages - theirs.Messages),
     ];
 
+    /// <summary>How many more messages RaftMQ has delivered in this step or has ready, in all queues together.</summary>
+    public long Surplus => MessagesIn(Extra) - MessagesIn(Missing);
+
+    /// <summary>Whether RaftMQ has hung, reported an internal error or dropped the socket. Nothing allows that.</summary>
+    public bool IsFailure =>
+        Extra.Any(seen => seen.Name is "failure" or "socket.closed" || seen.Fields.Integer("reply-code") == 541);
+
     /// <summary>Differences with the same signature probably have the same cause.</summary>
     public string Signature => (Missing.FirstOrDefault(), Extra.FirstOrDefault()) switch
     {
@@ -92,6 +99,9 @@ internal sealed class Difference
 
         return rest;
     }
+
+    private static long MessagesIn(IEnumerable<Method> events) =>
+        events.Sum(seen => seen.IsDelivery ? 1 : seen.Name == Method.QueueState ? seen.Messages : 0);
 
     private static string Label(Method? seen) =>
         seen is null ? "nothing" : $"{seen.Name} {seen.Fields.GetValueOrDefault("reply-code")}".TrimEnd();

@@ -70,6 +70,12 @@ internal sealed class History(Recording recording)
     public bool RanksAndGivesUp(string queue) => GivesUpMessages(queue) && (IsQuorum(queue) || Has(queue, "max-priority"))
         && _accepted.Exists(step => step.Name == "basic.publish" && step.Fields.Integer("priority") > 0);
 
+    public bool Rejects(string queue) => Has(queue, "overflow", "reject-publish") || Has(queue, "overflow", "reject-publish-dlx");
+
+    /// <summary>The most messages that RaftMQ reserves for the consumers of a queue under a global prefetch.</summary>
+    public long MaxReserved(string queue) => _accepted.Count(step => step.Name == "basic.consume" && step.Queue == queue)
+        * _accepted.Max(step => step.Fields.Integer("prefetch-count"));
+
     public bool HasLimit(string queue) => Has(queue, "max-length") || Has(queue, "max-length-bytes");
 
     /// <summary>Whether messages of this queue may expire during the program.</summary>

@@ -17,6 +17,9 @@ internal static class Runner
 {
     private const int MaxRounds = 60;
 
+    /// <summary>How long an allowed difference must last. On a slow machine, a state on the way can look like one.</summary>
+    private static readonly TimeSpan AllowedAfter = TimeSpan.FromSeconds(1);
+
     /// <summary>Runs a program on the reference broker. A step has settled when two observations in a row are equal.</summary>
     /// <param name="patience">Multiplies the pause between two observations. From 4 on, it also imitates a slow network,
     /// which separates the messages of a burst.</param>
@@ -106,12 +109,13 @@ internal static class Runner
             bool isStable = round > 0 && seen.SequenceEqual(before);
             if (seen.SequenceEqual(recording.Observations[index]))
             {
-                if (isStable || timerPauseMs == 0)
+                // After the last step, no later one would show a duplicate that comes late.
+                if (isStable || (timerPauseMs == 0 && index < recording.Steps.Count - 1))
                 {
                     return null;
                 }
             }
-            else if (round >= 6)
+            else if (waited.Elapsed > AllowedAfter && round >= 6)
             {
                 var difference = new Difference(recording, index, seen);
                 if (waited.Elapsed > timeout || (isStable && AllowedDifference.Explaining(difference) is not null))
