@@ -2,6 +2,7 @@ using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Amqp.Tests;
 
@@ -220,6 +221,19 @@ public sealed class MessageRulesTests : ChannelTest
 
         (await BodiesAsync("small", 2)).ShouldBe(["12", "34"]);
         TextOf(await GetAsync("dead"), "x-first-death-reason").ShouldBe("maxlen");
+    }
+
+    [Fact]
+    public async Task A_message_that_expires_at_once_pushes_no_older_one_out()
+    {
+        await DeclareAsync("short", ("x-max-length", 1));
+        await PublishAsync("", "short", "older");
+        await WhenReadyAsync("short", 1);
+        await Cluster.DoAsync(new ChangeQueue(QueueName.Of("short"), new SettingChanges().Set(QueueSetting.TimeToLiveMs, 0)));
+
+        await PublishAsync("", "short", "at once or never");
+
+        (await BodiesAsync("short", 1)).ShouldBe(["older"]);
     }
 
     [Fact]

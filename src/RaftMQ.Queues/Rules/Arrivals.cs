@@ -16,11 +16,22 @@ internal sealed class Arrivals(RequestScope scope)
     /// <param name="untilMs">The log time until which it is delayed or retried.</param>
     public void Add(Queue queue, Message message, Origin? origin, ulong holder = 0, long untilMs = 0)
     {
+        queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
+        scope.Messages++;
+        scope.Work += Work.Copy;
+        scope.Change(queue);
+        if (holder == 0 && queue.Settings is { Type: QueueType.Classic, TimeToLiveMs: 0, DeadLetters: null }
+            && queue.Consumers.Next(queue, idle: false) == 0)
+        {
+            // The message is never stored, so it cannot push out one that came before this time to live was set.
+            queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
+            return;
+        }
+
         int priority = queue.Settings.Type != QueueType.Quorum ? Math.Min(message.Priority, queue.Settings.MaxPriority)
             : message.Priority > HighestNormalPriority ? 1 : 0;
         ulong position = Position.Of(priority, queue.NextSequence++);
         message = queue.IsNative ? message : message.ExpiringWithin(queue.Settings.TimeToLiveMs);
-        queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
         queue.Messages.CountNew(message);
         switch (holder)
         {
@@ -39,9 +50,5 @@ internal sealed class Arrivals(RequestScope scope)
         {
             queue.Messages.AddOrigin(position, origin);
         }
-
-        scope.Messages++;
-        scope.Work += Work.Copy;
-        scope.Change(queue);
     }
 }

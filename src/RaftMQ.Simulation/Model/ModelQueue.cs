@@ -116,6 +116,16 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     /// <summary>Gives a message the next position of its priority.</summary>
     public void Add(ModelMessage message, DeathReason reason = default)
     {
+        Counters = Counters with { Published = Counters.Published + 1 };
+        engine.Work += engine.Limits.WorkPerMessage;
+        engine.MarkChanged(this);
+        if (Settings is { Type: QueueType.Classic, TimeToLiveMs: 0, DeadLetters: null } && message.Holder == 0
+            && Next(idle: false) is null)
+        {
+            Counters = Counters with { Expired = Counters.Expired + 1 };
+            return;
+        }
+
         int priority = Settings.Type == QueueType.Quorum ? (message.Priority > 4 ? 1 : 0)
             : Math.Min(message.Priority, Settings.MaxPriority);
         message = message with { Position = Position.Of(priority, NextSequence++) };
@@ -132,9 +142,6 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         }
 
         Messages.Insert(Messages.Count(other => other.Position < message.Position), message);
-        Counters = Counters with { Published = Counters.Published + 1 };
-        engine.Work += engine.Limits.WorkPerMessage;
-        engine.MarkChanged(this);
     }
 
     public bool IsAboutToDeliver => Ready.Any() && Next(idle: false) is not null;

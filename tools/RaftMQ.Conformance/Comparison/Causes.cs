@@ -53,6 +53,10 @@ internal static class Causes
         difference.Step.Name == "tx.commit" && difference.Actual.Any(seen => seen.Fields.Integer("reply-code") == 406)
         && history.Queues.Any(queue => history.Rejects(queue) && history.HasLimit(queue));
 
+    /// <summary>Both brokers have refused an earlier commit with equal counts, but RabbitMQ has kept a part of it.</summary>
+    public static bool KeptNothingOfCommit(Difference difference, History history) => difference.IsOnlyInMessages
+        && difference.Missing.Any(seen => seen.IsDelivery && history.WasInRefusedCommit(seen));
+
     /// <summary>RabbitMQ closes the connection with 506 if a queue of a message has gone before the commit.</summary>
     public static bool RoutesAtCommit(Difference difference, History history) =>
         (difference.Step.Name == "tx.commit" && difference.Missing.Contains(Method.Parse("0 connection.close reply-code=506")))
@@ -116,9 +120,13 @@ internal static class Causes
         && difference.Extra.Any(seen => seen.IsDelivery && !seen.Fields.Flag("redelivered")
             && history.SubscriptionOf(seen)?.Queue is { } queue && history.Has(queue, "max-priority") && history.HasLimit(queue));
 
-    public static bool SendsNothingToClosingChannel(Difference difference, History history) => difference.Missing.Any(seen =>
-        seen is { Name: "basic.deliver", LastDeathQueue: not "" }
-        && difference.Expected.Any(end => end.Channel == seen.Channel && end.Name is "channel.close" or "channel.close-ok"));
+    /// <summary>RabbitMQ sends a dead letter to a closing channel. The client sees it, or another one gets it again.</summary>
+    public static bool SendsNothingToClosingChannel(Difference difference, History history) =>
+        difference.Missing.Any(seen => seen is { Name: "basic.deliver", LastDeathQueue: not "" }
+            && difference.Expected.Any(end => end.Channel == seen.Channel && end.Name is "channel.close" or "channel.close-ok"))
+        || (difference.Expected.Append(difference.Step).Any(line => line.IsClose)
+            && difference.Missing.All(seen => seen.LastDeathQueue != "" && seen.Fields.Flag("redelivered"))
+            && difference.Missing.Select(WithoutReturns).SequenceEqual(difference.Extra.Select(WithoutReturns)));
 
     /// <summary>Several messages have moved at once, and dead letters go to a queue whose limit depends on their order.</summary>
     public static bool CascadesInOneStep(Difference difference, History history) =>
@@ -153,16 +161,12 @@ internal static class Causes
             && history.SubscriptionOf(seen) is { } active && history.IsQuorum(active.Queue)
             && history.Has(active.Queue, "single-active-consumer", true) && history.WasOutranked(active));
 
-    public static bool CountsNoClosedChannels(Difference difference, History history)
-    {
-        static Method WithoutCount(Method seen) =>
-            seen.With(seen.Fields.Without("redelivered").With("headers", seen.Headers.Without("x-delivery-count")));
-        return difference.Missing.Count == difference.Extra.Count && history.HasClosedChannel
-            && difference.Missing.Zip(difference.Extra).All(pair =>
-                pair.First.LastDeathQueue != "" && history.CameFromQuorumQueue(pair.First)
-                && pair.First.Headers.Integer("x-delivery-count") != pair.Second.Headers.Integer("x-delivery-count")
-                && WithoutCount(pair.First) == WithoutCount(pair.Second));
-    }
+    public static bool CountsNoClosedChannels(Difference difference, History history) =>
+        difference.Missing.Count == difference.Extra.Count && history.HasClosedChannel
+        && difference.Missing.Zip(difference.Extra).All(pair =>
+            pair.First.LastDeathQueue != "" && history.CameFromQuorumQueue(pair.First)
+            && pair.First.Headers.Integer("x-delivery-count") != pair.Second.Headers.Integer("x-delivery-count")
+            && WithoutReturns(pair.First) == WithoutReturns(pair.Second));
 
     public static bool ChangesRunningConsumers(Difference difference, History history) =>
         difference.Missing.Concat(difference.Extra).Any(seen => seen.Name == "basic.deliver" && history.HasNewPrefetch(seen))
@@ -188,6 +192,9 @@ internal static class Causes
     private static bool Conserves(Difference difference, History history) => difference.IsOnlyInMessages
         && (difference.Surplus == 0
             || history.Queues.Any(queue => history.GivesUpMessages(queue) || history.Has(queue, "delivery-limit")));
+
+    private static Method WithoutReturns(Method seen) =>
+        seen.With(seen.Fields.Without("redelivered").With("headers", seen.Headers.Without("x-delivery-count")));
 
     private static bool IsOfRouting(Method seen) => seen.IsDelivery || seen.Name is Method.QueueState or "basic.return"
         or "tx.commit-ok" || (seen.Name == "channel.close" && seen.Fields.Integer("reply-code") is 404 or 406);

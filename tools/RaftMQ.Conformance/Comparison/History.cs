@@ -118,6 +118,12 @@ internal sealed class History(Recording recording)
             && step.Name is "basic.publish" or "basic.ack" or "basic.nack" or "basic.reject"),
     ];
 
+    /// <summary>Whether this message was published in a transaction whose commit was refused.</summary>
+    public bool WasInRefusedCommit(Method delivery) => recording.Steps.Index()
+        .Where(each => IsRefusal(recording.Observations[each.Index]))
+        .SelectMany(each => Committed(each.Index))
+        .Any(step => step.Name == "basic.publish" && step.Body == delivery.Body.Split('-')[0]);
+
     public bool MayChangeRoutes(Method step) => step.Name switch
     {
         "queue.bind" or "queue.unbind" or "exchange.bind" or "exchange.unbind" or "queue.delete" or "exchange.delete" => true,
