@@ -129,6 +129,18 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
+    /// Tells a connected server that the latest committed configuration lacks it. The notice at the start of the connection may
+    /// have named an older configuration than the server has in its log, and that one proves nothing to it.
+    /// </summary>
+    public void SendRemovalNotice(ServerId server)
+    {
+        if (RemovalOf(server.Node) is var removedAt && removedAt != LogPosition.Zero)
+        {
+            _sendNow.Add(new HistoryNotice(_options.Self, server, Term.Zero, default, removedAt));
+        }
+    }
+
+    /// <summary>
     /// Tells a server that has connected what this server remembers about it, and whether it was
     /// removed.
     /// </summary>

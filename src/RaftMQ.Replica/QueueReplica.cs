@@ -90,7 +90,7 @@ public sealed partial class QueueReplica
         _messages = new PeerMessageRouter(_context, _bootstrap, _entries, _reports, _version, OnOlderCopy);
         var addresses = new AddressCheck(_context, peers);
         _links = new PeerLinks(_context, peers, addresses, _bootstrap, _entries);
-        _monitor = new ClusterMonitor(_context, _bootstrap, addresses);
+        _monitor = new ClusterMonitor(_context, _bootstrap, addresses, peers);
         if (restored is not null)
         {
             _apply.Restore(restored);

@@ -12,7 +12,8 @@ namespace RaftMQ.Replica.Members;
 /// <param name="context">What all parts of the replica share.</param>
 /// <param name="bootstrap">Tells whether this node joined a cluster that existed already.</param>
 /// <param name="addresses">Compares the configuration file with the members.</param>
-internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap, AddressCheck addresses)
+/// <param name="peers">The connected servers, among them former members.</param>
+internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap, AddressCheck addresses, PeerDirectory peers)
 {
     private ServerId? _leader;
     private Role _role;
@@ -89,6 +90,12 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
             Membership? before = _members;
             _members = context.Core.Membership!;
             OnMembersChanged(before, _members);
+
+            // A server that this change removes learns of it from the log.
+            foreach (ServerId server in peers.Linked.Where(server => before?.Find(server.Node) is null))
+            {
+                context.Core.SendRemovalNotice(server);
+            }
         }
     }
 

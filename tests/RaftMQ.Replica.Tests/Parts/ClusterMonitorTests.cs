@@ -16,7 +16,7 @@ public sealed class ClusterMonitorTests
     {
         var peers = new PeerDirectory(_node.Context);
         var bootstrap = new Bootstrap(_node.Context, peers, new RecoveredLog());
-        _monitor = new ClusterMonitor(_node.Context, bootstrap, new AddressCheck(_node.Context, peers));
+        _monitor = new ClusterMonitor(_node.Context, bootstrap, new AddressCheck(_node.Context, peers), peers);
     }
 
     [Fact]
