@@ -51,7 +51,7 @@ public static class DeliveryHeaders
     /// </summary>
     private static Field NegateDelay(Field header)
     {
-        if (!header.Name.Span.SequenceEqual("x-delay"u8) || header.ToObject() is not long delay || delay <= 0)
+        if (PropertyRules.DelayMsOf(header) is not long delay)
         {
             return header;
         }

@@ -114,14 +114,17 @@ public sealed class Features
         await later.QueueDeclareAsync("own", durable: true, exclusive: false, autoDelete: false);
     }
 
-    [Fact]
-    public async Task A_delayed_message_comes_later_with_a_negative_delay()
+    [Theory]
+    [InlineData(300, -300)]
+    [InlineData("300", -300L)]
+    [InlineData(300.7, -300L)]
+    public async Task A_delayed_message_comes_later_with_a_negative_delay(object delay, object negated)
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         await using IConnection connection = await cluster.ConnectAsync();
         await using IChannel channel = await connection.CreateChannelAsync();
         await channel.QueueDeclareAsync("later", durable: true, exclusive: false, autoDelete: false);
-        var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-delay"] = 300 } };
+        var properties = new BasicProperties { Headers = new Dictionary<string, object?> { ["x-delay"] = delay } };
         await channel.ExchangeDeclareAsync(
             "delays", "x-delayed-message", arguments: new Dictionary<string, object?> { ["x-delayed-type"] = "fanout" });
         await channel.QueueBindAsync("later", "delays", "");
@@ -129,7 +132,7 @@ public sealed class Features
         await channel.BasicPublishAsync("delays", "", mandatory: false, properties, "1"u8.ToArray());
 
         (await channel.BasicGetAsync("later", autoAck: true)).ShouldBeNull();
-        (await GetAsync(channel, "later")).BasicProperties.Headers!["x-delay"].ShouldBe(-300);
+        (await GetAsync(channel, "later")).BasicProperties.Headers!["x-delay"].ShouldBe(negated);
     }
 
     [Fact]
