@@ -21,7 +21,6 @@ namespace RaftMQ.Http.Management;
 /// <param name="cluster">The replicated state.</param>
 internal sealed class MessageRoutes(ClusterState cluster)
 {
-    private const int MaxMessages = 100;
     private const int MaxAnswerBytes = 4 * 1024 * 1024;
 
     /// <summary>How long the messages are held until they are settled, in milliseconds.</summary>
@@ -82,7 +81,7 @@ internal sealed class MessageRoutes(ClusterState cluster)
                 Reason.BadValue, "the ackmode is wrong",
                 "use ack_requeue_true, ack_requeue_false, reject_requeue_true or reject_requeue_false")),
         };
-        int count = (int)Math.Clamp(fields.Number("count") ?? 1, 1, MaxMessages);
+        int count = await CountAsync(context, name, fields.Number("count") ?? 1);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Text("encoding") == "base64";
         var take = new Take(name, count, LeaseMs) { MaxBytes = MaxAnswerBytes };
@@ -115,6 +114,16 @@ internal sealed class MessageRoutes(ClusterState cluster)
 
         output.Write("]"u8);
         await output.FlushAsync(context.RequestAborted);
+    }
+
+    /// <summary>People ask for a huge count to see all messages. That works while the queue has few enough.</summary>
+    private async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
+    {
+        const int Most = Take.HighestMaxMessages;
+        bool isTooMany = wanted > Most && await cluster.ReadAsync(context, state => state.FindQueue(name)?.Ready) > Most;
+        return wanted < 1 || isTooMany
+            ? throw new ProblemException(Problem.Of(Reason.BadValue, $"count is {wanted}", $"get 1 to {Most} messages at a time"))
+            : (int)Math.Min(wanted, Most);
     }
 
     /// <summary>Sends a message as fast as the client reads it. Its payload may need six times its size in JSON.</summary>

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using RaftMQ.Http.Management;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
@@ -109,6 +110,25 @@ public sealed class ManagementApi
         (await service.Get(Queue)).Json.GetProperty("messages").GetInt32().ShouldBe(left);
         (await Delete(service, Queue + "/contents")).Status.ShouldBe(204);
         (await service.Get(Queue)).Json.GetProperty("messages").GetInt32().ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_get_returns_as_many_messages_as_it_asks_for_or_is_refused()
+    {
+        await using Service service = await StartAsync(Service.SmallLimits with { MaxMessages = 2_000 });
+        await service.Put(Queue);
+        for (int sent = 0; sent < 1_001; sent++)
+        {
+            await service.Post("/api/exchanges/%2F/amq.default/publish", """{"routing_key":"jobs","payload":"1"}""");
+        }
+
+        Task<Reply> GetAsync(int count) =>
+            service.Post(Queue + "/get", $$"""{"count":{{count}},"ackmode":"ack_requeue_false"}""");
+
+        (await GetAsync(5_000)).Status.ShouldBe(400);
+        (await GetAsync(0)).Status.ShouldBe(400);
+        (await GetAsync(1)).Json.GetArrayLength().ShouldBe(1);
+        (await GetAsync(5_000)).Json.GetArrayLength().ShouldBe(1_000);
     }
 
     [Fact]
@@ -307,9 +327,9 @@ public sealed class ManagementApi
         (await service.Get("/api/aliveness-test/%2F")).ShouldAnswer(200, """{"status":"ok"}""");
     }
 
-    private static async Task<Service> StartAsync()
+    private static async Task<Service> StartAsync(EngineLimits? limits = null)
     {
-        Service service = await Service.StartAsync();
+        Service service = await Service.StartAsync(limits);
         service.Login = "guest:guest";
         return service;
     }
