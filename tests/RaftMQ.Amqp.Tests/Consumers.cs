@@ -97,6 +97,29 @@ public sealed class Consumers : ChannelTest
     }
 
     [Fact]
+    public async Task The_next_single_active_consumer_gets_returned_messages_before_the_length_limit_drops_them()
+    {
+        await DeclareAsync("a", ("x-queue-type", "quorum"), ("x-single-active-consumer", true), ("x-max-length", 1));
+        await ConsumeAsync("a", "cancelled");
+        foreach (string body in (string[])["1", "2", "3"])
+        {
+            await Channel.BasicPublishAsync("", "a", System.Text.Encoding.UTF8.GetBytes(body));
+        }
+
+        await WhenDeliveredAsync(3);
+        await Channel.BasicCancelAsync("cancelled");
+        await ConsumeAsync("a", "first");
+        IChannel closing = Channel;
+        await OpenChannelAsync();
+        await ConsumeAsync("a", "second");
+
+        await closing.CloseAsync();
+
+        await TestCluster.EventuallyAsync(() => Delivered.Contains("second:3"));
+        Delivered.Skip(3).ShouldBe(["second:1", "second:2", "second:3"]);
+    }
+
+    [Fact]
     public async Task The_consumer_of_a_closed_channel_ends_also_if_the_node_refuses_that_at_first()
     {
         await DeclareAsync("a");

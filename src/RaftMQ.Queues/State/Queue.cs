@@ -138,7 +138,13 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     }
 
     /// <summary>Whether it has to give up ready messages.</summary>
-    public bool IsOverfull => !Rejects && Messages.Ready > 0 && ExceededLimit(0, 0) != QueueSetting.None;
+    public bool IsOverfull => !Rejects && Messages.Ready > 0 && ExceededLimit(0, 0) != QueueSetting.None && !IsHandingOver;
+
+    /// <summary>
+    /// Whether the channel of a quorum queue's single active consumer is closing. The next consumer gets the returned messages
+    /// before the limits apply, as on RabbitMQ.
+    /// </summary>
+    public bool IsHandingOver => Settings is { Type: QueueType.Quorum, SingleActiveConsumer: true } && Active is { Credit: 0 };
 
     /// <summary>Whether it refuses a further message of the mean size of those that wait.</summary>
     public bool IsFull =>

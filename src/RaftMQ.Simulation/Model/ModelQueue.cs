@@ -85,7 +85,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     }
 
     /// <summary>Whether it has to give up ready messages.</summary>
-    private bool IsOverfull => !Rejects && Ready.Any() && !IsWithinLimits(Counted);
+    private bool IsOverfull => !Rejects && Ready.Any() && !IsWithinLimits(Counted)
+        && !(Settings.Type == QueueType.Quorum && Settings.SingleActiveConsumer && _singleActive?.Credit == 0);
 
     private bool HasTooManyParked => HeldBy(Holder.Parked).Count() > Settings.MaxParked
         || (!IsNative && !IsWithinLimits(HeldBy(Holder.Parked)));
