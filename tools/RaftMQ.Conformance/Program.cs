@@ -71,12 +71,15 @@ internal static class Program
             }
 
             var referee = new Referee(rabbit, clusters, TimeSpan.FromSeconds(2));
-            await ForEachAsync(programs, count, line.GetValue(Jobs), referee.CompareAsync);
-            if (line.GetValue(Save) is { } file)
+            referee.Differed += found =>
             {
-                Recording.Save(file, referee.Differences.Select(difference => difference.Recording));
-            }
-
+                Console.Error.WriteLine($"program {found.Recording.Name} differs: {found.Signature}");
+                if (line.GetValue(Save) is { } file)
+                {
+                    Recording.Save(file, referee.Differences.Select(difference => difference.Recording));
+                }
+            };
+            await ForEachAsync(programs, count, line.GetValue(Jobs), referee.CompareAsync);
             bool shrinks = rabbit is not null && !line.GetValue(NoShrink);
             await referee.PrintDifferencesAsync(Console.Out, line.GetValue(Examples), shrinks, line.GetValue(Events));
             referee.PrintAllowed(Console.Out, line.GetValue(Allowed), line.GetValue(Events));

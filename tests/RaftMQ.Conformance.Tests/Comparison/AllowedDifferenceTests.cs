@@ -61,6 +61,34 @@ public sealed class AllowedDifferenceTests
         """,
         "0 queue.state queue=q").ShouldBe(row);
 
+    [Theory]
+    [InlineData("4 queue.unbind queue=q exchange=e", "a transaction")]
+    [InlineData("1 basic.ack pick=0", null)]
+    public void A_full_queue_may_show_later_that_a_commit_has_routed_differently(string between, string? row) => RowOf(
+        $$"""
+        1 queue.declare queue=q arguments={x-max-length=1}
+        1 basic.publish exchange=e body=m2
+        {{between}}
+        1 tx.commit
+        1 basic.get queue=q
+          1 basic.get-ok body=m2
+        """,
+        "1 basic.get-ok body=m1").ShouldBe(row);
+
+    [Theory]
+    [InlineData("m1", "messages that move at the same time")]
+    [InlineData("m2", null)]
+    public void A_dead_letter_may_lack_the_redelivered_flag_only_if_no_client_has_seen_it(string body, string? row) => RowOf(
+        $$"""
+        1 queue.declare queue=q
+        2 basic.get queue=q
+          2 basic.get-ok body=m2 headers={x-last-death-queue=p}
+        2 channel.close
+        1 basic.get queue=q
+          1 basic.get-ok body={{body}} redelivered headers={x-last-death-queue=p}
+        """,
+        $"1 basic.get-ok body={body} headers={{x-last-death-queue=p}}").ShouldBe(row);
+
     private static string? RowOf(string recording, string actual)
     {
         var theirs = Recording.Parse($"program example\n{recording}");

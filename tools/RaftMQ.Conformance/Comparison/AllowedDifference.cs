@@ -14,10 +14,10 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         new("a full queue with `reject-publish`", "stronger: the limit is exact", LimitsQuorumQueueExactly, DropsNoneForPolicy),
         new("`if-empty` and `if-unused` with a quorum queue", "stronger: no error", DeletesQuorumQueueConditionally),
         new("a transaction", "stronger: it is atomic",
-            CommitsAllOrNothing, KeptNothingOfCommit, RoutesAtCommit, StoresCommitTogether),
+            CommitsAllOrNothing, KeptNothingOfCommit, RoutesAtCommit, RoutedAtEarlierCommit, StoresCommitTogether),
         new("messages that move at the same time", "stronger: they move atomically",
             OrdersArrivals, ChoosesAnotherConsumer, ReturnsTogether, DeliversHeadBeforeDropping, SendsNothingToClosingChannel,
-            CascadesInOneStep),
+            CascadesInOneStep, DeadLettersKeepTheirPlaces),
         new("waits", "stronger: they end sooner",
             RetriesDeadLetterSooner, RetriesWithoutCopies, ExpiresNewHeadSooner, ResumesActiveConsumerSooner),
         new("`x-delivery-count` of a dead letter", "an exception: a message has no room for it", CountsNoClosedChannels)

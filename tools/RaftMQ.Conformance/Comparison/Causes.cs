@@ -17,7 +17,7 @@ internal static class Causes
     /// <summary>The brokers deliver two different messages, and a quorum queue had delivered one of them before.</summary>
     public static bool KeepsItsPlace(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours)
-        && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder) && Conserves(difference, history)
+        && (theirs.MayBeAnotherThan(ours) || difference.IsOnlyInOrder) && Conserves(difference, history)
         && (history.CameFromQuorumQueue(theirs) || history.CameFromQuorumQueue(ours));
 
     /// <summary>Another returned message is the head, and its size or its time to live decides how many messages stay.</summary>
@@ -31,7 +31,8 @@ internal static class Causes
         .Any(queue =>
         {
             long surplus = difference.OtherCounts.FirstOrDefault(other => other.Queue == queue).Surplus;
-            bool accepts = surplus > 0 || difference.Missing.Any(seen => seen.Name is "basic.nack" or "channel.close");
+            bool accepts = surplus > 0 || difference.Missing.Any(seen => seen.Name is "basic.nack" or "channel.close")
+                || (difference.Surplus > 0 && difference.Extra.Any(seen => history.SubscriptionOf(seen)?.Queue == queue));
             bool refuses = surplus < 0 || difference.Extra.Any(seen => seen.Name == "basic.nack");
             bool isBurst = difference.Step.Fields.Integer("copies") > 1
                 || (history.AnyQueueHas("dead-letter-strategy", "at-least-once") && difference.MayMoveSeveral);
@@ -64,6 +65,11 @@ internal static class Causes
             .SkipWhile(step => step.Name != "basic.publish" || step.Channel != difference.Step.Channel)
             .Any(history.MayChangeRoutes));
 
+    /// <summary>As <see cref="RoutesAtCommit"/>, but the queue was full, so that its count did not show the difference.</summary>
+    public static bool RoutedAtEarlierCommit(Difference difference, History history) =>
+        difference.IsOnlyInMessages && history.Queues.Any(history.HasLimit)
+        && difference.Missing.Concat(difference.Extra).Any(seen => seen.IsDelivery && history.WasCommittedAfterRouteChange(seen));
+
     /// <summary>
     /// A commit has published a message together with another one or with a settlement. Their order shows in priorities, in
     /// returned messages, and in what a queue gives up. The last may show only in a later step.
@@ -88,10 +94,20 @@ internal static class Causes
     /// </summary>
     public static bool OrdersArrivals(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours) && history.AnyQueueHas("dead-letter-exchange")
-        && (theirs.Identity != ours.Identity || difference.IsOnlyInOrder) && Conserves(difference, history)
+        && (theirs.MayBeAnotherThan(ours) || difference.IsOnlyInOrder) && Conserves(difference, history)
         && (theirs.LastDeathQueue != ours.LastDeathQueue || !theirs.Deaths.SequenceEqual(ours.Deaths)
             || (ours.LastDeathQueue != "" && ours.Fields.Integer("priority") > theirs.Fields.Integer("priority")
                 && difference.Step.Name is not ("basic.consume" or "basic.get")));
+
+    /// <summary>
+    /// Dead letters that died together have waited in their queue, for their headers or for a retry. They left it in the order
+    /// of their places, and RabbitMQ in the order of their deliveries. So one of them had returned, or had another priority.
+    /// </summary>
+    public static bool DeadLettersKeepTheirPlaces(Difference difference, History history) =>
+        difference is { IsOnlyInOrder: true, FirstOtherDelivery: (Method theirs, Method ours) } && history.HasMovedSeveral
+        && ours.LastDeathQueue != "" && ours.LastDeathQueue == theirs.LastDeathQueue && history.MayDelayDeadLetters
+        && (history.Deliveries.Count(each => each == (ours.LastDeathQueue, ours.Body)) > 1
+            || ours.Fields.Integer("priority") != theirs.Fields.Integer("priority"));
 
     /// <summary>
     /// The same messages go to other consumers. This step has freed several at once. Or they have equal priorities, and their
@@ -111,7 +127,7 @@ internal static class Causes
         difference.Step is { MayMoveSeveral: true, IsClose: false } && history.SourcesOf(difference.Step.Channel) > 1
         && Conserves(difference, history) && difference.Missing.Any(seen => seen.Fields.Flag("redelivered"))
         && (difference.FirstOtherDelivery is (Method theirs, Method ours)
-            ? theirs.Identity != ours.Identity
+            ? theirs.MayBeAnotherThan(ours)
             : history.Queues.Any(history.HasLimit));
 
     /// <summary>A return has made a queue too long, and has also freed a consumer. RaftMQ gives it a head that is new.</summary>
@@ -120,12 +136,14 @@ internal static class Causes
         && difference.Extra.Any(seen => seen.IsDelivery && !seen.Fields.Flag("redelivered")
             && history.SubscriptionOf(seen)?.Queue is { } queue && history.Has(queue, "max-priority") && history.HasLimit(queue));
 
-    /// <summary>RabbitMQ sends a dead letter to a closing channel. The client sees it, or another one gets it again.</summary>
+    /// <summary>RabbitMQ sends a dead letter to a closing channel. The client sees it, or it comes again, then or later.</summary>
     public static bool SendsNothingToClosingChannel(Difference difference, History history) =>
         difference.Missing.Any(seen => seen is { Name: "basic.deliver", LastDeathQueue: not "" }
             && difference.Expected.Any(end => end.Channel == seen.Channel && end.Name is "channel.close" or "channel.close-ok"))
-        || (difference.Expected.Append(difference.Step).Any(line => line.IsClose)
-            && difference.Missing.All(seen => seen.LastDeathQueue != "" && seen.Fields.Flag("redelivered"))
+        || (history.HasClosedChannel
+            && difference.Missing.All(seen => seen.LastDeathQueue != "" && seen.Fields.Flag("redelivered")
+                && (difference.Expected.Append(difference.Step).Any(line => line.IsClose)
+                    || !history.Deliveries.Contains(((history.SubscriptionOf(seen) ?? difference.Step).Queue, seen.Body))))
             && difference.Missing.Select(WithoutReturns).SequenceEqual(difference.Extra.Select(WithoutReturns)));
 
     /// <summary>Several messages have moved at once, and dead letters go to a queue whose limit depends on their order.</summary>
@@ -171,7 +189,7 @@ internal static class Causes
     public static bool ChangesRunningConsumers(Difference difference, History history) =>
         difference.Missing.Concat(difference.Extra).Any(seen => seen.Name == "basic.deliver" && history.HasNewPrefetch(seen))
         && Conserves(difference, history)
-        && (difference.FirstOtherDelivery is not (Method theirs, Method ours) || theirs.Identity != ours.Identity);
+        && (difference.FirstOtherDelivery is not (Method theirs, Method ours) || theirs.MayBeAnotherThan(ours));
 
     /// <summary>A queue whose consumer shares a prefetch with others has fewer ready messages, or had reserved one.</summary>
     public static bool ReservesForEachConsumer(Difference difference, History history) =>

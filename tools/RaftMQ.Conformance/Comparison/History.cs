@@ -39,6 +39,10 @@ internal sealed class History(Recording recording)
             || recording.Steps.SkipWhile(step => step.Name != "basic.publish")
                 .Any(step => step.Channel == 0 || MayChangeRoutes(step)));
 
+    /// <summary>Whether a dead letter may leave with a later log entry: its route needs headers, or it is retried.</summary>
+    public bool MayDelayDeadLetters => MayHoldDeadLetters || (AnyQueueHas("dead-letter-exchange") && _accepted.Exists(step =>
+        step.Fields.Text("type") == "headers" || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
+
     private IEnumerable<Method> Declarations =>
         _accepted.Where(step => step.Name == "queue.declare" && !step.Fields.Flag("passive"));
 
@@ -123,6 +127,12 @@ internal sealed class History(Recording recording)
         .Where(each => IsRefusal(recording.Observations[each.Index]))
         .SelectMany(each => Committed(each.Index))
         .Any(step => step.Name == "basic.publish" && step.Body == delivery.Body.Split('-')[0]);
+
+    /// <summary>Whether the routes may have changed between the publish of this message and its commit.</summary>
+    public bool WasCommittedAfterRouteChange(Method delivery) => recording.Steps.Index().Any(each => TransactionBefore(each.Index)
+        .SkipWhile(step => step.Name != "basic.publish" || step.Channel != each.Item.Channel
+            || step.Body != delivery.Body.Split('-')[0])
+        .Any(MayChangeRoutes));
 
     public bool MayChangeRoutes(Method step) => step.Name switch
     {

@@ -19,6 +19,9 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
     private long _steps;
     private long _comparedSteps;
 
+    /// <summary>Called for one difference at a time, when <see cref="Differences"/> already has it.</summary>
+    public event Action<Difference>? Differed;
+
     public Coverage Coverage { get; } = new();
 
     public int Compared { get; private set; }
@@ -67,6 +70,7 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
             if (results[^1] is ({ Difference: { } found }, var where))
             {
                 _differences.Enqueue((found, where));
+                Differed?.Invoke(found);
             }
 
             return true;

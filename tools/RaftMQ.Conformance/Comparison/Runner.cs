@@ -17,6 +17,9 @@ internal static class Runner
 {
     private const int MaxRounds = 60;
 
+    /// <summary>A pause in which RaftMQ reads the headers of a dead letter from its log, and routes it.</summary>
+    private const int LateRouteMs = 3 * Setting.ShortTimeMs;
+
     /// <summary>How long an allowed difference must last. On a slow machine, a state on the way can look like one.</summary>
     private static readonly TimeSpan AllowedAfter = TimeSpan.FromSeconds(1);
 
@@ -100,7 +103,8 @@ internal static class Runner
     private static async Task<Difference?> AwaitObservationAsync(
         ProgramClient client, Recording recording, int index, TimeSpan timeout)
     {
-        int timerPauseMs = TimerPauseMs(recording, index);
+        int timerPauseMs = MayArriveUnseen(new History(recording.FirstSteps(index + 1))) ? LateRouteMs
+            : TimerPauseMs(recording, index);
         var waited = Stopwatch.StartNew();
         IReadOnlyList<Method> before = [];
         for (int round = 0; ; round++)
@@ -132,6 +136,9 @@ internal static class Runner
     /// <summary>A pause in which every short time to live ends; 0 if the program has had none up to this step.</summary>
     private static int TimerPauseMs(Recording program, int index) =>
         program.Steps.Take(index + 1).Any(step => HasShortTime(step.Fields)) ? 3 * Setting.ShortTimeMs : 0;
+
+    /// <summary>Whether a dead letter may arrive late in a full queue, whose count does not show that.</summary>
+    private static bool MayArriveUnseen(History history) => history.MayDelayDeadLetters && history.Queues.Any(history.HasLimit);
 
     private static bool HasShortTime(Table fields) => fields.Any(field => field.Value is Table nested
         ? HasShortTime(nested)

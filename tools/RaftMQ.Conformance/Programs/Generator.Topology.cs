@@ -131,7 +131,9 @@ internal sealed partial class Generator
         // RabbitMQ does not say which of two policies with the same priority wins. So each name has priorities of its own.
         int name = _random.Next(3);
         string definition = Settings(place) is { Length: > 0 } some ? some : $"max-length={Word("1 2 3")}";
-        string pattern = Word(@".* .* .* """" ^q ^q0$ q1 ""^q[01]$"" ^(q0|q2|e0)$ ^(?!q1).* \d ^e ^(?!amq\.) ^Q 0$");
+
+        // The name of a server-named queue is random, but never ends with a digit. No pattern may depend on the rest of it.
+        string pattern = Word(@".* .* .* """" ^q ^q0$ q1$ ""^q[01]$"" ^(q0|q2|e0)$ ^(?!q1).* \d$ ^e ^(?!amq\.) ^Q 0$");
         string applyTo = Maybe(70, $"apply-to={Word("all queues queues classic_queues quorum_queues exchanges streams")}");
         int priority = name + Pick(-3, 0, 3);
         Add(0, $"{kind}.put name=p{name} pattern={pattern} {applyTo} priority={priority} definition={{{definition}}}");

@@ -53,6 +53,9 @@ internal sealed record Method(int Channel, string Name, Table Fields)
             ? new Method(number, name, Table.Parse(rest.FirstOrDefault() ?? ""))
             : throw new FormatException($"\"{line}\" does not begin with a channel number and a method");
 
+    /// <summary>Whether two deliveries may be of different messages. Copies of an empty message cannot be told apart.</summary>
+    public bool MayBeAnotherThan(Method other) => Body == "" || Body != other.Body;
+
     public Method With(Table fields) => new(Channel, Name, fields);
 
     public bool Equals(Method? other) => ToString() == other?.ToString();
