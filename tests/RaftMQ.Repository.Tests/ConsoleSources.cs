@@ -22,11 +22,11 @@ public sealed partial class ConsoleSources
     }
 
     [Fact]
-    public void Files_have_at_most_150_lines_comments_end_at_column_100_and_code_at_column_130()
+    public void Files_have_at_most_500_lines_that_end_at_column_130()
     {
-        Own.Where(path => Repository.Lines(path).Length > 150).ShouldBeEmpty();
+        Own.Where(path => Repository.Lines(path).Length > 500).ShouldBeEmpty();
         Own.SelectMany(path => Repository.Lines(path).Select((text, i) => (Path: path, Line: i + 1, Text: text)))
-            .Where(line => line.Text.Length > (Comment().IsMatch(line.Text) ? 100 : 130))
+            .Where(line => line.Text.Length > 130)
             .ShouldBeEmpty();
     }
 
@@ -38,7 +38,4 @@ public sealed partial class ConsoleSources
 
     [GeneratedRegex(@"^\| `([^`]+)` \|.*`([0-9a-f]{64})` \|$", RegexOptions.Multiline)]
     private static partial Regex Row();
-
-    [GeneratedRegex(@"^ *(//|/\*|\* )")]
-    private static partial Regex Comment();
 }

@@ -23,7 +23,14 @@ public sealed partial class Projects
         ["Http"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
         ["Amqp"] = ["Broker", "Node", "Replica", "Queues", "Consensus"],
         ["Server"] = ["Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+        ["Bench"] = ["Server", "Transport", "Node", "Replica", "Storage", "Consensus"],
+
+        // It only starts the program. With shared code, a bug in an encoder would be the same on both sides, and hide.
+        ["Conformance"] = ["Server"],
     };
+
+    /// <summary>These reference the program only so that it is built. They start it as a process.</summary>
+    private static readonly string[] StartTheProgram = ["Bench", "Conformance"];
 
     private static readonly string[] Deterministic = ["Consensus", "Queues", "Storage", "Replica", "Simulation", "Playground"];
 
@@ -48,14 +55,14 @@ public sealed partial class Projects
     public void A_project_refers_to_what_its_code_uses_and_to_nothing_more(string project)
     {
         // "Playground.Browser" is inside the namespace "Playground", and needs no using for it.
-        IEnumerable<string> used = Repository.Sources($"src/RaftMQ.{project}")
+        IEnumerable<string> used = Repository.Sources(FolderOf(project))
             .SelectMany(path => Namespace().Matches(Repository.Read(path)))
             .Select(match => match.Groups[1].Value)
             .Append(project.Split('.')[0])
             .Distinct()
             .Except([project]);
 
-        References(project).ShouldBe(used, ignoreOrder: true);
+        References(project).Except(StartTheProgram.Contains(project) ? ["Server"] : []).ShouldBe(used, ignoreOrder: true);
     }
 
     [Fact]
@@ -65,7 +72,7 @@ public sealed partial class Projects
     [MemberData(nameof(All))]
     public void Deterministic_projects_ban_clocks_threads_files_and_randomness_at_compile_time(string project)
     {
-        string file = Repository.Read($"src/RaftMQ.{project}/RaftMQ.{project}.csproj");
+        string file = Repository.Read($"{FolderOf(project)}/RaftMQ.{project}.csproj");
 
         file.Contains("<IsDeterministic>true</IsDeterministic>", StringComparison.Ordinal)
             .ShouldBe(Deterministic.Contains(project));
@@ -76,7 +83,8 @@ public sealed partial class Projects
     {
         string[] lifted =
         [
-            .. Repository.Sources("src").Where(path => Repository.Read(path).Contains("RS0030", StringComparison.Ordinal)),
+            .. Deterministic.Select(FolderOf).SelectMany(Repository.Sources)
+                .Where(path => Repository.Read(path).Contains("RS0030", StringComparison.Ordinal)),
         ];
 
         lifted.ShouldBe(
@@ -86,16 +94,7 @@ public sealed partial class Projects
 
     [Theory]
     [MemberData(nameof(All))]
-    public void Every_project_has_a_readme(string project) => Repository.Files.ShouldContain($"src/RaftMQ.{project}/README.md");
-
-    /// <summary>Otherwise a bug in a shared encoder would be the same on both sides, and hide.</summary>
-    [Fact]
-    public void The_conformance_test_only_starts_the_server_and_uses_none_of_its_code()
-    {
-        References("Conformance", "tools").ShouldBe(["Server"]);
-        Repository.Sources("tools/RaftMQ.Conformance").SelectMany(path => Namespace().Matches(Repository.Read(path)))
-            .Select(match => match.Groups[1].Value).Distinct().ShouldBe(["Conformance"]);
-    }
+    public void Every_project_has_a_readme(string project) => Repository.Files.ShouldContain($"{FolderOf(project)}/README.md");
 
     [Fact]
     public void Every_package_says_why_it_is_there()
@@ -117,11 +116,14 @@ public sealed partial class Projects
         }
     }
 
-    private static IEnumerable<string> References(string project, string folder = "src") =>
-        XDocument.Parse(Repository.Read($"{folder}/RaftMQ.{project}/RaftMQ.{project}.csproj")).Descendants("ProjectReference")
+    private static string FolderOf(string project) =>
+        $"{(Directory.Exists(Path.Combine(Repository.Root, "src", $"RaftMQ.{project}")) ? "src" : "tools")}/RaftMQ.{project}";
+
+    private static IEnumerable<string> References(string project) =>
+        XDocument.Parse(Repository.Read($"{FolderOf(project)}/RaftMQ.{project}.csproj")).Descendants("ProjectReference")
             .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value)["RaftMQ.".Length..]);
 
-    [GeneratedRegex("^src/.*csproj$")]
+    [GeneratedRegex("^(src|tools)/.*csproj$")]
     private static partial Regex ProjectFile();
 
     [GeneratedRegex(@"^using (?:static )?RaftMQ\.([A-Za-z]+)", RegexOptions.Multiline)]

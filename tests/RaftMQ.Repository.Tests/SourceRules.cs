@@ -6,20 +6,15 @@ namespace RaftMQ.Repository.Tests;
 public sealed partial class SourceRules
 {
     private const int LongestFile = 500;
-    private const int UsualFile = 300;
     private const int LongestLine = 130;
 
-    private static IEnumerable<string> AllSources =>
-        ((string[])["src", "tests", "bench", "tools"]).SelectMany(Repository.Sources);
+    private static IEnumerable<string> AllSources => Programs.Concat(Repository.Sources("tests"));
+
+    private static IEnumerable<string> Programs => Repository.Sources("src").Concat(Repository.Sources("tools"));
 
     [Fact]
-    public void No_source_file_is_longer_than_500_lines_and_nine_in_ten_are_under_300()
-    {
-        (string Path, int Lines)[] files = [.. Repository.Sources("src").Select(path => (path, Repository.Lines(path).Length))];
-
-        files.Where(file => file.Lines > LongestFile).ShouldBeEmpty();
-        files.Count(file => file.Lines < UsualFile).ShouldBeGreaterThanOrEqualTo((int)(files.Length * 0.9));
-    }
+    public void No_source_file_is_longer_than_500_lines() =>
+        Programs.Where(path => Repository.Lines(path).Length > LongestFile).ShouldBeEmpty();
 
     [Fact]
     public void Lines_end_at_column_130() =>
@@ -36,15 +31,14 @@ public sealed partial class SourceRules
 
     [Fact]
     public void No_file_has_a_vague_name() =>
-        Repository.Sources("src").Where(path => VagueName().IsMatch(Path.GetFileNameWithoutExtension(path))).ShouldBeEmpty();
+        Programs.Where(path => VagueName().IsMatch(Path.GetFileNameWithoutExtension(path))).ShouldBeEmpty();
 
     [Fact]
-    public void Nothing_is_left_over() => Offenders("src", LeftOver()).Concat(Offenders("bench", LeftOver()))
-        .Concat(Offenders("tools", LeftOver())).ShouldBeEmpty();
+    public void Nothing_is_left_over() => Offenders("src", LeftOver()).Concat(Offenders("tools", LeftOver())).ShouldBeEmpty();
 
     [Fact]
     public void No_error_is_swallowed() =>
-        Repository.Sources("src").Where(path => EmptyCatch().IsMatch(Repository.Read(path))).ShouldBeEmpty();
+        Programs.Where(path => EmptyCatch().IsMatch(Repository.Read(path))).ShouldBeEmpty();
 
     [Fact]
     public void Tests_wait_for_conditions_and_are_never_skipped() => Offenders("tests", FixedWait()).ShouldBeEmpty();

@@ -51,7 +51,7 @@ public sealed class OneRun
         exitCode.ShouldBe(1);
         string without = string.Join(',', Enum.GetValues<FaultKind>().Except([FaultKind.Crash, FaultKind.Partition]));
         output.ShouldContain(
-            "replay: dotnet run -c Release --project src/RaftMQ.Simulator -- --seed 9 --events 137 --horizon 20000 --without "
+            "replay: dotnet run -c Release --project tools/RaftMQ.Simulator -- --seed 9 --events 137 --horizon 20000 --without "
             + $"{without}\n");
     }
 

@@ -37,7 +37,7 @@ public sealed class Results
         output.ShouldContain(
             "FAILED  seed 4: I13: a read at index 7 missed the message of index 5\n  the line before\n  the last line\n");
         output.ShouldContain(
-            "replay: dotnet run -c Release --project src/RaftMQ.Simulator -- --seed 4 --events 1000 --profile Network "
+            "replay: dotnet run -c Release --project tools/RaftMQ.Simulator -- --seed 4 --events 1000 --profile Network "
             + "--without Loss\n");
     }
 

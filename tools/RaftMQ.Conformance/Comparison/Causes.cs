@@ -136,7 +136,7 @@ internal static class Causes
         && difference.Extra.Any(seen => seen.IsDelivery && !seen.Fields.Flag("redelivered")
             && history.SubscriptionOf(seen)?.Queue is { } queue && history.Has(queue, "max-priority") && history.HasLimit(queue));
 
-    /// <summary>RabbitMQ sends a dead letter to a closing channel. The client sees it, or it comes again, then or later.</summary>
+    /// <summary>RabbitMQ sends a dead letter to a closing channel. The client sees it, or gets it again later.</summary>
     public static bool SendsNothingToClosingChannel(Difference difference, History history) =>
         difference.Missing.Any(seen => seen is { Name: "basic.deliver", LastDeathQueue: not "" }
             && difference.Expected.Any(end => end.Channel == seen.Channel && end.Name is "channel.close" or "channel.close-ok"))

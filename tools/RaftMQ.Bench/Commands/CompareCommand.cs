@@ -81,7 +81,7 @@ internal static class CompareCommand
             - Fail-over: the longest time without a confirm after `kill -9` of the leader. The client is at a follower.
             - Start-up: from the start of all three processes to the first confirm, after `kill -9` of all.
             - Memory: the largest resident set (RSS) of the three nodes after {rest.TotalSeconds} s without load.
-            - Command: `dotnet run -c Release --project bench/RaftMQ.Bench -- {line} --rabbitmq-server PATH --server PATH`
+            - Command: `dotnet run -c Release --project tools/RaftMQ.Bench -- {line} --rabbitmq-server PATH --server PATH`
             """);
     }
 }

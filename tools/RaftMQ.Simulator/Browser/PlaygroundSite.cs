@@ -9,7 +9,7 @@ namespace RaftMQ.Simulator.Browser;
 /// </summary>
 internal static class PlaygroundSite
 {
-    private const string Project = "src/RaftMQ.Playground.Browser";
+    private const string Project = "tools/RaftMQ.Playground.Browser";
 
     /// <returns>The folder with the files.</returns>
     public static string Build()

@@ -9,7 +9,7 @@ internal static class ReplayCommand
     /// <summary>Returns the command. It works in the root folder of the repository.</summary>
     public static string Of(RunOptions options) => string.Create(
         CultureInfo.InvariantCulture,
-        $"dotnet run -c Release --project src/RaftMQ.Simulator -- --seed {options.Seed} "
+        $"dotnet run -c Release --project tools/RaftMQ.Simulator -- --seed {options.Seed} "
         + $"{string.Join(' ', SharedArguments(options))}");
 
     /// <summary>Returns all arguments except the seed.</summary>
