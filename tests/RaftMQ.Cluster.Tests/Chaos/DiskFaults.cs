@@ -68,7 +68,7 @@ internal static class DiskFaults
             [.. Directory.GetFiles(testBed.Cluster.DataOf(target), "*.wal").Where(IsOfTheLog).Order(StringComparer.Ordinal)];
         string[] snapshots = [.. Directory.GetFiles(testBed.Cluster.DataOf(target), "*.snapshot").Where(IsOfTheLog)];
         bool inSnapshots = snapshots.Length > 0 && random.Next(2) == 0;
-        Array.ForEach(inSnapshots ? snapshots : segments[..1], Repairs.Damage);
+        Array.ForEach(inSnapshots ? snapshots : segments[..1], RepairTests.Damage);
         await TestBed.WaitAsync(duration);
         RaftMqProcess process = testBed.Cluster.Start(target);
         await testBed.UntilMemberAsync(target);

@@ -14,15 +14,15 @@ internal sealed class Reached
     private const int MessagesOfOnePage = 64;
 
     /// <summary>
-    /// A thousand operations lead there; see <see cref="RareHistories"/> and
-    /// <see cref="LargeTransactions"/>.
+    /// A thousand operations lead there; see <see cref="RareHistoryTests"/> and
+    /// <see cref="LargeTransactionTests"/>.
     /// </summary>
     private static readonly Refusal[] TestedAlone =
         [Refusal.TooManyVirtualHosts, Refusal.TooManyReceipts, Refusal.TooManyRoutedMessages];
 
     public ConcurrentDictionary<string, int> Counts { get; } = new();
 
-    /// <summary>The model has no users. <see cref="UserAccounts"/> tests them.</summary>
+    /// <summary>The model has no users. <see cref="AccountChangesTests"/> tests them.</summary>
     private static OperationKind[] OperationsOnUsers =>
     [
         OperationKind.SetUser, OperationKind.DeleteUser, OperationKind.SetPermission, OperationKind.DeletePermission,

@@ -1,0 +1,55 @@
+using RabbitMQ.Client;
+
+namespace RaftMQ.Browser.Tests.WebConsole;
+
+/// <summary>Pages get their data also in unusual cases.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class PageDataTests(Chromium chromium, SharedCluster shared)
+{
+    [BrowserFact]
+    public async Task A_queue_with_slashes_in_its_name_has_a_page()
+    {
+        const string Name = "tenant/../a\\b";
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using IConnection client = await cluster.ConnectAsync("slashes");
+        await (await client.CreateChannelAsync()).QueueDeclareAsync(Name, durable: true, exclusive: false, autoDelete: false);
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues?search=tenant");
+
+        await tab.Row("tenant").GetByRole(AriaRole.Link).ClickAsync();
+        await tab.ActAsync("Publish", "Published", ("Body", "one"));
+
+        await Expect(tab.Figure("Ready")).ToHaveTextAsync("1");
+        await tab.ActAsync("Delete", "Deleted", ($"Type {Name} to confirm", Name));
+    }
+
+    [BrowserFact]
+    public async Task The_rows_of_the_previous_order_are_hidden_until_the_answer_comes_and_the_focus_stays()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues");
+        var asked = new TaskCompletionSource<IRoute>();
+        await tab.Page.RouteAsync("**/v1/queues?sort=ready*", route => asked.TrySetResult(route), new() { Times = 1 });
+
+        await tab.Button("Ready").ClickAsync();
+        await Expect(tab.Row("invoices")).ToBeHiddenAsync();
+        await tab.SaveScreenshotAsync("loading-rows");
+        await (await asked.Task).ContinueAsync();
+
+        await Expect(tab.Row("invoices")).ToBeVisibleAsync();
+        await Expect(tab.Button("Ready")).ToBeFocusedAsync();
+    }
+
+    [BrowserFact]
+    public async Task The_overview_is_live_also_if_the_node_has_no_free_event_stream()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenAsync();
+        await tab.Page.RouteAsync("**/v1/events", route => route.FulfillAsync(new() { Status = 429 }));
+
+        await tab.Page.GotoAsync($"{cluster.Url(1)}/console");
+
+        await Expect(tab.Row("leader")).ToBeVisibleAsync();
+        await Expect(tab.Banner()).ToBeEmptyAsync();
+        await tab.Page.WaitForResponseAsync("**/v1/overview");
+    }
+}

@@ -1,0 +1,179 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using RaftMQ.Cluster.Tests;
+
+namespace RaftMQ.Browser.Tests.WebConsole;
+
+/// <summary>What the pages show, and how.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class PageTests(Chromium chromium, SharedCluster shared)
+{
+    [BrowserFact]
+    public async Task Every_page_fits_three_widths_and_is_accessible()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(2));
+        await Expect(tab.Button("Log in")).ToBeVisibleAsync();
+        await tab.ShouldLookRightAsync("login");
+        await tab.LogInAsync("anna");
+        await Expect(tab.Figure("Published")).ToHaveTextAsync(new Regex("[0-9]"));
+
+        Task pages = tab.AllPagesShouldLookRightAsync("full", "orders", withAxe: true);
+        await (Tab.SavesScreenshots ? Task.WhenAll(pages, ShopTraffic.RunAsync(cluster, until: pages)) : pages);
+
+        await tab.LoadAsync("queues/orders.failed");
+        await tab.ShouldLookRightAsync("full-dead-letters", withAxe: false);
+        await tab.BeginAsync("Change settings", ("Retry factor", "3"));
+        await tab.ShouldLookRightAsync("dialog-settings");
+        await tab.Button("Cancel").ClickAsync();
+        await tab.BeginAsync("Delete");
+        await tab.ShouldLookRightAsync("dialog-delete");
+    }
+
+    [BrowserFact]
+    public async Task The_overview_begins_with_what_is_wrong_and_is_live()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1));
+        JsonElement[] problems = [];
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                JsonElement all = (await cluster.SendAsync("GET /v1/overview")).GetProperty("problems");
+                problems = [.. all.EnumerateArray().Where(each => each.GetProperty("queue").GetString() == "mails")];
+                return problems.Length > 0;
+            },
+            () => "the queue has no problem");
+        JsonElement problem = problems.ShouldHaveSingleItem();
+
+        ILocator first = tab.Page.Locator("main section").First;
+        await Expect(first).ToContainTextAsync(problem.GetProperty("text").GetString()!);
+        await Expect(first).ToContainTextAsync(problem.GetProperty("advice").GetString()!);
+        await Expect(tab.Row("leader")).ToHaveCountAsync(1);
+        await Expect(tab.Row("follower")).ToHaveCountAsync(2);
+        await Expect(tab.Figure("Delayed")).ToHaveTextAsync("1");
+        await cluster.SendAsync("POST /v1/queues/thumbnails/messages", new { body = "later", delayMs = 3_600_000 });
+        await Expect(tab.Figure("Delayed")).ToHaveTextAsync("2");
+    }
+
+    [BrowserFact]
+    public async Task A_queue_shows_consumers_bindings_and_messages_and_looking_changes_nothing()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        string before = await StateAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/orders");
+
+        await Expect(tab.Figure("Held")).ToHaveTextAsync("20");
+        await Expect(tab.Card("Consumers").Locator("tbody td")).ToHaveTextAsync(["3", "20", "20"]);
+        await Expect(tab.Card("Bindings")).ToContainTextAsync("order.created");
+        await Expect(tab.Page.Locator(".messages pre").First).ToContainTextAsync("\"order\": 4732");
+        await tab.Button("Held 20").ClickAsync();
+        await Expect(tab.Page.Locator(".messages pre").First).ToContainTextAsync("\"order\": 4712");
+
+        (await StateAsync()).ShouldBe(before);
+
+        async Task<string> StateAsync() => (await cluster.SendAsync("GET /v1/queues/orders")).GetRawText()
+            + (await cluster.SendAsync("GET /v1/queues/orders/messages")).GetRawText();
+    }
+
+    [BrowserFact]
+    public async Task Ten_thousand_queues_can_be_searched_sorted_and_paged()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/vhosts/many");
+        await Parallel.ForAsync(0, 10_000, new ParallelOptions { MaxDegreeOfParallelism = 64 }, async (i, _) =>
+            await cluster.SendAsync($"PUT /v1/queues/q{i:D4}?vhost=many"));
+        await cluster.SendAsync("POST /v1/queues/q7777/messages?vhost=many", new { body = "one" });
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues");
+        ILocator names = tab.Page.Locator("tbody th");
+
+        await tab.Page.GetByLabel("Virtual host").SelectOptionAsync("many");
+        await Expect(tab.Page.Locator(".pager")).ToContainTextAsync("1–50 of 10,000");
+        await tab.Button("Next").ClickAsync();
+        await Expect(names.First).ToHaveTextAsync("q0050");
+        await tab.Button("Last").ClickAsync();
+        await Expect(names.Last).ToHaveTextAsync("q9999");
+        await tab.Button("Ready").ClickAsync();
+        await Expect(names.First).ToHaveTextAsync("q7777");
+        await tab.Field("Search queues").PressSequentiallyAsync("q432");
+        await Expect(names).ToHaveCountAsync(10);
+        await tab.Page.ReloadAsync();
+        await Expect(names).ToHaveCountAsync(10);
+        await names.GetByText("q4321").ClickAsync();
+        await Expect(tab.Figure("Ready")).ToHaveTextAsync("0");
+    }
+
+    [BrowserFact]
+    public async Task The_picture_has_each_exchange_key_and_target()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges?search=uploaded");
+
+        await Expect(tab.Page.Locator(".picture .source")).ToHaveTextAsync(["mediadirect"]);
+        await Expect(tab.Page.Locator(".picture code")).ToHaveTextAsync(["uploaded", "uploaded"]);
+        await Expect(tab.Page.Locator(".picture .target span")).ToHaveTextAsync(["statistics", "thumbnails"]);
+        await Expect(tab.Page.Locator(".picture path")).ToHaveCountAsync(2);
+    }
+
+    [BrowserFact]
+    public async Task The_first_view_is_small_comes_only_from_the_node_and_is_cached()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenAsync();
+        List<string> requests = [];
+        tab.Page.Request += (_, request) => requests.Add(request.Url);
+
+        (double firstMs, long firstBytes) = await LoadAsync();
+        await tab.Page.GotoAsync("about:blank");
+        (double secondMs, long secondBytes) = await LoadAsync();
+
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            $"first view: {firstMs:F0} ms, {firstBytes} bytes; second view: {secondMs:F0} ms, {secondBytes} bytes");
+        firstBytes.ShouldBeInRange(10_000, 300_000);
+        secondBytes.ShouldBeLessThan(10_000);
+        requests.ShouldAllBe(url => url.StartsWith(cluster.Url(1), StringComparison.Ordinal));
+
+        async Task<(double Ms, long Bytes)> LoadAsync()
+        {
+            await tab.Page.GotoAsync($"{cluster.Url(1)}/console");
+            IJSHandle shown =
+                await tab.Page.WaitForFunctionAsync("() => document.querySelector('.chart canvas') && performance.now()");
+            return (await shown.JsonValueAsync<double>(), await tab.Page.EvaluateAsync<long>(
+                "performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"));
+        }
+    }
+
+    [BrowserFact]
+    public async Task A_queue_is_created_and_deleted_with_the_keyboard_alone()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1));
+        IKeyboard keys = tab.Page.Keyboard;
+
+        await PressAsync(tab.Page.GetByRole(AriaRole.Link, new() { Name = "Queues", Exact = true }));
+        await Expect(tab.Page.Locator("main")).ToBeFocusedAsync();
+        await PressAsync(tab.Button("Create queue"));
+        await Expect(tab.Field("Name")).ToBeFocusedAsync();
+        await keys.PressAsync("Escape");
+        await Expect(tab.Button("Create queue")).ToBeFocusedAsync();
+        await keys.PressAsync("Enter");
+        await keys.TypeAsync("typed\n");
+        await PressAsync(tab.Button("Delete"));
+        await Expect(tab.Dialog()).ToContainTextAsync("0 messages");
+        await keys.TypeAsync("typed\n");
+
+        await Expect(tab.Page.Locator(".notice")).ToHaveTextAsync("Deleted typed.");
+
+        async Task PressAsync(ILocator wanted)
+        {
+            await Expect(wanted).ToBeVisibleAsync();
+            for (int i = 0; i < 20 && !await wanted.EvaluateAsync<bool>("each => each === document.activeElement"); i++)
+            {
+                await keys.PressAsync("Tab");
+            }
+
+            await Expect(wanted).ToBeFocusedAsync();
+            await keys.PressAsync("Enter");
+        }
+    }
+}

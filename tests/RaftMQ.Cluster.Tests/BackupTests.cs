@@ -1,0 +1,161 @@
+using System.Text.Json;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>A backup of a running cluster, and a new cluster that is restored from it.</summary>
+[Collection("cluster")]
+public sealed class BackupTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-backup-").FullName;
+
+    private string BackupPath => Path.Combine(_folder, "orders.backup");
+
+    [CiFact]
+    public async Task A_backup_under_load_restores_every_waiting_message()
+    {
+        using var cluster = new ServeCluster(
+            3, wal: new { snapshotAfterBytes = 1024 * 1024 }, timeouts: ServeCluster.LongTimeouts);
+        Node leader = await cluster.StartAllAsync();
+        string mixed = await MixedState.CreateAsync(leader);
+        await leader.CreateAsync("orders");
+        await leader.CreateAsync("load");
+        for (int i = 0; i < 100; i++)
+        {
+            (await leader.PublishAsync("orders", MessageOf(i))).IsDone.ShouldBeTrue();
+        }
+
+        for (int i = 0; i < 30; i++)
+        {
+            (await leader.PopAsync("orders")).Message.ShouldBe(MessageOf(i));
+        }
+
+        using var stop = new CancellationTokenSource();
+        Task load = Task.Run(
+            async () =>
+            {
+                while (!stop.IsCancellationRequested)
+                {
+                    (await leader.PublishAsync("load", "something")).IsDone.ShouldBeTrue();
+                }
+            },
+            TestContext.Current.CancellationToken);
+        Node follower = cluster.Nodes.First(node => node != leader);
+        await cluster.UntilAppliedAsync(follower, (await leader.ReportAsync())!.AppliedIndex);
+        (await RunAsync("backup", "--url", follower.Url.ToString(), BackupPath)).ShouldBe(0);
+        await stop.CancelAsync();
+        await load;
+
+        using var restored = new ServeCluster(2, initialMembers: 1);
+        (await RunAsync(["restore", BackupPath, "--data", restored.DataOf(1), .. restored.AddressesOf(1)])).ShouldBe(0);
+        restored.Start(1);
+        Node node = await restored.LeaderAsync();
+        (await node.ReportAsync())!.Cluster.ShouldNotBe((await leader.ReportAsync())!.Cluster);
+        (await MixedState.DescribeAsync(node)).ShouldBe(mixed);
+        for (int i = 30; i < 100; i++)
+        {
+            (await node.PopAsync("orders")).Message.ShouldBe(MessageOf(i));
+        }
+
+        (await node.PopAsync("orders")).Reason.ShouldBe("empty");
+        (await node.PublishAsync("orders", "more")).IsDone.ShouldBeTrue();
+        restored.Kill(1);
+        restored.Start(1);
+        await restored.LeaderAsync();
+        (await node.PublishAsync("orders", "even more")).IsDone.ShouldBeTrue();
+        (await node.PopAsync("orders")).Message.ShouldBe("more");
+
+        // The restored cluster can grow, and the new node has the restored messages.
+        restored.Start(2);
+        (int exitCode, string output) = await restored.OperateAsync(1, ["add", "2", .. restored.AddressesOf(2)]);
+        exitCode.ShouldBe(0, $"{output}\n{restored.Outputs()}");
+        await restored.UntilCaughtUpAsync(2);
+        await restored.UntilEqualAsync();
+        (await restored[2].PopAsync("orders")).Message.ShouldBe("even more");
+    }
+
+    [CiFact]
+    public async Task An_incomplete_backup_is_refused_and_leaves_no_files()
+    {
+        using var cluster = new ServeCluster(1);
+        Node node = await cluster.StartAllAsync();
+        await node.CreateAsync("orders");
+        (await node.PublishAsync("orders", MessageOf(1))).IsDone.ShouldBeTrue();
+        (await RunAsync("backup", "--url", node.Url.ToString(), BackupPath)).ShouldBe(0);
+        (await RunAsync("backup", "--url", node.Url.ToString(), BackupPath)).ShouldBe(2, "a file is never replaced");
+        byte[] whole = await File.ReadAllBytesAsync(BackupPath, TestContext.Current.CancellationToken);
+
+        await RefusesAsync(whole[..^1], "incomplete");
+        byte[] damaged = [.. whole];
+        damaged[whole.Length / 2] ^= 1;
+        await RefusesAsync(damaged, "damaged");
+        await RefusesAsync([.. whole, 0], "follows");
+        await RefusesAsync("no backup at all"u8.ToArray(), "not a backup");
+        await RefusesAsync([], "not a backup");
+
+        (await RunAsync("restore", BackupPath, "--data", cluster.DataOf(1))).ShouldBe(3, "a folder is never replaced");
+        (await RunAsync("restore", Path.Combine(_folder, "missing"), "--data", Path.Combine(_folder, "x"))).ShouldBe(2);
+        (await RunAsync("backup", "--url", "http://127.0.0.1:1", Path.Combine(_folder, "y"))).ShouldBe(6);
+        (await RunAsync("backup", "--url", "nowhere", Path.Combine(_folder, "y"))).ShouldBe(2);
+        Directory.GetFiles(_folder).ShouldBe([BackupPath, Path.Combine(_folder, "wrong.backup")], ignoreOrder: true);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_restore_to_a_full_disk_fails_and_leaves_no_files()
+    {
+        using var cluster = new ServeCluster(1);
+        Node node = await cluster.StartAllAsync();
+        await node.CreateAsync("orders");
+        for (int i = 0; i < 100; i++)
+        {
+            (await node.PublishAsync("orders", MessageOf(i))).IsDone.ShouldBeTrue();
+        }
+
+        (await RunAsync("backup", "--url", node.Url.ToString(), BackupPath)).ShouldBe(0);
+        string digits = (await node.ReportAsync())!.Cluster![..8];
+        using MountedDisk disk = MountedDisk.InMemory(1024 * 1024);
+        string data = Path.Combine(disk.Path, "data");
+
+        (await RunAsync("backup", "--url", node.Url.ToString(), Path.Combine(disk.Path, "backup"))).ShouldBe(5);
+        cluster.Kill(1);
+        (await RunAsync("restore", BackupPath, "--data", data)).ShouldBe(5);
+        (await RunAsync("recover", cluster.DataOf(1), "--data", data, "--confirm", digits)).ShouldBe(5);
+
+        Directory.GetFileSystemEntries(disk.Path).ShouldBeEmpty();
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_refused_backup_is_not_reported_as_damaged_data()
+    {
+        using var cluster = new ServeCluster(3);
+        cluster.Start(1);
+        await cluster.UntilPhaseAsync(1, "uninitialised");
+
+        using RaftMqProcess process = RaftMqProcess.Start("backup", "--url", cluster[1].Url.ToString(), BackupPath);
+
+        (await process.ExitAsync()).ShouldBe(6, process.Output);
+        process.Output.ShouldContain("answered 503");
+        File.Exists(BackupPath).ShouldBeFalse();
+    }
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private async Task RefusesAsync(byte[] bytes, string because)
+    {
+        string path = Path.Combine(_folder, "wrong.backup");
+        string data = Path.Combine(_folder, "data");
+        await File.WriteAllBytesAsync(path, bytes, TestContext.Current.CancellationToken);
+        using RaftMqProcess process = RaftMqProcess.Start("restore", path, "--data", data);
+        (await process.ExitAsync()).ShouldBe(3);
+        process.Output.ShouldContain(because);
+        process.Output.Trim().ShouldNotContain("\n", Case.Sensitive, "one line");
+        Directory.Exists(data).ShouldBeFalse();
+    }
+
+    private static async Task<int> RunAsync(params string[] arguments)
+    {
+        using RaftMqProcess process = RaftMqProcess.Start(arguments);
+        return await process.ExitAsync();
+    }
+
+    private static string MessageOf(int number) => JsonSerializer.Serialize(new { number, text = new string('x', 20_000) });
+}

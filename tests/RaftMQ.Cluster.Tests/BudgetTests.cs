@@ -1,0 +1,169 @@
+using System.Net;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>
+/// The disk and memory budgets of real nodes. A node that has used its budget refuses publishes,
+/// and accepts them again after messages are consumed.
+/// </summary>
+[Collection("cluster")]
+public sealed class BudgetTests
+{
+    private const long DiskBudget = 128 * 1024 * 1024;
+    private const int MessageBytes = 500_000;
+
+    /// <summary>
+    /// After consumption the node must accept at least this many messages. It could accept more,
+    /// but a node reports free space in whole segments.
+    /// </summary>
+    private const int MinTaken = 20;
+
+    private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
+
+    [CiTheory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
+    {
+        using var cluster = new ServeCluster(nodes, wal: FrequentSnapshots, budgets: new { diskBytes = DiskBudget });
+        Node leader = await cluster.StartAllAsync();
+        Node asked = cluster.Nodes.FirstOrDefault(node => node != leader) ?? leader;
+        (await asked.CreateAsync("orders")).IsDone.ShouldBeTrue();
+
+        // The second round proves that the consumed space is available again.
+        for (int round = 0; round < 2; round++)
+        {
+            await Eventually.TrueAsync(
+                async () => await MinFreeBytesAsync(cluster) >= MinTaken * (MessageBytes + 1_000), cluster.Outputs);
+            int taken = await FillAsync(cluster, asked);
+            taken.ShouldBeInRange(MinTaken, 160, $"round {round}\n{cluster.Outputs()}");
+            for (int i = 0; i < taken; i++)
+            {
+                (await PopAsync(cluster, asked)).Message.ShouldBe(MessageOf(i), cluster.Outputs());
+            }
+
+            await Eventually.TrueAsync(async () => (await asked.PublishAsync("orders", "again")).IsDone, cluster.Outputs);
+            (await PopAsync(cluster, asked)).Message.ShouldBe("again");
+        }
+
+        (await asked.PopAsync("orders")).Reason.ShouldBe("empty");
+        await cluster.UntilEqualAsync();
+        cluster.Running.Count().ShouldBe(nodes);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_folder_above_a_lowered_disk_budget_starts_and_shrinks_with_consumption()
+    {
+        using var unbounded = new ServeCluster(1, wal: FrequentSnapshots);
+        Node node = await unbounded.StartAllAsync();
+        (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
+        for (int i = 0; i < 300; i++)
+        {
+            (await node.PublishAsync("orders", MessageOf(i))).IsDone.ShouldBeTrue();
+        }
+
+        unbounded.Kill(1);
+        using var cluster = new ServeCluster(1, wal: FrequentSnapshots, budgets: new { diskBytes = DiskBudget });
+        cluster.WriteConfiguration(1, 1, unbounded.DataOf(1));
+        node = await cluster.StartAllAsync();
+        Report report = (await node.ReportAsync()).ShouldNotBeNull();
+        report.UsedOf("budgets.diskBytes").ShouldBeGreaterThan(DiskBudget);
+        await Eventually.TrueAsync(
+            async () => (await node.PublishAsync("orders", "more")).Reason == "disk-full", cluster.Outputs);
+
+        for (int i = 0; i < 300; i++)
+        {
+            (await node.PopAsync("orders")).Message.ShouldBe(MessageOf(i), cluster.Outputs());
+        }
+
+        await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", "again")).IsDone, cluster.Outputs);
+        ServeCluster.FolderBytesOf(unbounded.DataOf(1)).ShouldBeLessThanOrEqualTo(DiskBudget);
+    }
+
+    [CiFact]
+    public async Task An_exhausted_memory_budget_refuses_publishes_but_not_pops()
+    {
+        const int MemoryBudget = 4 * 1024 * 1024;
+        const int Topics = 4_000;
+        using var cluster = new ServeCluster(1, budgets: new { memoryBytes = MemoryBudget });
+        Node node = await cluster.StartAllAsync();
+        var refused = new List<Answer>();
+        await Parallel.ForEachAsync(
+            Enumerable.Range(0, Topics), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (i, _) =>
+        {
+            if (refused.Count == 0 && await node.CreateAsync($"topic {i}") is { IsDone: false } answer)
+            {
+                lock (refused)
+                {
+                    refused.Add(answer);
+                }
+            }
+        });
+
+        refused.ShouldNotBeEmpty();
+        refused.ShouldAllBe(answer => answer.Status == HttpStatusCode.InsufficientStorage && answer.Reason == "memory-full");
+        refused[0].Body.ShouldContain($"{MemoryBudget} bytes of memory (budgets.memoryBytes)");
+        (await node.PublishAsync("topic 0", "message")).Reason.ShouldBe("memory-full");
+        (await node.PopAsync("topic 0")).Reason.ShouldBe("empty");
+        (await node.ReportAsync()).ShouldNotBeNull().UsedOf("budgets.memoryBytes")
+            .ShouldBeInRange(MemoryBudget * 8 / 10, MemoryBudget);
+    }
+
+    /// <summary>
+    /// A follower that has used its reserve also refuses pops, without effect. Then another node is
+    /// asked.
+    /// </summary>
+    private static async Task<Answer> PopAsync(ServeCluster cluster, Node asked)
+    {
+        Answer answer = await asked.PopAsync("orders");
+        foreach (Node other in cluster.Nodes.Where(node => node != asked))
+        {
+            answer = answer.Reason == "disk-full" ? await other.PopAsync("orders") : answer;
+        }
+
+        return answer;
+    }
+
+    /// <summary>The smallest free space that a node reports.</summary>
+    private static async Task<long> MinFreeBytesAsync(ServeCluster cluster)
+    {
+        long min = long.MaxValue;
+        foreach (Node node in cluster.Nodes)
+        {
+            min = Math.Min(min, await node.ReportAsync() is { } report ? report.DiskFreeBytes : 0);
+        }
+
+        return min;
+    }
+
+    private static async Task<int> FillAsync(ServeCluster cluster, Node node)
+    {
+        // The leader learns the free space of a follower with the next answer of that follower.
+        await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", MessageOf(0))).IsDone, cluster.Outputs);
+        int taken = 1;
+        Answer answer;
+        while ((answer = await node.PublishAsync("orders", MessageOf(taken))).IsDone)
+        {
+            (++taken).ShouldBeLessThan(400);
+        }
+
+        answer.Status.ShouldBe(HttpStatusCode.InsufficientStorage, answer.Body);
+        answer.Reason.ShouldBeOneOf("disk-full", "nodes-full");
+        answer.Body.ShouldContain("budgets.diskBytes");
+        foreach (Node each in cluster.Nodes)
+        {
+            ServeCluster.FolderBytesOf(cluster.DataOf(each.Id)).ShouldBeLessThanOrEqualTo(DiskBudget);
+            await Eventually.TrueAsync(
+                async () =>
+                    await each.ReportAsync() is { } report && report.UsedOf("budgets.diskBytes") is > DiskBudget / 2
+                    and <= DiskBudget,
+                () => $"refused after {taken}: {answer.Body}; one of three nodes may be behind only "
+                + $"briefly\n{cluster.Outputs()}");
+        }
+
+        (await node.TopicsAsync()).Body.ShouldContain("orders");
+        return taken;
+    }
+
+    private static string MessageOf(int number) => $"message {number} ".PadRight(MessageBytes, 'x');
+}

@@ -1,0 +1,182 @@
+using System.Collections.Concurrent;
+using System.Net.Http.Json;
+using System.Text.Json;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>
+/// Workers that receive over <c>/v1/queues</c>, on real processes. They and the nodes die at any
+/// moment. Every message is accepted once in the end. A message comes again only because its
+/// visibility timeout has ended, and then says so.
+/// </summary>
+[Collection("cluster")]
+public sealed class CompetingWorkerTests
+{
+    private const string Queue = "jobs";
+    private const int Jobs = 300;
+    private const int Kills = 4;
+
+    [CiFact]
+    public async Task A_message_whose_consumer_dies_goes_to_another()
+    {
+        using var cluster = new ServeCluster(3);
+        Node leader = await cluster.StartAllAsync();
+        Node follower = cluster.Nodes.First(node => node != leader);
+        await AskAsync(leader, HttpMethod.Put, "", new { retryDelayMs = 0 });
+        await AskAsync(leader, HttpMethod.Post, "/messages", new { body = "one" });
+
+        Received lost = (await ReceiveAsync(follower, visibilityTimeoutMs: 500)).Single();
+        Received again = (await ReceiveAsync(leader, visibilityTimeoutMs: 30_000)).Single();
+
+        (lost.Body, lost.Redelivered, lost.Failures).ShouldBe(("one", false, 0));
+        (again.Body, again.Redelivered, again.Failures).ShouldBe(("one", true, 1));
+        (await SettleAsync(follower, lost.Receipt)).ShouldBe(["stale"]);
+        (await SettleAsync(follower, again.Receipt)).ShouldBe(["done"]);
+    }
+
+    [CiFact]
+    public async Task A_waiting_receive_outlives_its_leader()
+    {
+        using var cluster = new ServeCluster(3);
+        Node leader = await cluster.StartAllAsync();
+        Node[] others = [.. cluster.Nodes.Where(node => node != leader)];
+        await AskAsync(leader, HttpMethod.Put, "", new { });
+        Task<IReadOnlyList<Received>> waiting = ReceiveAsync(others[0], visibilityTimeoutMs: 30_000);
+        await Eventually.TrueAsync(
+            async () => (await others[0].ReportAsync())?.UsedOf("budgets.maxRequests") == 1, cluster.Outputs);
+
+        // Reads are served in order. After this one, the receive knows that the queue is empty.
+        await others[0].TopicsAsync();
+        cluster.Kill(leader.Id);
+        await cluster.LeaderAsync();
+        await AskAsync(others[1], HttpMethod.Post, "/messages", new { body = "late" });
+
+        (await waiting).Single().Body.ShouldBe("late", cluster.Outputs());
+    }
+
+    [CiFact]
+    public async Task Nothing_is_lost_while_nodes_and_consumers_die()
+    {
+        using var cluster = new ServeCluster(3);
+        await AskAsync(await cluster.StartAllAsync(), HttpMethod.Put, "", new { maxFailures = 0, retryDelayMs = 0 });
+        var seen = new ConcurrentDictionary<(string Job, int Failures), bool>();
+        var done = new ConcurrentDictionary<string, bool>();
+        using var end = new CancellationTokenSource();
+        Task[] workers = [.. Enumerable.Range(0, 4).Select(i => WorkAsync(cluster, i, seen, done, end.Token))];
+        Task publisher = PublishAllAsync(cluster);
+
+        for (int i = 0; i < Kills; i++)
+        {
+            int victim = i % 2 == 0 ? (await cluster.LeaderAsync()).Id : 1 + (i % 3);
+            cluster.Kill(victim);
+            await Eventually.TrueAsync(() => Task.FromResult(done.Count >= (i + 1) * Jobs / (2 * Kills)), cluster.Outputs);
+            cluster.Start(victim);
+        }
+
+        await publisher;
+        await Eventually.TrueAsync(() => Task.FromResult(done.Count == Jobs), cluster.Outputs);
+        await end.CancelAsync();
+        await Task.WhenAll(workers);
+        done.Keys.Order().ShouldBe(Enumerable.Range(0, Jobs).Select(Name).Order());
+        JsonElement counts = JsonElement.Parse(
+            (await (await cluster.LeaderAsync()).SendAsync(HttpMethod.Get, $"/v1/queues/{Queue}", null, null)).Body);
+        int Count(string name) => counts.GetProperty(name).GetInt32();
+        (Count("published"), Count("accepted"), Count("bytes")).ShouldBe((Jobs, Jobs, 0));
+    }
+
+    private static string Name(int job) => $"job-{job:D4}";
+
+    /// <summary>Repeats each publish with its key until a node confirms it.</summary>
+    private static async Task PublishAllAsync(ServeCluster cluster)
+    {
+        for (int job = 0; job < Jobs; job++)
+        {
+            for (int i = 0; !await TryAsync(() => AskAsync(
+                cluster.Nodes[(job + i) % 3], HttpMethod.Post, "/messages", new { body = Name(job) }, Name(job))); i++)
+            {
+                await Eventually.PauseAsync();
+            }
+        }
+    }
+
+    /// <summary>A worker that forgets every tenth message, as if it had died with it.</summary>
+    private static async Task WorkAsync(
+        ServeCluster cluster, int worker, ConcurrentDictionary<(string Job, int Failures), bool> seen,
+        ConcurrentDictionary<string, bool> done, CancellationToken end)
+    {
+        for (int turn = worker; !end.IsCancellationRequested; turn++)
+        {
+            bool isServed = await TryAsync(async () =>
+            {
+                Node node = cluster.Nodes[turn % 3];
+                HashSet<string> doneBefore = [.. done.Keys];
+                foreach (Received job in await ReceiveAsync(node, visibilityTimeoutMs: 2_000, waitMs: 500))
+                {
+                    doneBefore.ShouldNotContain(job.Body, "it comes again after it was accepted");
+                    seen.TryAdd((job.Body, job.Failures), true).ShouldBeTrue($"{job.Body} comes again without a timeout");
+                    (job.Failures == 0 || job.Redelivered).ShouldBeTrue($"{job.Body} comes again and does not say so");
+                    if (turn % 10 != 0 && await IsDoneAsync(cluster, turn, job.Receipt))
+                    {
+                        done.TryAdd(job.Body, true);
+                    }
+                }
+            });
+            if (!isServed)
+            {
+                await Eventually.PauseAsync();
+            }
+        }
+    }
+
+    /// <summary>
+    /// Accepts a message. If a node dies before it answers, another one is asked: then the message
+    /// may be gone, because it was accepted.
+    /// </summary>
+    private static async Task<bool> IsDoneAsync(ServeCluster cluster, int turn, string receipt)
+    {
+        string result = "";
+        while (!await TryAsync(async () => result = (await SettleAsync(cluster.Nodes[turn++ % 3], receipt)).Single()))
+        {
+            await Eventually.PauseAsync();
+        }
+
+        return result is "done" or "gone";
+    }
+
+    private static async Task<bool> TryAsync(Func<Task> action)
+    {
+        try
+        {
+            await action();
+            return true;
+        }
+        catch (Exception gone) when (gone is HttpRequestException or OperationCanceledException or IOException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task<IReadOnlyList<Received>> ReceiveAsync(Node node, int visibilityTimeoutMs, int waitMs = 20_000)
+    {
+        JsonElement answer = await AskAsync(node, HttpMethod.Post, "/receive", new { visibilityTimeoutMs, waitMs });
+        return answer.GetProperty("messages").Deserialize<Received[]>(JsonSerializerOptions.Web)!;
+    }
+
+    private static async Task<string[]> SettleAsync(Node node, string receipt)
+    {
+        JsonElement answer =
+            await AskAsync(node, HttpMethod.Post, "/settle", new { outcome = "accept", receipts = new[] { receipt } });
+        return answer.GetProperty("results").Deserialize<string[]>()!;
+    }
+
+    /// <summary>A settle whose message somebody else has is answered, with its results.</summary>
+    private static async Task<JsonElement> AskAsync(Node node, HttpMethod method, string path, object body, string? key = null)
+    {
+        using var content = JsonContent.Create(body);
+        Answer answer = await node.SendAsync(method, $"/v1/queues/{Queue}{path}", content, key);
+        return answer.IsDone || answer.Reason == "stale-receipt" || answer.Status == System.Net.HttpStatusCode.Conflict
+            ? JsonElement.Parse(answer.Body) : throw new HttpRequestException($"{answer.Status} {answer.Reason}");
+    }
+
+    private sealed record Received(string Receipt, string Body, int Failures, bool Redelivered);
+}

@@ -1,0 +1,121 @@
+using System.Net;
+using System.Text;
+using RaftMQ.Server.Tests.Http;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>
+/// The request table of the course, on the leader and on a follower of a real cluster.
+/// </summary>
+[Collection("cluster")]
+public sealed class CourseContractTests
+{
+    [Fact]
+    public async Task Every_node_fulfils_the_course_contract()
+    {
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
+        Node leader = await cluster.StartAllAsync();
+        Node follower = cluster.Nodes.First(node => node != leader);
+
+        foreach (Node node in new[] { leader, follower })
+        {
+            string topic = $"orders {node.Id} ☃";
+            Is(await node.CreateAsync(topic), HttpStatusCode.Created, """{"success":true}""");
+            Is(await node.CreateAsync(topic), HttpStatusCode.Conflict, """{"success":false}""", "queue-exists");
+            Is(await node.PublishAsync(topic, "first \"quoted\" 🚀"), HttpStatusCode.OK, """{"success":true}""");
+            Is(await node.PublishAsync("nowhere", "x"), HttpStatusCode.NotFound, """{"success":false}""", "no-such-queue");
+            Answer popped = await node.PopAsync(topic);
+            popped.Status.ShouldBe(HttpStatusCode.OK);
+            popped.Message.ShouldBe("first \"quoted\" 🚀");
+            popped.Index.ShouldBeGreaterThan(0UL);
+            Is(await node.PopAsync(topic), HttpStatusCode.NotFound, """{"success":false}""", "empty");
+            Is(await node.PopAsync("nowhere"), HttpStatusCode.NotFound, """{"success":false}""", "no-such-queue");
+        }
+
+        Answer topics = await follower.TopicsAsync();
+        topics.Body.ShouldBe($$"""{"success":true,"topics":["orders {{leader.Id}} ☃","orders {{follower.Id}} ☃"]}""");
+
+        // On a busy machine the first election may need more than one term.
+        ulong term = (await leader.ReportAsync())!.Term;
+        (await leader.StatusAsync()).Body.ShouldBe($$"""{"role":"Leader","term":{{term}}}""");
+        (await follower.StatusAsync()).Body.ShouldBe($$"""{"role":"Follower","term":{{term}}}""");
+        await cluster.UntilEqualAsync();
+    }
+
+    [Fact]
+    public async Task Messages_keep_their_order_and_invalid_requests_change_nothing()
+    {
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
+        Node leader = await cluster.StartAllAsync();
+        await leader.CreateAsync("orders");
+        for (int i = 0; i < 30; i++)
+        {
+            (await cluster.Nodes[i % 3].PublishAsync("orders", $"m{i}")).IsDone.ShouldBeTrue();
+            using var wrong = new StringContent("""{"topic":"orders","message":7}""", Encoding.UTF8, "application/json");
+            (await cluster.Nodes[i % 3].SendAsync(HttpMethod.Put, "/message", wrong, null)).Status.ShouldBe(
+                HttpStatusCode.BadRequest);
+        }
+
+        for (int i = 0; i < 30; i++)
+        {
+            (await cluster.Nodes[(i + 1) % 3].PopAsync("orders")).Message.ShouldBe($"m{i}");
+        }
+
+        (await leader.PopAsync("orders")).Reason.ShouldBe("empty");
+    }
+
+    [Fact]
+    public async Task Leader_and_follower_refuse_every_invalid_request_without_a_log_entry()
+    {
+        using var cluster = new ServeCluster(
+            3, limits: new { maxMessageBytes = BadRequestTable.MaxMessageBytes }, timeouts: ServeCluster.LongTimeouts);
+        Node leader = await cluster.StartAllAsync();
+        Node follower = cluster.Nodes.First(node => node != leader);
+        await cluster.UntilEqualAsync();
+        Report before = (await leader.ReportAsync())!;
+        BadRequestTable.All.Count().ShouldBeGreaterThanOrEqualTo(60);
+
+        // In parallel, because after some of them the server waits for the rest of the body.
+        await Task.WhenAll(
+            from node in new[] { leader, follower }
+            from wrong in BadRequestTable.All
+            select AskAsync(node, wrong));
+
+        // On a busy machine another leader may be elected, which appends an entry at the start of
+        // its term.
+        Report after = (await leader.ReportAsync())!;
+        (after.LastLogIndex - before.LastLogIndex).ShouldBeLessThanOrEqualTo(after.Term - before.Term, cluster.Outputs());
+    }
+
+    [Fact]
+    public async Task A_retry_with_a_key_returns_the_first_result_after_a_leader_change()
+    {
+        using var cluster = new ServeCluster(3);
+        Node leader = await cluster.StartAllAsync();
+        await leader.CreateAsync("orders");
+        await leader.PublishAsync("orders", "first", "publish-1");
+        await leader.PublishAsync("orders", "second");
+        Answer popped = await leader.PopAsync("orders", "pop-1");
+
+        cluster.Kill(leader.Id);
+        Node other = await cluster.LeaderAsync();
+
+        (await other.PublishAsync("orders", "first", "publish-1")).IsDone.ShouldBeTrue();
+        (await other.PublishAsync("orders", "another", "publish-1")).Status.ShouldBe(HttpStatusCode.UnprocessableEntity);
+        Answer again = await other.PopAsync("orders", "pop-1");
+        again.Message.ShouldBe("first");
+        again.Index.ShouldBeGreaterThan(popped.Index, "the repetition has an entry of its own");
+        (await other.PopAsync("orders")).Message.ShouldBe("second");
+        (await other.PopAsync("orders")).Reason.ShouldBe("empty");
+    }
+
+    private static async Task AskAsync(Node node, BadRequestCase wrong) =>
+        wrong.ShouldBeAnsweredBy(await RawRequest.SendAsync(node.Address, wrong.Request));
+
+    private static void Is(Answer answer, HttpStatusCode status, string body, string? reason = null)
+    {
+        answer.Status.ShouldBe(status);
+        answer.Body.ShouldBe(body);
+        answer.Reason.ShouldBe(reason);
+    }
+}

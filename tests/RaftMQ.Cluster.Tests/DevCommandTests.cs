@@ -1,0 +1,214 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using RaftMQ.Server.Tests.Commands;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>
+/// <c>raftmq dev</c> starts a whole cluster with one command, and leaves no process running.
+/// </summary>
+[Collection("cluster")]
+public sealed class DevCommandTests : IDisposable
+{
+    private readonly DevRun _run = new();
+
+    [CiFact]
+    public async Task The_piped_output_is_plain_text_with_nodes_and_example_commands()
+    {
+        RaftMqProcess dev = await _run.StartAsync();
+
+        Regex.Count(dev.Output, @"(?m)^  [123]     \w.* http://127\.0\.0\.1:\d+ +amqp://127\.0\.0\.1:\d+$").ShouldBe(3);
+        Regex.Count(dev.Output, "  curl ").ShouldBe(3);
+        dev.Output.ShouldContain("""  curl --json '{"body": "hello"}' http://127.0.0.1:""");
+        dev.Output.ShouldContain($"http://127.0.0.1:{_run.Port + 2}");
+        dev.Output.ShouldNotContain('\u001b');
+        Node second = _run[2];
+        (await second.CreateAsync("orders")).IsDone.ShouldBeTrue();
+    }
+
+    [CiFact]
+    public async Task A_taken_AMQP_port_is_named_and_another_one_is_used()
+    {
+        int port = FreePorts.TakeInARow(2);
+        using var other = new TcpListener(IPAddress.Loopback, port);
+        other.Start();
+
+        RaftMqProcess dev = _run.Start(
+            "dev", "--nodes", "1", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(port),
+            "--management-port", DevRun.Text(port + 1), "--data", _run.Folder);
+
+        await Eventually.TrueAsync(() => dev.Output.Contains("Ctrl-C stops it", StringComparison.Ordinal), () => dev.Output);
+        Match chosen = Regex.Match(dev.Output, $@"port {port} is in use: node 1 listens for AMQP clients on port (\d+)");
+        chosen.Success.ShouldBeTrue(dev.Output);
+        dev.Output.ShouldContain($"amqp://127.0.0.1:{chosen.Groups[1].Value}");
+    }
+
+    [CiFact]
+    public async Task A_killed_node_is_restarted_and_a_suspended_node_is_reported()
+    {
+        RaftMqProcess dev = await _run.StartAsync();
+        Process target = Process.GetProcessById(_run.PidOf(1));
+
+        target.Kill();
+
+        await Eventually.TrueAsync(() => dev.Output.Contains("started again", StringComparison.Ordinal), () => dev.Output);
+        dev.Output.ShouldContain("ended with signal 9; starting it again in 1 s");
+        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.CaughtUp == true, () => dev.Output);
+
+        using Process hanging = Process.GetProcessById(_run.PidOf(3));
+        Signals.Pause(hanging);
+        await SaysAsync("node 3 has not answered for ");
+        Signals.Resume(hanging);
+        await SaysAsync("node 3 answers again, after ");
+
+        Task SaysAsync(string text) =>
+            Eventually.TrueAsync(() => dev.Output.Contains(text, StringComparison.Ordinal), () => dev.Output);
+    }
+
+    [CiFact]
+    public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
+    {
+        using Process dev = RaftMqProcess.StartUnread(
+            "dev", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(FreePorts.TakeInARow(3)),
+            "--management-port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
+        await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "member", () => "no cluster");
+        int first = _run.PidOf(1);
+        Process.GetProcessById(first).Kill();
+
+        await Eventually.TrueAsync(
+            async () => _run.PidOf(1) != first && (await _run[1].ReportAsync())?.Phase == "member", () => "not started again");
+        Signals.Term(dev);
+
+        using var patience = new CancellationTokenSource(Eventually.Patience);
+        await dev.WaitForExitAsync(patience.Token);
+        dev.ExitCode.ShouldBe(0);
+    }
+
+    [CiFact]
+    public async Task All_nodes_end_when_the_supervisor_is_killed()
+    {
+        RaftMqProcess dev = await _run.StartAsync();
+        int[] nodes = [_run.PidOf(1), _run.PidOf(2), _run.PidOf(3)];
+
+        dev.Kill();
+
+        await Eventually.TrueAsync(
+            () => Array.TrueForAll(nodes, DevRun.HasEnded), () =>
+                "orphans: " + string.Join(", ", nodes.Where(pid => !DevRun.HasEnded(pid))));
+    }
+
+    [CiFact]
+    public async Task A_signal_to_the_supervisor_stops_all_nodes_and_keeps_their_data()
+    {
+        RaftMqProcess dev = await _run.StartAsync();
+        int[] nodes = [_run.PidOf(1), _run.PidOf(2), _run.PidOf(3)];
+        await _run[1].CreateAsync("orders");
+
+        // GNU timeout signals the process and then its group, so the supervisor gets two signals at
+        // once.
+        Signals.Term(dev.Process);
+        Signals.Int(dev.Process);
+
+        (await dev.ExitAsync()).ShouldBe(0);
+        dev.Output.TrimEnd().ShouldEndWith("all nodes have stopped");
+        Array.TrueForAll(nodes, DevRun.HasEnded).ShouldBeTrue();
+
+        await _run.StartAsync();
+        (await _run[3].TopicsAsync()).Body.ShouldContain("orders");
+    }
+
+    [CiFact]
+    public async Task A_second_interrupt_does_not_wait_for_a_suspended_node()
+    {
+        RaftMqProcess dev = await _run.StartAsync();
+        int[] nodes = [_run.PidOf(1), _run.PidOf(2), _run.PidOf(3)];
+        using Process first = Process.GetProcessById(nodes[0]);
+        using Process stuck = Process.GetProcessById(nodes[1]);
+
+        // A terminal sends Ctrl-C to all processes of the group. The nodes ignore it.
+        Signals.Int(first);
+        (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
+        Signals.Pause(stuck);
+        Signals.Int(dev.Process);
+        await Eventually.TrueAsync(() => DevRun.HasEnded(nodes[0]) && DevRun.HasEnded(nodes[2]), () => dev.Output);
+        await Eventually.TrueAsync(() => dev.Output.Contains("stopping all nodes", StringComparison.Ordinal), () => dev.Output);
+        DevRun.HasEnded(nodes[1]).ShouldBeFalse();
+
+        // A second signal within one second of the first has no effect.
+        await Eventually.TrueAsync(
+            () =>
+            {
+                Signals.Int(dev.Process);
+                return dev.Output.Contains("asked again: killing the other nodes", StringComparison.Ordinal);
+            },
+            () => dev.Output);
+
+        (await dev.ExitAsync()).ShouldBe(0);
+        dev.Output.TrimEnd().ShouldEndWith("all nodes have stopped, 1 of them killed");
+        nodes.ShouldAllBe(pid => DevRun.HasEnded(pid));
+        first.HasExited.ShouldBeTrue();
+    }
+
+    [CiFact]
+    public async Task A_node_that_cannot_recover_alone_is_not_restarted()
+    {
+        RaftMqProcess dev = await _run.StartAsync();
+        Signals.Term(dev.Process);
+        (await dev.ExitAsync()).ShouldBe(0);
+        Directory.Move(Path.Combine(_run.Folder, "node-1", "data"), Path.Combine(_run.Folder, "aside"));
+        Directory.Move(Path.Combine(_run.Folder, "node-2", "data"), Path.Combine(_run.Folder, "node-1", "data"));
+        Directory.Move(Path.Combine(_run.Folder, "aside"), Path.Combine(_run.Folder, "node-1", "data-before"));
+
+        // Node 1 gets the folder of node 2 and refuses it. Node 2 has an empty folder and waits for
+        // its promotion. Node 3 alone cannot lead.
+        RaftMqProcess again = _run.Start("dev", "--port", DevRun.Text(_run.Port), "--data", _run.Folder);
+        await Eventually.TrueAsync(
+            () => again.Output.Contains("not restarted: this needs your attention", StringComparison.Ordinal), () =>
+                again.Output);
+
+        again.Output.ShouldContain("and this is node 1");
+        again.HasExited.ShouldBeFalse();
+        await Eventually.TrueAsync(async () => await _run[3].ReportAsync() is { Phase: "member" }, () => again.Output);
+    }
+
+    [CiFact]
+    public async Task A_second_supervisor_on_the_same_folder_or_port_is_refused()
+    {
+        await _run.StartAsync();
+
+        RaftMqProcess sameFolder = _run.Start("dev", "--port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
+        (await sameFolder.ExitAsync()).ShouldBe(3);
+        sameFolder.Output.Trim().ShouldBe(
+            $"raftmq: another `raftmq dev` runs on the folder {_run.Folder}; stop that one, or name another folder with --data");
+
+        string other = Directory.CreateTempSubdirectory("raftmq-dev-").FullName;
+        RaftMqProcess samePort = _run.Start("dev", "--port", DevRun.Text(_run.Port), "--data", other);
+        (await samePort.ExitAsync()).ShouldBe(4);
+        samePort.Output.Trim().ShouldStartWith($"raftmq: port {_run.Port} is in use by another process");
+        samePort.Output.Trim().ShouldNotContain('\n');
+        Directory.Delete(other, recursive: true);
+
+        (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
+    }
+
+    [CiFact]
+    public async Task Different_options_for_an_existing_folder_are_refused()
+    {
+        RaftMqProcess dev = await _run.StartAsync();
+        Signals.Term(dev.Process);
+        await dev.ExitAsync();
+
+        RaftMqProcess five = _run.Start(
+            "dev", "--nodes", "5", "--port", DevRun.Text(FreePorts.TakeInARow(5)), "--data", _run.Folder);
+
+        (await five.ExitAsync()).ShouldBe(2);
+        five.Output.ShouldContain("has 3 nodes, not 5");
+        RaftMqProcess elsewhere = _run.Start("dev", "--port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
+        (await elsewhere.ExitAsync()).ShouldBe(2);
+        elsewhere.Output.ShouldContain($"has its clients from port {_run.Port} on");
+    }
+
+    public void Dispose() => _run.Dispose();
+}

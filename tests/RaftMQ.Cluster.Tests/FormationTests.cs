@@ -1,0 +1,171 @@
+using System.Net;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>First starts, lost disks, and folders that belong to another node.</summary>
+[Collection("cluster")]
+public sealed class FormationTests
+{
+    [CiFact]
+    public async Task A_new_cluster_waits_for_a_missing_member_and_names_it()
+    {
+        using var cluster = new ServeCluster(3);
+        cluster.Start(1);
+        cluster.Start(2);
+        await Eventually.TrueAsync(
+            () => new[] { 1, 2 }.All(id => cluster.Process(id).Output.Contains("waiting for node 3 (", StringComparison.Ordinal)),
+            cluster.Outputs);
+        Answer refused = await cluster[2].CreateAsync("orders");
+        (refused.Status, refused.Reason).ShouldBe((HttpStatusCode.ServiceUnavailable, "no-leader"));
+
+        cluster.Start(3);
+        Node leader = await cluster.LeaderAsync(allMembers: true);
+
+        (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
+    }
+
+    [CiFact]
+    public async Task A_missing_member_can_be_removed_from_the_configuration_of_a_new_cluster()
+    {
+        using var cluster = new ServeCluster(3);
+        cluster.Start(2);
+        cluster.Start(3);
+        await Eventually.TrueAsync(
+            () => new[] { 2, 3 }.All(id => cluster.Process(id).Output.Contains("waiting for node 1 (", StringComparison.Ordinal)),
+            cluster.Outputs);
+        cluster.Process(2).Output.ShouldContain("correct members in the configuration file of every node and restart them");
+
+        foreach (int id in new[] { 2, 3 })
+        {
+            await cluster.StopAsync(id);
+            cluster.WriteConfiguration(id, id, members: [2, 3]);
+            cluster.Start(id);
+        }
+
+        (await (await cluster.LeaderAsync()).CreateAsync("orders")).IsDone.ShouldBeTrue();
+    }
+
+    [CiFact]
+    public async Task A_majority_with_erased_disks_creates_no_second_cluster()
+    {
+        using var cluster = new ServeCluster(3);
+        Node leader = await cluster.StartAllAsync();
+        (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
+        await cluster.UntilEqualAsync();
+        string? old = (await leader.ReportAsync())!.Cluster;
+        foreach (int id in new[] { 1, 2, 3 })
+        {
+            cluster.Kill(id);
+        }
+
+        cluster.Wipe(1);
+        cluster.Wipe(2);
+        cluster.Start(1);
+        cluster.Start(2);
+        await Eventually.TrueAsync(
+            () => cluster.Process(1).Output.Contains("waiting for node 3 (", StringComparison.Ordinal), cluster.Outputs);
+        cluster.Start(3);
+        await Eventually.TrueAsync(
+            () => cluster.Process(3).Output.Contains("raftmq recover", StringComparison.Ordinal), cluster.Outputs);
+
+        (await cluster[3].ReportAsync())!.Cluster.ShouldBe(old);
+        (await cluster[1].ReportAsync())!.Phase.ShouldBe("uninitialised");
+        (await cluster[2].ReportAsync())!.Phase.ShouldBe("uninitialised");
+    }
+
+    [CiFact]
+    public async Task A_node_with_an_erased_disk_votes_only_after_its_promotion()
+    {
+        using var cluster = new ServeCluster(3);
+        Node leader = await cluster.StartAllAsync();
+        await leader.CreateAsync("orders");
+        await leader.PublishAsync("orders", "kept");
+        await cluster.UntilEqualAsync();
+        string old = (await cluster[3].ReportAsync())!.Incarnation;
+        cluster.Kill(1);
+        cluster.Kill(3);
+        cluster.Wipe(3);
+
+        // Node 2 has its data and node 3 does not. Together they must not be a majority.
+        cluster.Start(3);
+        await Eventually.TrueAsync(
+            () => cluster.Process(3).Output.Contains("waiting for the leader of that cluster", StringComparison.Ordinal),
+            cluster.Outputs);
+        await Eventually.TrueAsync(async () => await cluster[2].ReportAsync() is { Role: not "leader" }, cluster.Outputs);
+        Answer refused = await cluster[2].PopAsync("orders");
+        refused.Reason.ShouldBe("no-leader");
+        (await cluster[3].ReportAsync())!.Phase.ShouldNotBe("member");
+
+        cluster.Start(1);
+        await cluster.UntilCaughtUpAsync(3);
+        (await cluster[3].ReportAsync())!.Incarnation.ShouldNotBe(old);
+        cluster.Kill(1);
+        await cluster.LeaderAsync();
+        Answer popped = await cluster[3].PopAsync("orders");
+        popped.Message.ShouldBe("kept", $"{popped}\n{cluster.Outputs()}");
+    }
+
+    [CiFact]
+    public async Task A_folder_of_another_node_is_refused_and_a_folder_in_use_is_waited_for()
+    {
+        using var cluster = new ServeCluster(3);
+        await cluster.StartAllAsync();
+        await cluster.StopAsync(2);
+
+        cluster.WriteConfiguration(2, nodeId: 2, cluster.DataOf(1));
+        RaftMqProcess foreign = cluster.Start(2);
+        await Eventually.TrueAsync(
+            () => foreign.Output.Contains("is in use by another process", StringComparison.Ordinal), cluster.Outputs);
+
+        await cluster.StopAsync(1);
+        (await foreign.ExitAsync()).ShouldBe(3);
+        foreign.Output.ShouldContain("belongs to cluster");
+        foreign.Output.ShouldContain("node 1, and this is node 2");
+    }
+
+    [CiFact]
+    public async Task A_node_with_a_folder_of_another_cluster_cannot_join()
+    {
+        using var cluster = new ServeCluster(3);
+        using var other = new ServeCluster(1);
+        await cluster.StartAllAsync();
+        await other.StartAllAsync();
+        await other.StopAsync(1);
+        await cluster.StopAsync(1);
+
+        // Node 1 of another cluster takes the place of node 1 of this one.
+        cluster.WriteConfiguration(1, nodeId: 1, other.DataOf(1));
+        RaftMqProcess stranger = cluster.Start(1);
+        await Eventually.TrueAsync(
+            () => stranger.Output.Contains("different clusters", StringComparison.Ordinal)
+            && cluster.Process(2).Output.Contains("different clusters", StringComparison.Ordinal),
+            cluster.Outputs);
+
+        (await cluster[2].CreateAsync("orders")).IsDone.ShouldBeTrue();
+        (await cluster[3].TopicsAsync()).Body.ShouldContain("orders");
+        (await cluster[2].ReportAsync())!.Cluster.ShouldNotBe((await cluster[1].ReportAsync())!.Cluster);
+    }
+
+    [CiFact]
+    public async Task Damage_in_the_middle_of_the_log_prevents_a_start_and_is_located()
+    {
+        using var cluster = new ServeCluster(1);
+        Node node = await cluster.StartAllAsync();
+        await node.CreateAsync("orders");
+        for (int i = 0; i < 20; i++)
+        {
+            await node.PublishAsync("orders", $"m{i}");
+        }
+
+        await cluster.StopAsync(1);
+        string segment = Directory.GetFiles(cluster.DataOf(1), "*.wal").Single();
+        byte[] bytes = await File.ReadAllBytesAsync(segment, TestContext.Current.CancellationToken);
+        bytes[(4 * 4096) + 40] ^= 1;
+        await File.WriteAllBytesAsync(segment, bytes, TestContext.Current.CancellationToken);
+
+        RaftMqProcess damaged = cluster.Start(1);
+        (await damaged.ExitAsync()).ShouldBe(3);
+        damaged.Output.ShouldContain("offset");
+        damaged.Output.ShouldContain("0000000001.wal");
+    }
+}

@@ -1,0 +1,123 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace RaftMQ.Cluster.Tests.Monitoring;
+
+/// <summary>The reference, the dashboard and the alert rules fit the real metrics.</summary>
+public sealed partial class TelemetryTests
+{
+    /// <summary>Prometheus adds these labels itself.</summary>
+    private static readonly string[] _targetLabels = ["job", "instance"];
+
+    [Fact]
+    public async Task The_reference_has_exactly_the_metrics_with_their_types_and_labels()
+    {
+        string[] lines = await AllLinesAsync();
+        ILookup<string, (string Name, string Value)> labels = LabelsOf(lines);
+
+        IEnumerable<string> real = lines.Where(line => line.StartsWith("# TYPE", StringComparison.Ordinal)).Distinct()
+            .Select(line => line.Split(' '))
+            .Select(words => Row(
+                words[2], words[3], labels[words[2]].Concat(labels[$"{words[2]}_sum"]).Select(each => each.Name)));
+
+        DocumentedMetric().Matches(Read("docs/reference/metrics.md"))
+            .Select(row => Row(row.Groups[1].Value, row.Groups[2].Value, Words(row.Groups[3].Value)))
+            .ShouldBe(real, ignoreOrder: true);
+
+        static string Row(string name, string type, IEnumerable<string> labels) =>
+            $"{name} {type} {string.Join(',', labels.Distinct().Order())}";
+    }
+
+    [Fact]
+    public async Task The_dashboard_and_the_alert_rules_use_only_series_that_exist()
+    {
+        string[] lines = await AllLinesAsync();
+        ILookup<string, (string Name, string Value)> labels = LabelsOf(lines);
+        string[] ofPanels =
+        [
+            .. JsonNode.Parse(Read("deploy/monitoring/grafana-dashboard.json"))!["panels"]!.AsArray()
+                .SelectMany(panel => panel!["targets"]?.AsArray() ?? []).Select(target => $"{target!["expr"]}"),
+        ];
+        string rules = Read("deploy/monitoring/alerts.yml");
+        string[] ofRules = [.. RuleExpression().Matches(rules).Select(rule => rule.Groups[1].Value)];
+
+        ofPanels.ShouldNotBeEmpty();
+        ofRules.Length.ShouldBe(rules.Split("- alert:").Length - 1);
+        foreach (string expression in ofPanels.Concat(ofRules))
+        {
+            MatchCollection selectors = Selector().Matches(expression);
+            selectors.ShouldNotBeEmpty(expression);
+            foreach ((string name, string filter) in selectors.Select(each => (each.Groups[1].Value, each.Groups[2].Value)))
+            {
+                lines.Any(line => Selector().Match(line) is { Index: 0 } series && series.Groups[1].Value == name)
+                    .ShouldBeTrue($"{name} in {expression}");
+                Filter().Matches(filter).Select(each => each.Groups[1].Value).Except(_targetLabels)
+                    .Except(labels[name].Select(label => label.Name)).ShouldBeEmpty(expression);
+                Pairs(filter).Except(labels[name]).ShouldBeEmpty(expression);
+            }
+
+            Grouping().Matches(expression).SelectMany(group => Words(group.Groups[1].Value)).Except(_targetLabels)
+                .Except(selectors.SelectMany(each => labels[each.Groups[1].Value]).Select(label => label.Name))
+                .ShouldBeEmpty(expression);
+        }
+    }
+
+    [Fact]
+    public async Task The_leader_measures_every_stage()
+    {
+        ILookup<string, (string Name, string Value)> labels = LabelsOf(await AllLinesAsync());
+
+        labels["raftmq_publish_stage_duration_seconds_count"].Select(label => label.Value).Distinct()
+            .ShouldBe(["queue", "append", "sync", "replicate", "commit", "apply", "confirm"], ignoreOrder: true);
+    }
+
+    private static IEnumerable<string> Words(string text) => Word().Matches(text).Select(word => word.Value);
+
+    private static IEnumerable<(string Name, string Value)> Pairs(string labels) =>
+        Label().Matches(labels).Select(label => (label.Groups[1].Value, label.Groups[2].Value));
+
+    private static ILookup<string, (string Name, string Value)> LabelsOf(string[] lines) =>
+        lines.Where(line => line[0] != '#').SelectMany(line => Pairs(line).Select(label => (Metric: line.Split('{')[0], label)))
+            .ToLookup(each => each.Metric, each => each.label);
+
+    private static string Read(string path)
+    {
+        DirectoryInfo folder = new(AppContext.BaseDirectory);
+        while (!File.Exists(Path.Combine(folder.FullName, "RaftMQ.slnx")))
+        {
+            folder = folder.Parent.ShouldNotBeNull("the tests run inside the repository");
+        }
+
+        return File.ReadAllText(Path.Combine(folder.FullName, path));
+    }
+
+    /// <summary>The totals and the single queues, after a publish and a purge.</summary>
+    private async Task<string[]> AllLinesAsync()
+    {
+        int leader = await PublishOnLeaderAsync("jobs");
+        await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/purge");
+        IEnumerable<Task<string[]>> totals = cluster.Secure.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id));
+        return [.. (await Task.WhenAll(totals)).SelectMany(lines => lines), .. await cluster.ScrapeAsync(leader, "?queue=*")];
+    }
+
+    [GeneratedRegex(@"^\| `(\w+)` \| (counter|gauge|histogram) \|([^|]*)\|", RegexOptions.Multiline)]
+    private static partial Regex DocumentedMetric();
+
+    [GeneratedRegex(@"^ +expr: (.+)$", RegexOptions.Multiline)]
+    private static partial Regex RuleExpression();
+
+    [GeneratedRegex(@"\b((?:raftmq|process|messaging_client)_\w+)(\{[^}]*\})?")]
+    private static partial Regex Selector();
+
+    [GeneratedRegex("(\\w+)=\"([^\"]*)\"")]
+    private static partial Regex Label();
+
+    [GeneratedRegex("(\\w+)(?:=|!=|=~|!~)\"")]
+    private static partial Regex Filter();
+
+    [GeneratedRegex(@"\b(?:by|on|ignoring) \(([^)]*)\)")]
+    private static partial Regex Grouping();
+
+    [GeneratedRegex(@"\w+")]
+    private static partial Regex Word();
+}

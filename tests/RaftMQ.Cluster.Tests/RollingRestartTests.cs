@@ -1,0 +1,141 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>
+/// One node after the other is stopped and restarted, as in an upgrade, and no request fails.
+/// </summary>
+[Collection("cluster")]
+public sealed class RollingRestartTests
+{
+    private const int LargeMessages = 80;
+    private const int LargeBytes = 900_000;
+
+    private readonly ConcurrentQueue<string> _failures = [];
+    private int _done;
+
+    [CiFact]
+    public async Task A_rolling_restart_fails_no_request()
+    {
+        using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
+        Node leader = await cluster.StartAllAsync();
+        (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
+        using var stop = new CancellationTokenSource();
+        Task load = LoadAsync([.. cluster.Nodes], stop.Token);
+        foreach (Node node in cluster.Nodes)
+        {
+            await UntilMoreAsync(cluster);
+            await cluster.StopAsync(node.Id);
+            await UntilMoreAsync(cluster);
+            cluster.Start(node.Id);
+            await cluster.UntilCaughtUpAsync(node.Id);
+        }
+
+        await UntilMoreAsync(cluster);
+        await stop.CancelAsync();
+        await load;
+        _failures.ShouldBeEmpty(cluster.Outputs());
+    }
+
+    /// <summary>
+    /// The restarted node is a member at once but has to catch up. Until then, the other two nodes
+    /// are the only majority.
+    /// </summary>
+    [Fact(Explicit = true)]
+    public async Task A_restarted_node_becomes_ready_when_it_has_caught_up()
+    {
+        using var cluster = new ServeCluster(3);
+        Node leader = await cluster.StartAllAsync();
+        Node[] followers = [.. cluster.Nodes.Where(node => node != leader)];
+        (Node away, Node next) = (followers[0], followers[1]);
+        (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
+        (await leader.CreateAsync("large")).IsDone.ShouldBeTrue();
+        await cluster.StopAsync(away.Id);
+        using var stop = new CancellationTokenSource();
+        Task load = LoadAsync([leader, next], stop.Token);
+        ulong poured = await PublishLargeAsync(leader);
+
+        cluster.Start(away.Id);
+        await cluster.UntilCaughtUpAsync(away.Id);
+        (await away.ReportAsync())!.AppliedIndex.ShouldBeGreaterThanOrEqualTo(poured, cluster.Outputs());
+
+        Task loadOfAll = LoadAsync([away, leader, next], stop.Token);
+        await UntilMoreAsync(cluster);
+        await cluster.StopAsync(next.Id);
+        await UntilMoreAsync(cluster);
+        await stop.CancelAsync();
+        await Task.WhenAll(load, loadOfAll);
+        _failures.ShouldBeEmpty(cluster.Outputs());
+    }
+
+    /// <summary>Publishes large messages, some in parallel.</summary>
+    /// <returns>The index of the last message.</returns>
+    private static async Task<ulong> PublishLargeAsync(Node node)
+    {
+        string text = new('l', LargeBytes);
+        ulong last = 0;
+        foreach (int[] some in Enumerable.Range(0, LargeMessages).Chunk(4))
+        {
+            Answer[] answers = await Task.WhenAll(some.Select(_ => node.PublishAsync("large", text)));
+            answers.ShouldAllBe(answer => answer.IsDone);
+            last = answers.Max(answer => answer.Index);
+        }
+
+        return last;
+    }
+
+    /// <summary>
+    /// Clients that publish, pop and list topics. Each one starts with a different node.
+    /// </summary>
+    private Task LoadAsync(Node[] nodes, CancellationToken stop) =>
+        Task.WhenAll(Enumerable.Range(0, nodes.Length).SelectMany(client => new[]
+    {
+        AskAsync(nodes, client, (node, number) => node.PublishAsync("orders", $"{client}-{number}"), stop),
+        AskAsync(nodes, client, (node, _) => node.PopAsync("orders"), stop),
+        AskAsync(nodes, client, (node, _) => node.TopicsAsync(), stop),
+    }));
+
+    /// <summary>
+    /// A client that uses one node. It switches to the next node when an answer is the last one on
+    /// its connection, or when the connection is refused. Reconnecting alone is not enough: a
+    /// connection may be in the queue of the listener when the listener closes, and then the
+    /// outcome of its request is unknown.
+    /// </summary>
+    private async Task AskAsync(Node[] nodes, int client, Func<Node, int, Task<Answer>> ask, CancellationToken stop)
+    {
+        for (int at = client, number = 0; !stop.IsCancellationRequested; number++)
+        {
+            Node node = nodes[at % nodes.Length];
+            try
+            {
+                Answer answer = await ask(node, number);
+                if (answer.IsDone || answer.Reason == "empty")
+                {
+                    Interlocked.Increment(ref _done);
+                    at += answer.IsLast ? 1 : 0;
+                }
+                else
+                {
+                    _failures.Enqueue($"node {node.Id}: {answer.Status} {answer.Reason}");
+                }
+            }
+            catch (HttpRequestException refused) when (
+                refused.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
+            {
+                at++;
+            }
+            catch (HttpRequestException lost)
+            {
+                _failures.Enqueue($"node {node.Id}: {lost}");
+            }
+        }
+    }
+
+    private async Task UntilMoreAsync(ServeCluster cluster)
+    {
+        int before = Volatile.Read(ref _done);
+        await Eventually.TrueAsync(
+            () => Volatile.Read(ref _done) > before + 150, () => $"no load: {string.Join("; ", _failures)}\n{cluster.Outputs()}");
+    }
+}

@@ -1,0 +1,82 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
+using RaftMQ.Server.Tests.Security;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>RabbitMQ's client over TLS, against real nodes with users.</summary>
+[Collection("cluster")]
+public sealed class SecureClientTests
+{
+    private const string Password = "correct horse";
+
+    [CiFact]
+    public async Task Users_log_in_with_a_password_a_token_or_a_certificate_also_after_all_nodes_were_killed()
+    {
+        using SecureCluster secure = await SecureCluster.StartAsync();
+        ServeCluster cluster = secure.Serve;
+        await SendAsync(HttpMethod.Put, "/v1/users/shop", $$"""{"password": "{{Password}}"}""");
+        await SendAsync(HttpMethod.Put, "/v1/users/shop/permissions/%2F", """{"configure": ".*", "write": ".*", "read": ".*"}""");
+        string token = (string)(await SendAsync(HttpMethod.Post, "/v1/tokens", """{"user": "shop"}"""))["token"]!;
+        var authority = new TestAuthority(
+            X509Certificate2.CreateFromPemFile(secure.AuthorityFile, Path.ChangeExtension(secure.AuthorityFile, "key")));
+        cluster.Nodes.ToList().ForEach(node => cluster.Kill(node.Id));
+        cluster.Nodes.ToList().ForEach(node => cluster.Start(node.Id));
+        await cluster.LeaderAsync(allMembers: true);
+
+        (await EchoAsync(1, "shop", Password)).ShouldBe("echo");
+        (await EchoAsync(2, "", token)).ShouldBe("echo");
+        (await EchoAsync(3, "admin", secure.AdminPassword)).ShouldBe("echo");
+        (await EchoAsync(3, certificate: authority.Client("shop"))).ShouldBe("echo");
+        (await EchoAsync(1, "shop", "wrong")).ShouldBeNull();
+        (await EchoAsync(1, "guest", "guest")).ShouldBeNull();
+        (await EchoAsync(1, certificate: authority.Client("nobody"))).ShouldBeNull();
+        (await EchoAsync(1, certificate: authority.Client("shop", days: -1))).ShouldBeNull();
+        (await EchoAsync(1, certificate: new TestAuthority().Client("shop"))).ShouldBeNull();
+        (await EchoAsync(1)).ShouldBeNull();
+        new[] { Password, token, secure.AdminPassword, "pbkdf2" }.ShouldAllBe(secret => !cluster.Outputs().Contains(secret));
+
+        async Task<JsonNode> SendAsync(HttpMethod method, string path, string body)
+        {
+            using var content = new StringContent(body, System.Text.Encoding.UTF8, "application/json");
+            Answer answer = await cluster[1].SendAsync(method, path, content, null);
+            answer.IsDone.ShouldBeTrue(answer.Body);
+            return JsonNode.Parse(answer.Body)!;
+        }
+
+        // Publishes a message and gets it again. Without a user, it logs in with EXTERNAL.
+        async Task<string?> EchoAsync(int node, string? user = null, string password = "", X509Certificate2? certificate = null)
+        {
+            var factory = new ConnectionFactory
+            {
+                HostName = "127.0.0.1",
+                Port = secure.AmqpsOf(node).Port,
+                UserName = user ?? "",
+                Password = password,
+                AuthMechanisms = [user is null ? new ExternalMechanismFactory() : new PlainMechanismFactory()],
+                AutomaticRecoveryEnabled = false,
+                Ssl = new SslOption("localhost", enabled: true)
+                {
+                    CertificateSelectionCallback = (_, _, _, _, _) => certificate!,
+                    CertificateValidationCallback = (_, shown, _, errors) => shown!.Issuer == authority.Certificate.Subject
+                        && !errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch),
+                },
+            };
+            try
+            {
+                await using IConnection connection = await factory.CreateConnectionAsync();
+                await using IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+                string queue = await channel.QueueDeclareAsync();
+                await channel.BasicPublishAsync("", queue, "echo"u8.ToArray());
+                return System.Text.Encoding.UTF8.GetString((await channel.BasicGetAsync(queue, autoAck: true))!.Body.Span);
+            }
+            catch (BrokerUnreachableException)
+            {
+                return null;
+            }
+        }
+    }
+}

@@ -1,0 +1,160 @@
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using RaftMQ.Server.Tests.Http;
+
+namespace RaftMQ.Cluster.Tests;
+
+/// <summary>
+/// Nodes with little memory refuse requests over their limits and continue to run.
+/// </summary>
+[Collection("cluster")]
+public sealed class SmallContainerTests
+{
+    private const int Nodes = 3;
+    private const int Messages = 100;
+    private const int MessageBytes = 1_000_000;
+
+    private static readonly Dictionary<string, string> SmallMemory = new()
+    {
+        ["DOTNET_GCHeapHardLimit"] = "0x8000000",
+        ["RAFTMQ_TIMEOUTS_REQUEST_MS"] = "5000",
+    };
+
+    [CiFact]
+    public async Task A_burst_of_large_messages_does_not_end_a_node()
+    {
+        Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
+        using var cluster = new ServeCluster(Nodes, machines: machines);
+        Node leader = await cluster.StartAllAsync();
+        (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
+
+        var together = new StartBarrier(Messages);
+        int[] statuses = await Task.WhenAll(
+            Enumerable.Range(0, Messages).Select(i => PublishAsync(cluster.Nodes[i % Nodes], together)));
+
+        cluster.Running.Count().ShouldBe(Nodes, cluster.Outputs());
+        statuses.ShouldContain(200, cluster.Outputs());
+        statuses.ShouldBeSubsetOf([200, 429, 503, 504], cluster.Outputs());
+        await Eventually.TrueAsync(async () => (await leader.PublishAsync("orders", "after it")).IsDone, cluster.Outputs);
+    }
+
+    [CiFact]
+    public async Task Clients_that_do_not_read_large_messages_do_not_end_a_node()
+    {
+        const int Clients = 40;
+        using var cluster = new ServeCluster(1, machines: [Machine.OnLoopback(1)[0] with { Environment = SmallMemory }]);
+        Node node = await cluster.StartAllAsync();
+        (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
+
+        // JSON writes each byte as six. Only a part of it fits into the buffers of the operating
+        // system.
+        string message = new('\u0001', MessageBytes);
+        for (int i = 0; i < Clients; i++)
+        {
+            await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", message)).IsDone, cluster.Outputs);
+        }
+
+        byte[] pop = "GET /message/orders HTTP/1.1\r\nHost: t\r\n\r\n"u8.ToArray();
+        int[] statuses = await AskAndReadOnlyTheStatusAsync(node, Clients, pop);
+
+        statuses.ShouldBeSubsetOf([200, 429], cluster.Outputs());
+        statuses.ShouldContain(200);
+        using var client = new HttpClient { BaseAddress = new Uri($"http://{node.Address}") };
+
+        // A refused pop returns its message with a later entry. Messages that a client has not read
+        // to the end may have returned too.
+        int refused = statuses.Count(status => status == 429);
+        await Eventually.TrueAsync(
+            async () => JsonElement.Parse(await client.GetStringAsync("/v1/queues/orders")).GetProperty("ready").GetInt32()
+                >= refused,
+            () => "a refused pop has kept its message");
+        await Eventually.TrueAsync(async () => (await node.PopAsync("orders")).IsDone, cluster.Outputs);
+    }
+
+    [CiFact]
+    public async Task Clients_that_pipeline_large_requests_do_not_end_a_node()
+    {
+        Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
+        using var cluster = new ServeCluster(Nodes, machines: machines);
+        cluster.Start(1);
+        await Eventually.TrueAsync(async () => await cluster[1].ReportAsync() is not null, cluster.Outputs);
+
+        // One of three nodes has no leader, so each request waits for some seconds.
+        byte[] request = [.. "GET /message/orders HTTP/1.1\r\nHost: t\r\n\r\n"u8, .. new byte[MessageBytes]];
+        int[] statuses = await AskAndReadOnlyTheStatusAsync(cluster[1], 300, request);
+
+        statuses.ShouldAllBe(status => status == 503, cluster.Outputs());
+    }
+
+    /// <summary>
+    /// Keeps all clients connected until each has received the start of its answer.
+    /// </summary>
+    private static async Task<int[]> AskAndReadOnlyTheStatusAsync(Node node, int count, byte[] request)
+    {
+        TcpClient[] clients = [.. Enumerable.Range(0, count).Select(_ => new TcpClient { ReceiveBufferSize = 4_096 })];
+        try
+        {
+            return await Task.WhenAll(clients.Select(async client =>
+            {
+                await client.ConnectAsync(node.Address);
+                NetworkStream stream = client.GetStream();
+                _ = stream.WriteAsync(request).AsTask().ContinueWith(sending => sending.Exception, TaskScheduler.Default);
+                byte[] status = new byte["HTTP/1.1 200".Length];
+                await stream.ReadExactlyAsync(status, TestContext.Current.CancellationToken);
+                return int.Parse(status.AsSpan("HTTP/1.1 ".Length), null);
+            }));
+        }
+        finally
+        {
+            Array.ForEach(clients, client => client.Dispose());
+        }
+    }
+
+    /// <summary>
+    /// Sends a message without its last byte, and sends this byte when all other clients have done
+    /// the same. So the load on the memory does not depend on the speed of the machine.
+    /// </summary>
+    private static async Task<int> PublishAsync(Node node, StartBarrier together)
+    {
+        string body = $$"""{"topic":"orders","message":"{{new string('m', MessageBytes)}}"}""";
+        byte[] request = RawRequest.Bytes("PUT /message", Encoding.ASCII.GetBytes(body), "Content-Type: application/json");
+        using var client = new TcpClient();
+        await client.ConnectAsync(node.Address);
+        using var answer = new StreamReader(client.GetStream());
+        Task<string?> status = answer.ReadLineAsync();
+        await SendAsync(request.AsMemory(..^1));
+        together.Join();
+        await Task.WhenAny(together.AllArrived, status);
+        await SendAsync(request.AsMemory(^1..));
+        return int.Parse((await status).ShouldNotBeNull().Split(' ')[1], null as IFormatProvider);
+
+        async Task SendAsync(ReadOnlyMemory<byte> bytes)
+        {
+            try
+            {
+                await client.GetStream().WriteAsync(bytes);
+            }
+            catch (IOException)
+            {
+                // The request was refused. The answer contains the reason.
+            }
+        }
+    }
+
+    private sealed class StartBarrier(int members)
+    {
+        private readonly TaskCompletionSource _allArrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private int _missing = members;
+
+        public Task AllArrived => _allArrived.Task;
+
+        public void Join()
+        {
+            if (Interlocked.Decrement(ref _missing) == 0)
+            {
+                _allArrived.SetResult();
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using EasyNetQ.Management.Client;
+using EasyNetQ.Management.Client.Model;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using RabbitMQ.Client;
+using RaftMQ.Consensus;
+using RaftMQ.Http;
+using RaftMQ.Http.Connections;
+using RaftMQ.Node;
+
+namespace RaftMQ.Frameworks.Tests;
+
+/// <summary>The management API through a client that has a type for each answer.</summary>
+public sealed class ManagementClientTests
+{
+    private const string Host = "test";
+
+    [Fact]
+    public async Task A_client_sets_up_a_virtual_host_and_looks_at_it()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using WebApplication http = await ListenAsync(cluster);
+        using var client = new ManagementClient(new Uri(http.Urls.First()), "guest", "guest");
+
+        await client.CreateVhostAsync(Host);
+        await client.CreatePermissionAsync(Host, "guest", new PermissionInfo());
+        await client.CreateExchangeAsync(Host, "news", new ExchangeInfo("topic"));
+        await client.CreateQueueAsync(
+            Host, "all", new QueueInfo(Arguments: new Dictionary<string, object?> { ["x-max-length"] = 9 }));
+        await client.CreateQueueBindingAsync(Host, "news", "all", new BindingInfo("#"));
+        PublishResult published = await client.PublishAsync(Host, "news", new PublishInfo("sport", "1:0"));
+
+        published.Routed.ShouldBeTrue();
+        Queue queue = await client.GetQueueAsync(Host, "all");
+        (queue.Vhost, queue.Messages).ShouldBe((Host, 1));
+        IReadOnlyList<Message> messages = await client.GetMessagesFromQueueAsync(
+            Host, "all", new GetMessagesFromQueueInfo(5, AckMode.AckRequeueFalse));
+        (messages.Single().Payload, messages.Single().RoutingKey).ShouldBe(("1:0", "sport"));
+        Binding binding = (await client.GetQueueBindingsAsync(Host, "news", "all")).ShouldHaveSingleItem();
+        await client.DeleteQueueBindingAsync(Host, "news", "all", binding.PropertiesKey!);
+        (await client.GetExchangesAsync(Host)).Select(exchange => exchange.Name).ShouldContain("news");
+        await client.DeleteVhostAsync(Host);
+        (await client.GetVhostsAsync()).Select(host => host.Name).ShouldBe(["/"]);
+    }
+
+    [Fact]
+    public async Task A_client_watches_the_cluster_and_closes_a_connection()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using WebApplication http = await ListenAsync(cluster);
+        using var client = new ManagementClient(new Uri(http.Urls.First()), "guest", "guest");
+        await using IConnection connection = await cluster.ConnectAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+
+        (await client.GetOverviewAsync()).ObjectTotals!.Connections.ShouldBe(1);
+        (await client.GetNodesAsync()).ShouldHaveSingleItem().Running.ShouldBeTrue();
+        (await client.GetChannelsAsync()).ShouldHaveSingleItem().Number.ShouldBe(1);
+        await client.CloseConnectionAsync((await client.GetConnectionsAsync()).Single().Name);
+
+        await TestCluster.EventuallyAsync(() => !connection.IsOpen);
+    }
+
+    /// <summary>The HTTP port of the first node.</summary>
+    private static async Task<WebApplication> ListenAsync(AmqpCluster cluster)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        WebApplication app = builder.Build();
+        var options = new NodeOptions { Node = new NodeId(1), Members = [] };
+        var service = new HttpService(cluster.QueuesOf(1), options, new ClientConnections(new HttpOptions()), "0.0.0")
+        {
+            Clients = cluster.Clients,
+        };
+        HttpApi.Use(app, service, NullLogger.Instance);
+        await app.StartAsync();
+        return app;
+    }
+}

@@ -1,0 +1,128 @@
+using MassTransit;
+
+namespace RaftMQ.Frameworks.Tests;
+
+/// <summary>MassTransit, with what its users usually configure.</summary>
+public sealed class MassTransitTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    [Fact]
+    public async Task A_published_message_reaches_its_consumer_after_retries()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(nodes: 3);
+        int attempts = 0;
+        var done = new TaskCompletionSource<int>();
+        IBusControl bus = BusOf(cluster, host => host.ReceiveEndpoint("orders", endpoint =>
+        {
+            endpoint.UseMessageRetry(retry => retry.Immediate(3));
+            endpoint.Handler<OrderPlaced>(context =>
+            {
+                if (++attempts < 3)
+                {
+                    throw new InvalidOperationException("not yet");
+                }
+
+                done.TrySetResult(context.Message.Number);
+                return Task.CompletedTask;
+            });
+        }));
+        await using IAsyncDisposable running = await RunAsync(bus);
+
+        await bus.Publish(new OrderPlaced(4711));
+
+        (await done.Task.WaitAsync(Patience)).ShouldBe(4711);
+        attempts.ShouldBe(3);
+    }
+
+    [Fact]
+    public async Task A_message_that_always_fails_goes_to_the_error_queue()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        var failed = new TaskCompletionSource<string?>();
+        IBusControl bus = BusOf(cluster, host =>
+        {
+            host.ReceiveEndpoint("orders", endpoint =>
+                endpoint.Handler<OrderPlaced>(_ => throw new InvalidOperationException("never")));
+            host.ReceiveEndpoint("orders_error", endpoint =>
+            {
+                endpoint.ConfigureConsumeTopology = false;
+                endpoint.Handler<OrderPlaced>(context =>
+                {
+                    failed.TrySetResult(context.ReceiveContext.TransportHeaders.Get<string>("MT-Fault-Message"));
+                    return Task.CompletedTask;
+                });
+            });
+        });
+        await using IAsyncDisposable running = await RunAsync(bus);
+
+        await bus.Publish(new OrderPlaced(4711));
+
+        (await failed.Task.WaitAsync(Patience)).ShouldBe("never");
+    }
+
+    [Fact]
+    public async Task A_request_gets_its_response()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        IBusControl bus = BusOf(cluster, host => host.ReceiveEndpoint("prices", endpoint =>
+            endpoint.Handler<PriceOf>(context => context.RespondAsync(new Price(context.Message.Number * 2)))));
+        await using IAsyncDisposable running = await RunAsync(bus);
+
+        Response<Price> response = await bus.Request<PriceOf, Price>(new PriceOf(21), timeout: RequestTimeout.After(s: 30));
+
+        response.Message.Amount.ShouldBe(42);
+    }
+
+    [Fact]
+    public async Task A_scheduled_message_comes_at_its_time()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        var arrived = new TaskCompletionSource<DateTime>();
+        IBusControl bus = BusOf(cluster, host =>
+        {
+            host.UseDelayedMessageScheduler();
+            host.ReceiveEndpoint("orders", endpoint => endpoint.Handler<OrderPlaced>(_ =>
+            {
+                arrived.TrySetResult(DateTime.UtcNow);
+                return Task.CompletedTask;
+            }));
+        });
+        await using IAsyncDisposable running = await RunAsync(bus);
+        DateTime due = DateTime.UtcNow.AddSeconds(1);
+
+        await bus.CreateDelayedMessageScheduler().ScheduleSend(new Uri("queue:orders"), due, new OrderPlaced(4711));
+
+        (await arrived.Task.WaitAsync(Patience)).ShouldBeGreaterThan(due.AddMilliseconds(-50));
+    }
+
+    private static IBusControl BusOf(AmqpCluster cluster, Action<IRabbitMqBusFactoryConfigurator> configure) =>
+        Bus.Factory.CreateUsingRabbitMq(configurator =>
+        {
+            configurator.Host("raftmq", "/", host => host.UseCluster(nodes =>
+            {
+                foreach (uint node in cluster.Nodes)
+                {
+                    nodes.Node($"127.0.0.1:{cluster.PortOf(node)}");
+                }
+            }));
+            configure(configurator);
+        });
+
+    private static async Task<IAsyncDisposable> RunAsync(IBusControl bus)
+    {
+        await bus.StartAsync().WaitAsync(Patience);
+        return new Running(bus);
+    }
+
+    private sealed class Running(IBusControl bus) : IAsyncDisposable
+    {
+        public async ValueTask DisposeAsync() => await bus.StopAsync();
+    }
+}
+
+public sealed record OrderPlaced(int Number);
+
+public sealed record PriceOf(int Number);
+
+public sealed record Price(int Amount);

@@ -1,0 +1,161 @@
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Node.Tests;
+
+/// <summary>The limits of a node.</summary>
+public sealed class BudgetTests
+{
+    private const long DiskBudget = 8 * 1024 * 1024;
+
+    private static CancellationToken Never => CancellationToken.None;
+
+    [Fact]
+    public async Task A_data_folder_never_exceeds_its_limit_and_consuming_allows_publishes_again()
+    {
+        await using var cluster = new TestCluster(
+            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(Ask.Declare("orders"), Never);
+        QueueRequest publish = Ask.Publish("orders", new byte[50_000]);
+        int taken = 0;
+        OperationResult result;
+        while ((result = await cluster[1].SubmitAsync(publish, Never)).Outcome == RequestOutcome.Replied)
+        {
+            (++taken).ShouldBeLessThan(400);
+            cluster[1].Status.Gauges.FolderBytes.ShouldBeLessThanOrEqualTo(DiskBudget);
+        }
+
+        (result.Outcome, result.Limit).ShouldBe((RequestOutcome.DiskFull, new LimitReached(NodeLimit.DiskBudget, DiskBudget)));
+        taken.ShouldBeInRange(20, 160);
+        int small = 0;
+        QueueRequest smallPublish = Ask.Publish("orders", new byte[500]);
+        while ((await cluster[1].SubmitAsync(smallPublish, Never)).Outcome == RequestOutcome.Replied)
+        {
+            (++small).ShouldBeLessThan(400);
+        }
+
+        await TestCluster.EventuallyAsync(() => !cluster[1].Status.AcceptsPublishes);
+        cluster[1].Status.Gauges.FolderBytes.ShouldBeInRange(DiskBudget / 2, DiskBudget);
+
+        for (int i = 0; i < taken; i++)
+        {
+            (await cluster[1].ConsumeAsync("orders")).Length.ShouldBe(50_000);
+        }
+
+        for (int i = 0; i < small; i++)
+        {
+            (await cluster[1].ConsumeAsync("orders")).Length.ShouldBe(500);
+        }
+
+        await TestCluster.EventuallyAsync(() => cluster[1].Status.AcceptsPublishes);
+        (await cluster[1].SubmitAsync(smallPublish, Never)).Outcome.ShouldBe(RequestOutcome.Replied);
+
+        // Only the node may use the disk while it runs.
+        await cluster.StopAsync(1, handOver: false);
+        cluster.Disk(1).UsedBytes.ShouldBeLessThanOrEqualTo(DiskBudget);
+    }
+
+    [Fact]
+    public async Task The_status_shows_how_much_of_each_limit_is_in_use()
+    {
+        await using var cluster = new TestCluster(1);
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(Ask.Declare("orders", "key one"), Never);
+        await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[1_000]), Never);
+        await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[500]), Never);
+        OperationResult taken = await cluster[1].SubmitAsync(Ask.Take("orders", "key two"), Never);
+        await TestCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= taken.Index);
+        await TestCluster.EventuallyAsync(() => cluster[1].Status.Gauges.FolderBytes == cluster.Disk(1).UsedBytes);
+
+        NodeGauges gauges = cluster[1].Status.Gauges;
+
+        (gauges.Queues, gauges.RequestKeys).ShouldBe((1, 2));
+        gauges.Bytes.ShouldBeInRange(1_500, 1_600);
+        (gauges.UncommittedEntries, gauges.UncommittedBytes).ShouldBe((0, 0));
+        gauges.MemoryBytes.ShouldBeInRange(5_000, 20_000);
+        gauges.FreeBytes.ShouldBeGreaterThan(1_000_000);
+        cluster[1].RequestsUnderWay.ShouldBe((0, 0));
+    }
+
+    [Fact]
+    public async Task A_refused_request_names_the_limit_that_was_reached()
+    {
+        await using var cluster = new TestCluster(1, options => options with
+        {
+            MaxRequests = 2,
+            MaxRequestBytes = 1_000,
+            LeaderWaitMilliseconds = 600_000,
+            RequestTimeoutMilliseconds = 600_000,
+        });
+        await cluster.StartAllAsync();
+
+        // A large request is accepted if it is the only one.
+        QueueRequest large = Ask.Publish("orders", new byte[1_000]);
+        (await cluster[1].SubmitAsync(large, Never)).Outcome.ShouldBe(RequestOutcome.Replied);
+
+        // One node of three finds no leader, so requests keep waiting.
+        await using var lonely = new TestCluster(3, options => options with
+        {
+            MaxRequests = 2,
+            MaxRequestBytes = 1_000,
+            LeaderWaitMilliseconds = 600_000,
+            RequestTimeoutMilliseconds = 600_000,
+        });
+        RaftNode node = lonely.Start(1);
+        using var gone = new CancellationTokenSource();
+        Task<OperationResult> first = node.SubmitAsync(Ask.Take("orders"), gone.Token).AsTask();
+        (await node.SubmitAsync(large, Never)).Limit.ShouldBe(new LimitReached(NodeLimit.RequestBytes, 1_000));
+        Task<ReadResult<int>> second = node.ReadAsync(queues => queues.QueueCount, gone.Token).AsTask();
+        node.RequestsUnderWay.ShouldBe((2, Ask.Take("orders").Encoded.Length));
+
+        (await node.SubmitAsync(Ask.Take("orders"), Never)).Limit.ShouldBe(new LimitReached(NodeLimit.Requests, 2));
+        (await node.ReadAsync(queues => queues.QueueCount, Never)).Limit.ShouldBe(new LimitReached(NodeLimit.Requests, 2));
+        await gone.CancelAsync();
+        (await first).Outcome.ShouldBe(RequestOutcome.Cancelled);
+        (await second).Outcome.ShouldBe(RequestOutcome.Cancelled);
+    }
+
+    [Fact]
+    public async Task A_request_above_the_limit_leaves_space_for_another_virtual_host()
+    {
+        // One node of three finds no leader, so requests keep waiting.
+        await using var lonely = new TestCluster(3, options => options with
+        {
+            MaxRequestBytes = 1_000,
+            LeaderWaitMilliseconds = 600_000,
+            RequestTimeoutMilliseconds = 600_000,
+        });
+        RaftNode node = lonely.Start(1);
+        using var gone = new CancellationTokenSource();
+        Task<OperationResult> large = node.SubmitAsync(Ask.Publish("orders", new byte[2_000]), gone.Token).AsTask();
+
+        Task<OperationResult> other = node.SubmitAsync(Ask.Take("orders") with { Client = new(1, null) }, gone.Token).AsTask();
+
+        await gone.CancelAsync();
+        ((await large).Outcome, (await other).Outcome).ShouldBe((RequestOutcome.Cancelled, RequestOutcome.Cancelled));
+    }
+
+    [Fact]
+    public async Task A_large_message_is_taken_only_if_it_fits_into_memory()
+    {
+        await using var cluster = new TestCluster(1, options => options with { MaxPoppedBytes = 100_000 });
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(Ask.Declare("large"), Never);
+        await cluster[1].SubmitAsync(Ask.Declare("small"), Never);
+        for (int i = 0; i < 3; i++)
+        {
+            await cluster[1].SubmitAsync(Ask.Publish("large", new byte[50_000]), Never);
+            await cluster[1].SubmitAsync(Ask.Publish("small", new byte[500]), Never);
+        }
+
+        QueueRequest take = Ask.Take("large");
+        OperationResult first = await cluster[1].SubmitAsync(take, Never);
+        await cluster[1].SubmitAsync(take, Never);
+        OperationResult refused = await cluster[1].SubmitAsync(take, Never);
+
+        (refused.Outcome, refused.Limit).ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.PoppedBytes, 100_000)));
+        (await cluster[1].ConsumeAsync("small")).Length.ShouldBe(500);
+        cluster[1].Release(first);
+        (await cluster[1].ConsumeAsync("large")).Length.ShouldBe(50_000);
+    }
+}

@@ -1,0 +1,193 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Node.Tests;
+
+/// <summary>Nodes with their threads.</summary>
+public sealed class RaftNodeTests
+{
+    private static readonly QueueRequest CreateOrders = Ask.Declare("orders");
+
+    private static CancellationToken Never => CancellationToken.None;
+
+    [Fact]
+    public async Task Every_node_accepts_every_command()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+
+        OperationResult created = await cluster[2].SubmitAsync(CreateOrders, Never);
+        OperationResult publish = await cluster[3].SubmitAsync(Ask.Publish("orders", new byte[5]), Never);
+        byte[] taken = await cluster[1].ConsumeAsync("orders");
+
+        (created.Reply.Refusal, publish.Reply.Refusal).ShouldBe((Refusal.None, Refusal.None));
+        taken.Length.ShouldBe(5);
+    }
+
+    [Fact]
+    public async Task Nodes_with_the_same_applied_index_have_the_same_state_hash()
+    {
+        await using var cluster = new TestCluster(3);
+        uint leader = await cluster.StartAllAsync();
+        await cluster[leader].SubmitAsync(CreateOrders, Never);
+
+        await Task.WhenAll(Enumerable.Range(0, 200).Select(i =>
+            cluster[(uint)(i % 3) + 1]
+                .SubmitAsync(Ask.Publish("orders", BitConverter.GetBytes(i)), Never).AsTask()));
+
+        ulong applied = cluster[leader].Status.AppliedIndex.Value;
+        await TestCluster.EventuallyAsync(() => cluster.Ids.All(id => cluster[id].Status.AppliedIndex.Value == applied));
+        cluster.Ids.Select(id => cluster[id].Status.StateHash).Distinct().Count().ShouldBe(1);
+        cluster[leader].Status.MessageCount.ShouldBe(200);
+    }
+
+    [Fact]
+    public async Task A_stopping_leader_hands_over_and_no_request_fails()
+    {
+        await using var cluster = new TestCluster(3);
+        uint leader = await cluster.StartAllAsync();
+        uint follower = cluster.Ids.First(id => id != leader);
+        await cluster[leader].SubmitAsync(CreateOrders, Never);
+
+        Task<OperationResult>[] publishing = [.. Enumerable.Range(0, 100).Select(i =>
+            cluster[follower].SubmitAsync(Ask.Publish("orders", BitConverter.GetBytes(i)), Never).AsTask())];
+        await cluster.StopAsync(leader, handOver: true);
+        OperationResult[] results = await Task.WhenAll(publishing);
+
+        results.ShouldAllBe(result => result.Outcome == RequestOutcome.Replied);
+        await TestCluster.EventuallyAsync(() => cluster.Leader is not null);
+        cluster[follower].Status.MessageCount.ShouldBe(100);
+    }
+
+    [Fact]
+    public async Task Confirmed_messages_survive_a_restart_of_all_nodes()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(CreateOrders, Never);
+        await cluster[1].SubmitAsync(Ask.Publish("orders", "kept"u8.ToArray()), Never);
+        foreach (uint id in cluster.Ids)
+        {
+            await cluster.StopAsync(id, handOver: false);
+        }
+
+        await cluster.StartAllAsync();
+
+        (await cluster[2].ConsumeAsync("orders")).ShouldBe("kept"u8.ToArray());
+    }
+
+    [Fact]
+    public async Task A_data_folder_in_use_is_refused()
+    {
+        await using var cluster = new TestCluster(1);
+        await cluster.StartAllAsync();
+        using IDisposable? second = cluster.Disk(1).TryLock();
+
+        second.ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_data_folder_of_another_node_is_refused_with_the_reason()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        await cluster.StopAsync(2, handOver: false);
+
+        RaftNode wrong = cluster.Start(2, nodeId: 3);
+        NodeEnd end = await wrong.Completion.WaitAsync(TestCluster.Patience, Never);
+
+        end.Reason.ShouldBe(NodeEndReason.DataRefused);
+        end.Message.ShouldContain("belongs to");
+        end.Message.ShouldContain("node 2, and this is node 3");
+    }
+
+    [Fact]
+    public async Task A_failed_sync_ends_the_node_which_confirms_nothing_afterwards()
+    {
+        await using var cluster = new TestCluster(1);
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(CreateOrders, Never);
+
+        // The thread that does not write the log may hit the failure, just after a message is
+        // durable.
+        cluster.Disk(1).FailNextSync();
+        OperationResult result;
+        do
+        {
+            result = await cluster[1].SubmitAsync(Ask.Publish("orders", "lost?"u8.ToArray()), Never);
+        }
+        while (result.Outcome == RequestOutcome.Replied);
+
+        NodeEnd end = await cluster[1].Completion.WaitAsync(TestCluster.Patience, Never);
+
+        result.Outcome.ShouldBeOneOf(RequestOutcome.OutcomeUnknown, RequestOutcome.Stopping);
+        end.Reason.ShouldBe(NodeEndReason.DiskFailed);
+        (await cluster[1].SubmitAsync(CreateOrders, Never)).Outcome.ShouldBe(RequestOutcome.Stopping);
+    }
+
+    [Fact]
+    public async Task A_read_on_any_node_shows_what_another_node_has_confirmed()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        await cluster[2].SubmitAsync(CreateOrders, Never);
+        for (int i = 0; i < 3; i++)
+        {
+            await cluster[2].SubmitAsync(Ask.Publish("orders", "1234"u8.ToArray()), Never);
+        }
+
+        foreach (uint node in cluster.Ids)
+        {
+            (await ReadAsync(cluster[node], "orders")).Value!.Ready.ShouldBe(3);
+        }
+
+        ReadResult<QueueInfo?> nowhere = await ReadAsync(cluster[3], "nowhere");
+        nowhere.Outcome.ShouldBe(RequestOutcome.Replied);
+        nowhere.Value.ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_queue_can_be_read_right_after_a_restart_of_all_nodes()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(Ask.Declare("orders"), Never);
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(id => cluster[(uint)id].StopAsync(handOver: false)));
+
+        RaftNode[] started = [cluster.Start(1), cluster.Start(2), cluster.Start(3)];
+
+        foreach (RaftNode node in started)
+        {
+            (await ReadAsync(node, "orders")).Value.ShouldNotBeNull("a read waits until its node is ready");
+        }
+    }
+
+    [Fact]
+    public async Task A_read_ends_without_a_cluster_and_on_a_stopped_node()
+    {
+        await using var cluster = new TestCluster(3, options => options with { LeaderWaitMilliseconds = 200 });
+        RaftNode alone = cluster.Start(2);
+
+        (await ReadAsync(alone, "orders")).Outcome.ShouldBe(RequestOutcome.NoLeader);
+        await alone.StopAsync(handOver: false);
+        (await ReadAsync(alone, "orders")).Outcome.ShouldBe(RequestOutcome.Stopping);
+    }
+
+    [Fact]
+    public async Task A_cancelled_request_ends_at_once_if_there_is_no_leader()
+    {
+        await using var cluster = new TestCluster(3);
+        RaftNode alone = cluster.Start(2);
+        using var client = new CancellationTokenSource();
+
+        ValueTask<OperationResult> waiting = alone.SubmitAsync(CreateOrders, client.Token);
+        client.Cancel();
+
+        (await waiting).Outcome.ShouldBe(RequestOutcome.Cancelled);
+        alone.Status.Phase.ShouldNotBe(NodePhase.Member);
+    }
+
+    private static Task<ReadResult<QueueInfo?>> ReadAsync(RaftNode node, string queue) =>
+        node.ReadAsync(queues => queues.FindQueue(QueueName.Of(queue)), Never).AsTask();
+}

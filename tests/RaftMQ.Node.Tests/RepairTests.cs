@@ -1,0 +1,111 @@
+using RaftMQ.Replica.Requests;
+using RaftMQ.Simulation.Disk;
+using RaftMQ.Storage.Identity;
+
+namespace RaftMQ.Node.Tests;
+
+/// <summary>How a node handles a damaged data folder.</summary>
+public sealed class RepairTests
+{
+    private const string Segment = "0000000001.wal";
+
+    /// <summary>The offset of the first record in a segment.</summary>
+    private const int FirstRecord = 4096;
+
+    private static CancellationToken Never => CancellationToken.None;
+
+    [Fact]
+    public async Task A_damaged_node_starts_again_in_the_same_process_and_accepts_requests()
+    {
+        await using var cluster = new TestCluster(3);
+        (uint id, ServerIdentity before) = await DamageAsync(cluster);
+
+        RaftNode node = cluster.Start(id);
+        OperationResult taken = await node.SubmitAsync(Ask.Take("orders"), Never);
+
+        taken.Messages.Count.ShouldBe(1);
+        await TestCluster.EventuallyAsync(() => node.Status.Phase == NodePhase.Member);
+        node.Status.Identity.Cluster.ShouldBe(before.Cluster);
+        node.Status.Identity.Server.Incarnation.ShouldNotBe(before.Server.Incarnation);
+        node.Completion.IsCompleted.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_damaged_node_without_automatic_repair_ends_and_says_what_to_do()
+    {
+        await using var cluster = new TestCluster(3);
+        (uint id, _) = await DamageAsync(cluster);
+        IReadOnlyList<string> files = cluster.Disk(id).List();
+
+        NodeEnd end = await cluster.Start(id, automaticRepair: false).Completion.WaitAsync(TestCluster.Patience, Never);
+
+        end.Reason.ShouldBe(NodeEndReason.DataRefused);
+        end.Message.ShouldContain(Segment + " at offset");
+        end.Message.ShouldContain("repair.automatic is off");
+        end.Message.ShouldContain("empty this folder");
+        cluster.Disk(id).List().Where(name => !IsSpare(name)).ShouldBe(files.Where(name => !IsSpare(name)));
+    }
+
+    [Fact]
+    public async Task A_node_stops_while_it_starts_again()
+    {
+        await using var cluster = new TestCluster(3);
+        (uint id, _) = await DamageAsync(cluster);
+
+        RaftNode node = cluster.Start(id);
+        await node.StopAsync(handOver: false).WaitAsync(TestCluster.Patience, Never);
+
+        (await node.Completion).Reason.ShouldBe(NodeEndReason.Stopped);
+    }
+
+    [Fact]
+    public async Task A_backup_ends_with_an_error_if_the_node_sets_its_data_folder_aside()
+    {
+        await using var cluster = new TestCluster(3, options => options with { ScrubPauseMs = 0 });
+        uint leader = await cluster.StartAllAsync();
+        uint id = cluster.Ids.First(each => each != leader);
+        await cluster.StopAsync(id, handOver: false);
+        var disk = new HeldDisk(cluster.Disk(id));
+        RaftNode node = cluster.Start(id, files: disk);
+        await node.SubmitAsync(Ask.Declare("orders"), Never);
+        for (int i = 0; i < 40; i++)
+        {
+            (await node.SubmitAsync(Ask.Publish("orders", new byte[60_000]), Never)).Outcome.ShouldBe(
+                RequestOutcome.Replied);
+        }
+
+        await using IAsyncEnumerator<ReadOnlyMemory<byte>> backup = node.BackupAsync(Never).GetAsyncEnumerator(Never);
+        (await backup.MoveNextAsync()).ShouldBeTrue();
+
+        disk.Hold();
+        cluster.Disk(id).FlipBit(Segment, FirstRecord + 8, 1);
+        await TestCluster.EventuallyAsync(() => disk.HasWaiter);
+        Task<bool> next = backup.MoveNextAsync().AsTask();
+        disk.Release();
+
+        (await Should.ThrowAsync<BackupEndedException>(next.WaitAsync(TestCluster.Patience, Never))).Outcome.ShouldBe(
+            RequestOutcome.OutcomeUnknown);
+    }
+
+    private static bool IsSpare(string name) => name.EndsWith(".spare", StringComparison.Ordinal);
+
+    private static async Task<(uint Id, ServerIdentity Identity)> DamageAsync(TestCluster cluster)
+    {
+        uint leader = await cluster.StartAllAsync();
+        await cluster[leader].SubmitAsync(Ask.Declare("orders"), Never);
+        for (int i = 0; i < 10; i++)
+        {
+            await cluster[leader].SubmitAsync(Ask.Publish("orders", BitConverter.GetBytes(i)), Never);
+        }
+
+        uint id = cluster.Ids.First(each => each != leader);
+        await TestCluster.EventuallyAsync(() => cluster[id].Status.MessageCount == 10);
+        ServerIdentity identity = cluster[id].Status.Identity;
+        await cluster.StopAsync(id, handOver: false);
+        SimulatedDisk disk = cluster.Disk(id);
+
+        // Damages the first record. Damage in the last record could look like a torn write.
+        disk.FlipBit(Segment, FirstRecord + 8, 1);
+        return (id, identity);
+    }
+}

@@ -1,0 +1,62 @@
+using System.Collections.Concurrent;
+
+namespace RaftMQ.Queues.Tests.Model;
+
+/// <summary>Random histories: the engine does what the model does.</summary>
+public sealed class RandomHistoryTests
+{
+    private const int MaxFailures = 20;
+
+    [Fact]
+    public void The_engine_does_what_the_model_does() => Compare(800);
+
+    [Fact(Explicit = true)]
+    public void The_engine_does_what_the_model_does_in_a_hundred_thousand_histories() => Compare(100_000);
+
+    /// <summary>One entry of these histories changes a value and changes it back.</summary>
+    [Theory]
+    [InlineData(6_507)]
+    [InlineData(30_857)]
+    public void The_invariants_hold_from_request_to_request(int seed)
+    {
+        var run = new HistoryRun(seed);
+
+        run.Run(new Reached());
+
+        run.Difference.ShouldBeNull();
+    }
+
+    /// <summary>
+    /// Fails with the shortest history of the first seeds that show a difference.
+    /// </summary>
+    private static void Compare(int count)
+    {
+        var reached = new Reached();
+        var failures = new ConcurrentBag<(int Seed, HistoryRun Run)>();
+        Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, (seed, loop) =>
+        {
+            var run = new HistoryRun(seed);
+            run.Run(reached);
+            if (run.Difference is not null)
+            {
+                run.Shorten();
+                failures.Add((seed, run));
+                if (failures.Count >= MaxFailures)
+                {
+                    loop.Stop();
+                }
+            }
+        });
+        if (!failures.IsEmpty)
+        {
+            (int seed, HistoryRun run) = failures.MinBy(failure => failure.Run.Requests);
+            string steps = string.Join('\n', run.Steps);
+            string seeds = string.Join(", ", failures.Select(failure => failure.Seed));
+            Assert.Fail($"These seeds differ: {seeds}. The shortest history is that of {seed}:\n{steps}\n{run.Difference}");
+        }
+
+        reached.Missing().ShouldBeEmpty(
+            "the histories reach each rule; generate a new operation in RandomRequests.cs, and add it to ModelEngine.Do");
+        reached.Counts.GetValueOrDefault(Reached.KeyCollision).ShouldBeLessThan(3 + (count / 2_000));
+    }
+}

@@ -1,0 +1,42 @@
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Queues.Tests;
+
+/// <summary>Reads of messages that nobody takes.</summary>
+public sealed class PeekTests
+{
+    private readonly TestEngine _engine = new();
+
+    [Fact]
+    public void Messages_are_found_by_their_state_and_nothing_changes()
+    {
+        _engine.Declare("a", new QueueSettings { MaxFailures = 4, RetryDelayMs = 0 });
+        for (int i = 0; i < 5; i++)
+        {
+            _engine.Publish("a", $"{i}");
+        }
+
+        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Release, delayMs: 1_000);
+        Fail(_engine, times: 2);
+        _engine.Take("a", max: 1).Single().Message.IsAlone.ShouldBeTrue();
+        ulong hash = _engine.Engine.StateHash;
+
+        Bodies(MessageState.Parked).ShouldBe(["0"]);
+        Bodies(MessageState.Delayed).ShouldBe(["1"]);
+        Bodies(MessageState.Held).ShouldBe(["2"]);
+        Bodies(MessageState.Ready).ShouldBe(["3", "4"]);
+        _engine.Engine.StateHash.ShouldBe(hash);
+    }
+
+    private static void Fail(TestEngine engine, int times)
+    {
+        for (int i = 0; i < times; i++)
+        {
+            engine.Settle(engine.Take("a").Single(), SettleOutcome.Fail);
+        }
+    }
+
+    private string[] Bodies(MessageState state) =>
+        [.. _engine.Engine.Messages(QueueName.Of("a"), state).Select(stored => _engine.BodyOf(stored.Message))];
+}

@@ -1,0 +1,131 @@
+using System.Text.RegularExpressions;
+using System.Xml.Linq;
+
+namespace RaftMQ.Repository.Tests;
+
+/// <summary>What each project may use, as ARCHITECTURE.md says.</summary>
+public sealed partial class ProjectTests
+{
+    private static readonly Dictionary<string, string[]> MayUse = new()
+    {
+        ["Consensus"] = [],
+        ["Queues"] = [],
+        ["Storage"] = ["Consensus"],
+        ["Replica"] = ["Consensus", "Queues", "Storage"],
+        ["Simulation"] = ["Replica", "Storage", "Queues", "Consensus"],
+        ["Simulator"] = ["Simulation", "Replica", "Storage", "Queues", "Consensus"],
+        ["Playground"] = ["Simulation", "Replica", "Storage", "Queues", "Consensus"],
+        ["Playground.Browser"] = ["Playground"],
+        ["Node"] = ["Replica", "Storage", "Queues", "Consensus"],
+        ["Transport"] = ["Node", "Replica", "Storage", "Consensus"],
+        ["Contracts"] = [],
+        ["Broker"] = ["Node", "Replica", "Queues", "Contracts", "Consensus"],
+        ["Http"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
+        ["Amqp"] = ["Broker", "Node", "Replica", "Queues", "Consensus"],
+        ["Server"] = ["Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+        ["Bench"] = ["Server", "Transport", "Node", "Replica", "Storage", "Consensus"],
+
+        // It only starts the program. With shared code, a bug in an encoder would be the same on both sides, and hide.
+        ["Conformance"] = ["Server"],
+    };
+
+    /// <summary>These reference the program only so that it is built. They start it as a process.</summary>
+    private static readonly string[] StartTheProgram = ["Bench", "Conformance"];
+
+    private static readonly string[] Deterministic = ["Consensus", "Queues", "Storage", "Replica", "Simulation", "Playground"];
+
+    public static TheoryData<string> All =>
+        [
+            .. Repository
+                .Files.Where(path => ProjectFile().IsMatch(path))
+                .Select(path => Path.GetFileNameWithoutExtension(path)["RaftMQ.".Length..]),
+        ];
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void A_project_uses_only_projects_that_the_architecture_allows(string project)
+    {
+        MayUse.ShouldContainKey(project, $"a new project is a decision: add {project} to ARCHITECTURE.md and to this table");
+
+        References(project).Except(MayUse[project]).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void A_project_refers_to_what_its_code_uses_and_to_nothing_more(string project)
+    {
+        // "Playground.Browser" is inside the namespace "Playground", and needs no using for it.
+        IEnumerable<string> used = Repository.Sources(FolderOf(project))
+            .SelectMany(path => Namespace().Matches(Repository.Read(path)))
+            .Select(match => match.Groups[1].Value)
+            .Append(project.Split('.')[0])
+            .Distinct()
+            .Except([project]);
+
+        References(project).Except(StartTheProgram.Contains(project) ? ["Server"] : []).ShouldBe(used, ignoreOrder: true);
+    }
+
+    [Fact]
+    public void Every_project_of_the_table_exists() => MayUse.Keys.ShouldBe(All.Select(row => row.Data), ignoreOrder: true);
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Deterministic_projects_ban_clocks_threads_files_and_randomness_at_compile_time(string project)
+    {
+        string file = Repository.Read($"{FolderOf(project)}/RaftMQ.{project}.csproj");
+
+        file.Contains("<IsDeterministic>true</IsDeterministic>", StringComparison.Ordinal)
+            .ShouldBe(Deterministic.Contains(project));
+    }
+
+    [Fact]
+    public void The_ban_is_lifted_only_in_the_two_files_that_touch_the_machine()
+    {
+        string[] lifted =
+        [
+            .. Deterministic.Select(FolderOf).SelectMany(Repository.Sources)
+                .Where(path => Repository.Read(path).Contains("RS0030", StringComparison.Ordinal)),
+        ];
+
+        lifted.ShouldBe(
+            ["src/RaftMQ.Storage/Files/NativeFiles.cs", "src/RaftMQ.Storage/Files/PhysicalFileSystem.cs"],
+            ignoreOrder: true);
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Every_project_has_a_readme(string project) => Repository.Files.ShouldContain($"{FolderOf(project)}/README.md");
+
+    [Fact]
+    public void Every_package_says_why_it_is_there()
+    {
+        XElement[] packages = [.. XDocument.Parse(Repository.Read("Directory.Packages.props")).Descendants("PackageVersion")];
+
+        packages.ShouldNotBeEmpty();
+        XNode? Before(XElement package) =>
+            package.ElementsBeforeSelf("PackageVersion").Any() || package.PreviousNode is not null ? package.PreviousNode : null;
+        foreach (XElement package in packages)
+        {
+            XNode? node = Before(package);
+            while (node is XElement or XText)
+            {
+                node = node.PreviousNode;
+            }
+
+            node.ShouldBeOfType<XComment>($"{package.Attribute("Include")!.Value} has no comment above it");
+        }
+    }
+
+    private static string FolderOf(string project) =>
+        $"{(Directory.Exists(Path.Combine(Repository.Root, "src", $"RaftMQ.{project}")) ? "src" : "tools")}/RaftMQ.{project}";
+
+    private static IEnumerable<string> References(string project) =>
+        XDocument.Parse(Repository.Read($"{FolderOf(project)}/RaftMQ.{project}.csproj")).Descendants("ProjectReference")
+            .Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value)["RaftMQ.".Length..]);
+
+    [GeneratedRegex("^(src|tools)/.*csproj$")]
+    private static partial Regex ProjectFile();
+
+    [GeneratedRegex(@"^using (?:static )?RaftMQ\.([A-Za-z]+)", RegexOptions.Multiline)]
+    private static partial Regex Namespace();
+}

@@ -1,0 +1,108 @@
+using System.Text.RegularExpressions;
+
+namespace RaftMQ.Repository.Tests;
+
+/// <summary>Sizes, names and left-overs.</summary>
+public sealed partial class SourceRuleTests
+{
+    private const int LongestFile = 500;
+    private const int LongestLine = 130;
+
+    private static IEnumerable<string> AllSources => Programs.Concat(Repository.Sources("tests"));
+
+    private static IEnumerable<string> Programs => Repository.Sources("src").Concat(Repository.Sources("tools"));
+
+    [Fact]
+    public void No_source_file_is_longer_than_500_lines() =>
+        Programs.Where(path => Repository.Lines(path).Length > LongestFile).ShouldBeEmpty();
+
+    [Fact]
+    public void Lines_end_at_column_130() =>
+        AllSources
+            .SelectMany(path => Repository.Lines(path).Select((line, i) => (Path: path, Line: i + 1, Text: line)))
+            .Where(line => line.Text.Length > LongestLine)
+            .ShouldBeEmpty();
+
+    [Fact]
+    public void Using_directives_are_sorted_with_System_first() =>
+        AllSources
+            .Where(path => !IsSorted([.. UsedNamespace().Matches(Repository.Read(path)).Select(match => match.Groups[1].Value)]))
+            .ShouldBeEmpty();
+
+    [Fact]
+    public void No_file_has_a_vague_name() =>
+        Programs.Where(path => VagueName().IsMatch(Path.GetFileNameWithoutExtension(path))).ShouldBeEmpty();
+
+    [Fact]
+    public void Nothing_is_left_over() => Offenders("src", LeftOver()).Concat(Offenders("tools", LeftOver())).ShouldBeEmpty();
+
+    [Fact]
+    public void No_error_is_swallowed() =>
+        Programs.Where(path => EmptyCatch().IsMatch(Repository.Read(path))).ShouldBeEmpty();
+
+    [Fact]
+    public void Tests_wait_for_conditions_and_are_never_skipped() => Offenders("tests", FixedWait()).ShouldBeEmpty();
+
+    /// <summary>A test that CI does not run may choose a new seed: it follows <c>[Fact(Explicit = true)]</c>.</summary>
+    [Fact]
+    public void Tests_of_CI_use_fixed_seeds() => Repository.Sources("tests")
+        .Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
+        .Where(path => NewSeed().IsMatch(ExplicitTest().Replace(Repository.Read(path), "")))
+        .ShouldBeEmpty();
+
+    [Fact]
+    public void Nothing_names_a_machine_or_a_registry() =>
+        Repository.Files
+            .Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
+            .Where(path => MachinePath().IsMatch(Repository.Read(path))).ShouldBeEmpty();
+
+    [Fact]
+    public void Decisions_are_numbered_without_gaps()
+    {
+        string[] names =
+        [
+            .. Repository
+                .Files.Where(path => path.StartsWith("docs/decisions/", StringComparison.Ordinal))
+                .Select(Path.GetFileName)
+                .Order(StringComparer.Ordinal)!,
+        ];
+
+        names
+            .Select(name => name[..4])
+            .ShouldBe(
+                Enumerable.Range(1, names.Length).Select(i =>
+                    i.ToString("D4", System.Globalization.CultureInfo.InvariantCulture)));
+    }
+
+    private static IEnumerable<string> Offenders(string folder, Regex pattern) =>
+        Repository.Sources(folder).Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
+            .SelectMany(path => Repository.Lines(path).Select((line, i) => (line, At: $"{path}:{i + 1}"))
+                .Where(line => pattern.IsMatch(line.line)).Select(line => line.At));
+
+    private static bool IsSorted(string[] namespaces) => namespaces.SequenceEqual(
+        namespaces.OrderBy(name => name.Split('.')[0] != "System").ThenBy(name => name, StringComparer.OrdinalIgnoreCase));
+
+    [GeneratedRegex(@"^using ([\w.]+);$", RegexOptions.Multiline)]
+    private static partial Regex UsedNamespace();
+
+    [GeneratedRegex(@"Random\.Shared|new Random\(\)|Random \w+ = new\(\)|\bGens?\..*\.Sample(Async)?\(")]
+    private static partial Regex NewSeed();
+
+    [GeneratedRegex(@"\[Fact\(Explicit = true\)\](\n.+)+")]
+    private static partial Regex ExplicitTest();
+
+    [GeneratedRegex("Manager|Helper|Util|Common(?!s)")]
+    private static partial Regex VagueName();
+
+    [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX)\b|NotImplementedException")]
+    private static partial Regex LeftOver();
+
+    [GeneratedRegex(@"catch *(\([^)]*\))? *\{\s*\}")]
+    private static partial Regex EmptyCatch();
+
+    [GeneratedRegex(@"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|Skip *=")]
+    private static partial Regex FixedWait();
+
+    [GeneratedRegex(@"(^|[^\w.])/(work|root|farm)/[a-z]|""resolved"": ""http|packageSources")]
+    private static partial Regex MachinePath();
+}

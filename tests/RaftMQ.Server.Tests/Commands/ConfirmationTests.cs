@@ -1,0 +1,32 @@
+using RaftMQ.Server.Commands;
+using RaftMQ.Server.Commands.Queues;
+
+namespace RaftMQ.Server.Tests.Commands;
+
+/// <summary>The question before messages are lost.</summary>
+public sealed class ConfirmationTests
+{
+    private const string Loss = "the queue jobs and its 3 messages will be deleted";
+
+    [Theory]
+    [InlineData("y")]
+    [InlineData(" Yes ")]
+    public void A_person_can_agree(string answer)
+    {
+        var question = new StringWriter();
+
+        new Confirmation(new StringReader(answer), question).Require(Loss);
+
+        question.ToString().ShouldBe($"{Loss}. Continue? [y/N] ");
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("\n")]
+    [InlineData("n")]
+    [InlineData("yeah")]
+    public void Any_other_answer_keeps_everything(string answer) =>
+        Should.Throw<CommandFailedException>(
+            () => new Confirmation(new StringReader(answer), TextWriter.Null).Require(Loss))
+            .Message.ShouldBe("not confirmed; nothing was done");
+}

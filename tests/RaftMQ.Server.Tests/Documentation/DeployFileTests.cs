@@ -1,0 +1,122 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using RaftMQ.Server.Commands;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Tests.Configuration;
+using YamlDotNet.Core;
+using YamlDotNet.Serialization;
+
+namespace RaftMQ.Server.Tests.Documentation;
+
+/// <summary>
+/// The program accepts the commands and configurations in <c>deploy/</c>, and they fit the folders,
+/// names and ports around them.
+/// </summary>
+public sealed class DeployFileTests
+{
+    private const string ConfigurationPath = "/etc/raftmq/node.json";
+
+    [Fact]
+    public void The_systemd_unit_starts_a_node_that_writes_to_its_state_directory()
+    {
+        ILookup<string, string> unit = Read("systemd/raftmq.service").Split('\n').Select(line => line.Split('=', 2))
+            .ToLookup(parts => parts[0], parts => parts[^1]);
+
+        ServeConfiguration node = Serve(unit["ExecStart"].Single().Split(' ')[1..], Read("systemd/node.json"));
+
+        node.DataFolder.ShouldBe("/var/lib/" + unit["StateDirectory"].Single());
+        node.TlsFolder.ShouldBe("/etc/raftmq/tls");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_service_of_the_compose_file_starts_its_own_node(int id)
+    {
+        JsonNode service = Yaml("compose/compose.yaml").Single()["services"]![$"raftmq-{id}"]!;
+        (string, string)[] environment = [.. service["environment"]!.AsObject().Select(each => (each.Key, $"{each.Value}"))];
+
+        ServeConfiguration node = Serve(Texts(service["command"]), Read("compose/node.json"), environment);
+
+        node.Self.Peer.Host.ShouldBe($"raftmq-{id}");
+        Texts(service["volumes"]).ShouldBe(
+        [
+            $"data-{id}:{Path.GetDirectoryName(node.DataFolder)}",
+            $"./secrets/raftmq-{id}:{node.TlsFolder}:ro",
+            $"./node.json:{ConfigurationPath}:ro",
+        ]);
+        Texts(service["ports"]).Select(port => port.Split(':')[^1]).ShouldBe(ClientPorts(node));
+        Parse(Texts(service["healthcheck"]!["test"])[2..]);
+        $"{service["image"]}".ShouldBe($"raftmq:{ProgramVersion.Number}");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_pod_of_the_stateful_set_starts_its_own_node(int id)
+    {
+        JsonNode[] objects = Yaml("kubernetes/raftmq.yaml");
+        JsonNode Find(string kind, string name) =>
+            objects.Single(each => $"{each["kind"]}" == kind && $"{each["metadata"]!["name"]}" == name);
+        JsonNode set = Find("StatefulSet", "raftmq")["spec"]!;
+        JsonNode container = set["template"]!["spec"]!["containers"]![0]!;
+        string file = $"{Find("ConfigMap", "raftmq")["data"]!["node.json"]}";
+
+        ServeConfiguration node = Serve(Texts(container["args"]), file, (Texts(container["env"], "name").Single(), $"{id}"));
+
+        node.Self.Peer.Host.ShouldBe($"raftmq-{id}.{set["serviceName"]}");
+        $"{set["replicas"]}".ShouldBe($"{node.Members.Count}");
+        Texts(container["volumeMounts"], "mountPath")
+            .ShouldBe([Path.GetDirectoryName(ConfigurationPath)!, node.TlsFolder!, Path.GetDirectoryName(node.DataFolder)!]);
+        Texts(Find("Service", "raftmq-clients")["spec"]!["ports"], "port").ShouldBe(ClientPorts(node));
+        $"{container["readinessProbe"]!["httpGet"]!["port"]}".ShouldBe(ClientPorts(node)[0]);
+        $"{container["livenessProbe"]!["httpGet"]!["port"]}".ShouldBe(ClientPorts(node)[0]);
+        $"{container["image"]}".ShouldEndWith($"/raftmq:{ProgramVersion.Number}");
+    }
+
+    /// <summary>Reads a command line and a configuration as <c>raftmq serve</c> does.</summary>
+    private static ServeConfiguration Serve(string[] arguments, string content, params (string, string)[] environment)
+    {
+        ParseResult command = Parse(arguments);
+        command.CommandResult.Command.Name.ShouldBe("serve");
+        command.GetValue<string>("--config").ShouldBe(ConfigurationPath);
+
+        using var file = new ConfigurationFile(content);
+        LoadedConfiguration loaded = file.Load(environment);
+        loaded.Warnings.ShouldBeEmpty();
+        ServeConfiguration node = loaded.Configuration;
+        node.AllowInsecure.ShouldBeFalse();
+        (node.ClientListen ?? node.Self.Client).Port.ShouldBe(node.Self.Client.Port);
+        (node.PeerListen ?? node.Self.Peer).Port.ShouldBe(node.Self.Peer.Port);
+        return node;
+    }
+
+    private static ParseResult Parse(string[] arguments)
+    {
+        ParseResult command = CommandLine.Build().Parse(arguments);
+        command.Errors.ShouldBeEmpty();
+        return command;
+    }
+
+    private static string[] ClientPorts(ServeConfiguration node) => [$"{node.ClientListen?.Port}", $"{node.AmqpListen?.Port}"];
+
+    private static string[] Texts(JsonNode? list, string? key = null) =>
+        [.. list!.AsArray().Select(item => $"{(key is null ? item : item![key])}")];
+
+    private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePageTests.Root(), "deploy", path));
+
+    /// <summary>The documents of a YAML file.</summary>
+    private static JsonNode[] Yaml(string path)
+    {
+        IDeserializer reader = new DeserializerBuilder().Build();
+        ISerializer writer = new SerializerBuilder().JsonCompatible().Build();
+        return
+        [
+            .. Read(path).Split("\n---\n")
+                .Select(document => reader.Deserialize(new MergingParser(new Parser(new StringReader(document)))))
+                .Select(document => JsonNode.Parse(writer.Serialize(document))!),
+        ];
+    }
+}

@@ -1,0 +1,36 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Http.Connections;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Tests.Http;
+
+namespace RaftMQ.Server.Tests.Hosting;
+
+/// <summary>Clients on the same machine reach a node as "localhost", with IPv4 or IPv6.</summary>
+public sealed class LoopbackClientTests
+{
+    [Fact]
+    public async Task A_node_on_the_IPv4_loopback_address_also_answers_on_the_IPv6_one()
+    {
+        Assert.SkipUnless(Socket.OSSupportsIPv6, "there is no IPv6 here");
+        int port;
+        using (var free = new TcpListener(IPAddress.IPv6Loopback, 0))
+        {
+            free.Start();
+            port = ((IPEndPoint)free.LocalEndpoint).Port;
+        }
+
+        await using ClientListener listener = await ClientListener.StartAsync(
+            new IPEndPoint(IPAddress.Loopback, port),
+            new ClientConnections(new HttpOptions()),
+            app => app.Run(_ => Task.CompletedTask),
+            NullLoggerFactory.Instance);
+
+        foreach (IPAddress address in new[] { IPAddress.Loopback, IPAddress.IPv6Loopback })
+        {
+            (await RawRequest.SendAsync(new IPEndPoint(address, port), RawRequest.Bytes("GET /", []))).Status.ShouldBe(200);
+        }
+    }
+}

@@ -1,0 +1,31 @@
+using RaftMQ.Simulation.Runs;
+
+namespace RaftMQ.Simulation.Tests.Cluster;
+
+/// <summary>A situation is counted only if it really happened.</summary>
+public sealed class SituationTests
+{
+    [CiFact]
+    public void The_end_of_a_process_never_separates_a_term_from_its_log_entries_within_a_segment()
+    {
+        // Written data survives the end of the process, and a term is written together with its log entries. Only a batch that
+        // continues in the next segment takes two writes, so no process fills a segment here.
+        HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Where(other => other != FaultKind.Crash)];
+        Enumerable.Range(1, 40)
+            .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Without = without, SegmentBytes = 8 << 20 })
+            .ShouldAllBe(options => Run.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] == 0);
+    }
+
+    [CiFact]
+    public void A_power_failure_can_separate_a_term_from_its_log_entries()
+    {
+        // If messages are lost, a node often learns of a term together with its first entries.
+        FaultKind[] kinds = [FaultKind.PowerLoss, FaultKind.Partition, FaultKind.Loss];
+        HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(kinds)];
+        Enumerable.Range(1, 2_000)
+            .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Without = without })
+            .Where(options => new Plan(options) is { InitialNodes: >= 3 } plan && kinds.All(plan.IsOn))
+            .Any(options => Run.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] > 0)
+            .ShouldBeTrue();
+    }
+}
