@@ -46,14 +46,14 @@ public sealed partial class SourceRuleTests
     /// <summary>A test that CI does not run may choose a new seed: it follows <c>[Fact(Explicit = true)]</c>.</summary>
     [Fact]
     public void Tests_of_CI_use_fixed_seeds() => Repository.Sources("tests")
-        .Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
+        .Where(path => !path.EndsWith("SourceRuleTests.cs", StringComparison.Ordinal))
         .Where(path => NewSeed().IsMatch(ExplicitTest().Replace(Repository.Read(path), "")))
         .ShouldBeEmpty();
 
     [Fact]
     public void Nothing_names_a_machine_or_a_registry() =>
         Repository.Files
-            .Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
+            .Where(path => !path.EndsWith("SourceRuleTests.cs", StringComparison.Ordinal))
             .Where(path => MachinePath().IsMatch(Repository.Read(path))).ShouldBeEmpty();
 
     [Fact]
@@ -75,7 +75,7 @@ public sealed partial class SourceRuleTests
     }
 
     private static IEnumerable<string> Offenders(string folder, Regex pattern) =>
-        Repository.Sources(folder).Where(path => !path.EndsWith("SourceRules.cs", StringComparison.Ordinal))
+        Repository.Sources(folder).Where(path => !path.EndsWith("SourceRuleTests.cs", StringComparison.Ordinal))
             .SelectMany(path => Repository.Lines(path).Select((line, i) => (line, At: $"{path}:{i + 1}"))
                 .Where(line => pattern.IsMatch(line.line)).Select(line => line.At));
 

@@ -61,7 +61,7 @@ public sealed partial class ChangedRequestTests
         int inputs = int.Parse(Environment.GetEnvironmentVariable("RAFTMQ_INPUTS") ?? "10000000", CultureInfo.InvariantCulture);
         int parts = Environment.ProcessorCount;
         return Task.WhenAll(Enumerable.Range(0, parts).Select(
-            _ => Task.Run(() => new ChangedRequests().SendAsync((inputs + parts - 1) / parts, Random.Shared.Next()))));
+            _ => Task.Run(() => new ChangedRequestTests().SendAsync((inputs + parts - 1) / parts, Random.Shared.Next()))));
     }
 
     [Theory]
