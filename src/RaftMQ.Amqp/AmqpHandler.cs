@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
+using RaftMQ.Node;
 using RaftMQ.Node.Connections;
 using RaftMQ.Replica.Requests;
 
@@ -13,7 +14,7 @@ namespace RaftMQ.Amqp;
 /// <param name="queues">The node.</param>
 /// <param name="options">The limits.</param>
 /// <param name="logger">The log of the node.</param>
-public sealed class AmqpHandler(IConsumerService queues, AmqpOptions options, ILogger logger) : ConnectionHandler
+public sealed class AmqpHandler(IQueueService queues, AmqpOptions options, ILogger logger) : ConnectionHandler
 {
     /// <summary>Fewer clients than these leave in less time.</summary>
     private const int ManyClients = 100;

@@ -15,13 +15,14 @@ using RaftMQ.Replica.Requests;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
+using RaftMQ.Storage.Transfer;
 
 namespace RaftMQ.Node;
 
 /// <summary>
 /// One node of a cluster, with threads of its own. All members may be called from any thread.
 /// </summary>
-public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
+public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 {
     /// <summary>
     /// The most inputs that wait for the replica. More messages of peers are dropped.
@@ -29,7 +30,7 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     private const int MaxWaitingInputs = 131_072;
 
     private NodeOptions _options;
-    private readonly BudgetedFileSystem _files;
+    private BudgetedFileSystem _files = null!;
     private readonly IPeerNetwork _network;
     private readonly ILogger _logger;
     private readonly Action<ReplicaEvent> _report;
@@ -40,14 +41,16 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
     private ServingPeriod _serving = new();
     private NodeStatus _status;
+    private volatile bool _isStarted;
     private bool _networkStarted;
     private int _stopRequested;
 
-    private RaftNode(
-        NodeOptions options, IFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report)
+    /// <summary>Creates a node that is not started yet. Requests wait as they do during recovery.</summary>
+    /// <param name="network">The caller disposes the network after the node.</param>
+    /// <param name="report">Receives the events of the replica, on the replica thread. It must not block.</param>
+    public RaftNode(NodeOptions options, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report)
     {
         _options = options;
-        _files = new BudgetedFileSystem(files, options.DiskBudgetBytes ?? long.MaxValue, options.Wal.ReserveBytes);
         _network = network;
         _logger = logger;
         _report = report;
@@ -64,47 +67,29 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     /// <summary>Questions to and from other nodes.</summary>
     public PeerInquiries Inquiries { get; }
 
-    /// <summary>The current state of the node. Never blocks.</summary>
+    /// <inheritdoc/>
     public NodeStatus Status => Volatile.Read(ref _status);
 
-    /// <summary>The number of requests under way, and the bytes of their commands.</summary>
+    /// <inheritdoc/>
     public (int Count, long Bytes) RequestsUnderWay => (_requests.Count, _requests.Bytes);
 
     /// <summary>Ends when the node has ended, by request or by itself.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
 
-    /// <summary>Starts a node. It reads its data folder on its own thread.</summary>
-    /// <param name="options">The settings.</param>
-    /// <param name="files">The data folder. The node locks it until it ends.</param>
-    /// <param name="network">The connections to other nodes. The caller disposes it after the
-    /// node.</param>
-    /// <param name="logger">The log of the node.</param>
-    /// <param name="report">Gets the events of the replica, on the node's thread; must not
-    /// block.</param>
-    public static RaftNode Start(
-        NodeOptions options, IFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report)
+    /// <summary>Starts the replica thread, which recovers the data folder. Call it once, and not after a stop.</summary>
+    /// <param name="files">The data folder. The node locks it until the node ends.</param>
+    public void Start(IFileSystem files)
     {
-        var node = new RaftNode(options, files, network, logger, report);
-        new Thread(node.Run) { IsBackground = true, Name = "raftmq-replica" }.Start();
-        return node;
+        _files = new BudgetedFileSystem(files, _options.DiskBudgetBytes ?? long.MaxValue, _options.Wal.ReserveBytes);
+        _isStarted = true;
+        new Thread(Run) { IsBackground = true, Name = "raftmq-replica" }.Start();
     }
 
-    /// <summary>
-    /// Carries out a request to the queues. Ends at the latest at the request timeout, or when the
-    /// time is over for which a take waits. The messages of a take count in
-    /// <see cref="NodeOptions.MaxPoppedBytes"/> until <see cref="Release"/> is called.
-    /// </summary>
-    /// <param name="request">The request. Its bytes must not be changed afterwards.</param>
-    /// <param name="cancellation">The client has gone. A request that was not sent to the leader is
-    /// dropped. Messages that a take gets after that return to their queue.</param>
+    /// <inheritdoc/>
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         SubmitAsync(request, null, cancellation);
 
-    /// <summary>As the other overload, for a request that subscribes or cancels a
-    /// consumer.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="consumer">The consumer. It gets its messages from now on, or no more.</param>
-    /// <param name="cancellation">The client has gone.</param>
+    /// <inheritdoc/>
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         int bytes = request.Encoded.Length;
@@ -131,68 +116,40 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
         }
     }
 
-    /// <summary>The client has received the messages of its take, or has gone.</summary>
+    /// <inheritdoc/>
     public void Release(in OperationResult result) =>
         _popped.Release(BodyBudget.CountedBytes(result.Messages.Sum(message => message.Delivery.Message.Length)));
 
-    /// <summary>Receives the replies to one client, until <see cref="EndReplies"/>.</summary>
-    /// <param name="name">The name of the client in <see cref="DirectReply"/>.</param>
-    /// <param name="receive">Gets each reply, on the thread of the replica. It must not block, and
-    /// copy what it keeps.</param>
-    /// <returns>The routing key on the default exchange that leads to the client.</returns>
+    /// <inheritdoc/>
     public string BeginReplies(Utf8Text name, Action<MessageContent> receive)
     {
         _replies[name] = receive;
         return DirectReply.KeyOf(_options.Node.Value, name.ToString());
     }
 
-    /// <summary>The client has gone.</summary>
+    /// <inheritdoc/>
     public void EndReplies(Utf8Text name) => _replies.TryRemove(name, out _);
 
-    /// <summary>Reads the queues. The read is linearizable on every node.</summary>
-    /// <param name="read">Reads the value, on the thread of the replica. It must be fast and change
-    /// nothing.</param>
-    /// <param name="cancellation">The client has gone.</param>
+    /// <inheritdoc/>
     public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         _requests.RunLimitedAsync(new PendingRead<TValue>(read), 0, cancellation);
 
-    /// <summary>
-    /// Reads the queues as far as this node has applied the log. It needs no leader. The limit of
-    /// requests does not apply, so that an overloaded node can still be observed.
-    /// </summary>
-    /// <inheritdoc cref="ReadAsync"/>
+    /// <inheritdoc/>
     public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
-        _requests.RunAsync(new PendingRead<TValue>(read) { IsLocal = true }, cancellation);
+        Status.Phase == NodePhase.Recovering
+            ? ValueTask.FromResult(new ReadResult<TValue>(RequestOutcome.NotReady, 0, null))
+            : _requests.RunAsync(new PendingRead<TValue>(read) { IsLocal = true }, cancellation);
 
-    /// <summary>Reads messages with their contents, and leaves them where they are.</summary>
-    /// <param name="find">Finds the messages, on the thread of the replica. It must be fast and
-    /// change nothing. All contents together should have a few MiB at most.</param>
-    /// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is
-    /// linearizable.</param>
-    /// <param name="cancellation">The client has gone.</param>
+    /// <inheritdoc/>
     public ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
         _requests.RunLimitedAsync(new PendingMessages(find, isLocal), 0, cancellation);
 
-    /// <summary>
-    /// Changes the members of the cluster, or its leader. Only the leader does that. It ends when
-    /// the first step is committed, at the latest at the request timeout. Every later leader
-    /// completes the other steps.
-    /// </summary>
-    /// <param name="change">The change. Addresses are host:port.</param>
-    /// <param name="cancellation">The operator has gone. A change that was not proposed yet is
-    /// dropped.</param>
+    /// <inheritdoc/>
     public ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation) =>
         _requests.RunAsync(new PendingChange(change), cancellation);
 
-    /// <summary>
-    /// Returns a snapshot of this node with all waiting messages, in pieces. It contains everything
-    /// that was applied when this method was called. The backup ends if the next piece is not
-    /// requested within a minute.
-    /// </summary>
-    /// <param name="cancellation">The client has gone.</param>
-    /// <exception cref="BackupEndedException">The backup could not begin, or is
-    /// incomplete.</exception>
+    /// <inheritdoc/>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         PendingBackup? request = null;
@@ -201,12 +158,18 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
             BackupPiece piece;
             do
             {
+                bool isFirst = request is null;
                 request = new PendingBackup(request);
                 piece = await _requests.RunAsync(request, cancellation).ConfigureAwait(false);
                 cancellation.ThrowIfCancellationRequested();
                 if (piece.Outcome != RequestOutcome.Replied)
                 {
                     throw new BackupEndedException(piece.Outcome);
+                }
+
+                if (isFirst)
+                {
+                    yield return BackupFile.Head();
                 }
 
                 yield return piece.Data;
@@ -228,7 +191,14 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
     {
         if (Interlocked.Exchange(ref _stopRequested, 1) == 0)
         {
-            _inbox.Post(new StopInput(handOver));
+            if (_isStarted)
+            {
+                _inbox.Post(new StopInput(handOver));
+            }
+            else
+            {
+                End(new NodeEnd(NodeEndReason.Stopped, "stopped"));
+            }
         }
 
         await Completion.ConfigureAwait(false);
@@ -306,6 +276,11 @@ public sealed partial class RaftNode : IAsyncDisposable, IPeerEvents
             end = new NodeEnd(NodeEndReason.Defect, e.ToString());
         }
 
+        End(end);
+    }
+
+    private void End(NodeEnd end)
+    {
         _requests.End();
         Publish(Status with { Phase = NodePhase.Stopped, Role = Role.Follower, Leader = null, IsCaughtUp = false });
         _completion.SetResult(end);

@@ -107,13 +107,13 @@ internal sealed class AmqpCluster : IAsyncDisposable
     public void Lose(uint node, Func<PeerMessage, bool>? lost) => _nodes.NetworkOf(node).Loses = lost;
 
     /// <summary>A node as other protocols see it.</summary>
-    public IQueueService QueuesOf(uint node) => new NodeQueues(_nodes[node]);
+    public IQueueService QueuesOf(uint node) => _nodes[node];
 
     /// <summary>Creates a virtual host.</summary>
     public async Task CreateHostAsync(string name)
     {
         QueueRequest create = QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of(name)));
-        (await new NodeQueues(_nodes[1]).SubmitAsync(create, default)).Outcome.ShouldBe(RequestOutcome.Replied);
+        (await _nodes[1].SubmitAsync(create, default)).Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
     public int PortOf(uint node) => new Uri(

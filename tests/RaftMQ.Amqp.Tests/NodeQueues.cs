@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using RaftMQ.Broker;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
@@ -10,8 +9,8 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Tests;
 
-/// <summary>A node as the protocols see it.</summary>
-internal sealed class NodeQueues(RaftNode node) : IConsumerService
+/// <summary>Wraps a node, to record the requests of AMQP clients and to inject faults.</summary>
+internal sealed class NodeQueues(RaftNode node) : IQueueService
 {
     /// <summary>Whether the requests of AMQP clients are refused for now.</summary>
     public bool IsRefusing { get; set; }

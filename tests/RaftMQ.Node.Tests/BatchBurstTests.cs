@@ -19,7 +19,8 @@ public sealed class BatchBurstTests
         var disk = new HeldDisk(new SimulatedDisk(1));
         Member[] members = [new(new NodeId(1), 0, "peer1:1", "client1:1")];
         var options = new NodeOptions { Node = new NodeId(1), Members = members, MaxRequestBytes = 1_000 };
-        await using RaftNode node = RaftNode.Start(options, disk, new NoNetwork(), NullLogger.Instance, _ => { });
+        await using var node = new RaftNode(options, new NoNetwork(), NullLogger.Instance, _ => { });
+        node.Start(disk);
 
         WeakReference[] batches = [SendBatch(node), SendBatch(node), SendBatch(node)];
 

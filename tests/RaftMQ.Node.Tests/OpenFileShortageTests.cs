@@ -45,7 +45,9 @@ public sealed class OpenFileShortageTests
             Wal = new Storage.Wal.WalOptions { SegmentBytes = 1024 * 1024, MaxPayloadBytes = 64 * 1024 },
         };
         var network = new LoopNetwork(new ConcurrentDictionary<NodeId, LoopNetwork>());
-        return RaftNode.Start(options, disk, network, NullLogger.Instance, _ => { });
+        var node = new RaftNode(options, network, NullLogger.Instance, _ => { });
+        node.Start(disk);
+        return node;
     }
 
     /// <summary>A disk on which no more files can be opened from some moment on.</summary>

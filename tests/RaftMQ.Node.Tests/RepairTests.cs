@@ -75,7 +75,8 @@ public sealed class RepairTests
         }
 
         await using IAsyncEnumerator<ReadOnlyMemory<byte>> backup = node.BackupAsync(Never).GetAsyncEnumerator(Never);
-        (await backup.MoveNextAsync()).ShouldBeTrue();
+        (await backup.MoveNextAsync()).ShouldBeTrue("the head of the file");
+        (await backup.MoveNextAsync()).ShouldBeTrue("the first piece");
 
         disk.Hold();
         cluster.Disk(id).FlipBit(Segment, FirstRecord + 8, 1);

@@ -40,7 +40,36 @@ public sealed class SlowStartTests
         (await waiting).Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
+    [Fact]
+    public async Task A_request_before_the_start_is_done_after_it()
+    {
+        await using RaftNode node = Create(leaderWaitMilliseconds: 30_000);
+
+        ValueTask<OperationResult> waiting = node.SubmitAsync(CreateOrders, TestContext.Current.CancellationToken);
+        node.Start(new HeldDisk(new SimulatedDisk(1)));
+
+        (await waiting).Outcome.ShouldBe(RequestOutcome.Replied);
+    }
+
+    [Fact]
+    public async Task A_node_that_is_stopped_before_its_start_refuses_the_waiting_requests()
+    {
+        await using RaftNode node = Create(leaderWaitMilliseconds: 30_000);
+
+        ValueTask<OperationResult> waiting = node.SubmitAsync(CreateOrders, TestContext.Current.CancellationToken);
+        await node.StopAsync(handOver: false);
+
+        (await waiting).Outcome.ShouldBe(RequestOutcome.Stopping);
+    }
+
     private static RaftNode Start(HeldDisk disk, int leaderWaitMilliseconds)
+    {
+        RaftNode node = Create(leaderWaitMilliseconds);
+        node.Start(disk);
+        return node;
+    }
+
+    private static RaftNode Create(int leaderWaitMilliseconds)
     {
         var options = new NodeOptions
         {
@@ -50,6 +79,6 @@ public sealed class SlowStartTests
             RequestTimeoutMilliseconds = 30_000,
         };
         var network = new LoopNetwork(new ConcurrentDictionary<NodeId, LoopNetwork>());
-        return RaftNode.Start(options, disk, network, NullLogger.Instance, _ => { });
+        return new RaftNode(options, network, NullLogger.Instance, _ => { });
     }
 }

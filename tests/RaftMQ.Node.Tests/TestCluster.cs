@@ -58,7 +58,8 @@ internal sealed class TestCluster : IAsyncDisposable
             RequestTimeoutMilliseconds = 20_000,
         };
         IFileSystem folder = files ?? new LockedDisk(Disk(id));
-        RaftNode node = RaftNode.Start(_configure?.Invoke(options) ?? options, folder, network, NullLogger.Instance, _ => { });
+        var node = new RaftNode(_configure?.Invoke(options) ?? options, network, NullLogger.Instance, _ => { });
+        node.Start(folder);
         _running[id] = (node, network);
         return node;
     }

@@ -4,7 +4,7 @@ using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
+using RaftMQ.Node;
 using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -34,7 +34,7 @@ internal sealed class AmqpConnection : IDisposable
     private AmqpMethod _lastMethod;
 
     public AmqpConnection(
-        IConsumerService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
+        IQueueService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
     {
         (_options, _client, _shares, _logger) = (options, client, shares, logger);
         _memory = new ClientMemory.Account(shares.Memory, OnEvicted);

@@ -16,7 +16,7 @@ namespace RaftMQ.Amqp.Connections;
 /// <param name="outbox">What is sent to the client.</param>
 /// <param name="shares">What all connections share.</param>
 /// <param name="ids">The ids of all sessions and consumers.</param>
-internal sealed class ClientSession(IConsumerService queues, Outbox outbox, NodeShares shares, SessionIds ids)
+internal sealed class ClientSession(IQueueService queues, Outbox outbox, NodeShares shares, SessionIds ids)
 {
     /// <summary>The time between two attempts of something that must be done.</summary>
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
@@ -33,7 +33,7 @@ internal sealed class ClientSession(IConsumerService queues, Outbox outbox, Node
     /// <summary>The number of the session within the run of the node.</summary>
     public uint Number { get; } = ids.Reserve();
 
-    public IConsumerService Queues => queues;
+    public IQueueService Queues => queues;
 
     public Outbox Outbox => outbox;
 

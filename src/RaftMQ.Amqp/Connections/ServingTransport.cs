@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
-using RaftMQ.Broker;
 using RaftMQ.Node;
 
 namespace RaftMQ.Amqp.Connections;

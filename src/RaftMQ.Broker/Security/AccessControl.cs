@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Contracts;
+using RaftMQ.Node;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;

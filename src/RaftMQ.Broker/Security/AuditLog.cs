@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
+using RaftMQ.Node;
 using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;

@@ -128,9 +128,7 @@ public sealed class Caller
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         await RequireAsync(request, cancellation);
-        OperationResult result = await (_access.Queues is IConsumerService node
-            ? node.SubmitAsync(AsSender(request), consumer, cancellation)
-            : _access.Queues.SubmitAsync(AsSender(request), cancellation));
+        OperationResult result = await _access.Queues.SubmitAsync(AsSender(request), consumer, cancellation);
         if (ChangeText.IsChange(request.Kind))
         {
             _access.Audit.Record(this, Request.Decode(request.Encoded), result);

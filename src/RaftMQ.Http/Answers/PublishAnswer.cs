@@ -1,6 +1,7 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Fields;
+using RaftMQ.Node;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 

@@ -1,5 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Node;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Answers;

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
-using RaftMQ.Broker;
 using RaftMQ.Http.Requests;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Metrics;

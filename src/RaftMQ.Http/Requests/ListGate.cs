@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using RaftMQ.Broker;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Routing;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;

@@ -1,4 +1,4 @@
-using RaftMQ.Broker;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Primitives;
 using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
 

@@ -57,11 +57,15 @@ internal static partial class NodeProcess
             plan.Peers with { MaxQueuedBytes = MemoryShares.QueuedBytes }, logs.CreateLogger("RaftMQ.Transport"));
         Bind(network, plan);
 
-        var startingNode = new StartingNode(plan.Node.Node);
+        // The listeners start before the node, so that clients find the ports open while the log is being read.
+        ILogger nodeLogger = logs.CreateLogger("RaftMQ.Node");
+        await using var node = new RaftNode(
+            plan.Node with { MaxPoppedBytes = MemoryShares.PoppedBytes }, network, nodeLogger,
+            happened => EventText.Write(nodeLogger, happened, plan.Scheme));
         var connections = new ClientConnections(plan.Http);
-        var service = new HttpService(startingNode, plan.Node, connections, ProgramVersion.Number)
+        var service = new HttpService(node, plan.Node, connections, ProgramVersion.Number)
         {
-            Access = new AccessControl(startingNode, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category)),
+            Access = new AccessControl(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category)),
             Scheme = plan.Scheme,
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
         };
@@ -75,7 +79,7 @@ internal static partial class NodeProcess
         ListenLog.Http(logger, plan);
 
         var amqp = new AmqpHandler(
-            startingNode,
+            node,
             new AmqpOptions
             {
                 Node = plan.Node.Node,
@@ -95,11 +99,7 @@ internal static partial class NodeProcess
         IFileSystem files = OpenFolder(plan);
         OwnerOnly.WarnIfShared(plan.DataFolder, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
-        NodeOptions options = plan.Node with { MaxPoppedBytes = MemoryShares.PoppedBytes };
-        ILogger nodeLogger = logs.CreateLogger("RaftMQ.Node");
-        await using RaftNode node = RaftNode.Start(
-            options, files, network, nodeLogger, happened => EventText.Write(nodeLogger, happened, plan.Scheme));
-        startingNode.Open(node);
+        node.Start(files);
         service.Peers.Connect(node.Inquiries.AskAsync);
         node.Inquiries.Answer = service.Peers.AnswerAsync;
 

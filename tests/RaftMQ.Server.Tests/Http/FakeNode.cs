@@ -1,10 +1,11 @@
 using System.Runtime.CompilerServices;
-using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Identity;
 using Refusal = RaftMQ.Queues.Results.Refusal;
@@ -135,6 +136,15 @@ internal sealed class FakeNode : IQueueService
 
         return Prescribed is { } end && Submitted > PrescribedAfter ? end : await ApplyAsync(request, cancellation);
     }
+
+    public ValueTask<OperationResult> SubmitAsync(
+        QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation) =>
+        consumer is null ? SubmitAsync(request, cancellation) : throw new NotSupportedException("HTTP has no consumers");
+
+    public string BeginReplies(Utf8Text name, Action<MessageContent> receive) =>
+        throw new NotSupportedException("HTTP has no direct replies");
+
+    public void EndReplies(Utf8Text name) => throw new NotSupportedException("HTTP has no direct replies");
 
     /// <summary>Bytes of messages that were taken and are not released yet.</summary>
     public int TakenBytes { get; private set; }

@@ -1,0 +1,79 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Consumers;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Node;
+
+/// <summary>
+/// What the broker needs from a node. <see cref="RaftNode"/> implements it; tests have an implementation without Raft.
+/// All members are thread-safe. A cancellation token means that the client has disconnected.
+/// </summary>
+public interface IQueueService
+{
+    /// <summary>The current state of the node. Never blocks.</summary>
+    NodeStatus Status { get; }
+
+    /// <summary>The current limit for the body of a message, in bytes.</summary>
+    int MaxMessageBytes => Status.Limits?.MaxMessageBytes ?? MessageContent.MaxBodyBytes;
+
+    /// <summary>The number of requests in flight, and their encoded size.</summary>
+    (int Count, long Bytes) RequestsUnderWay { get; }
+
+    /// <summary>
+    /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
+    /// count against <see cref="NodeOptions.MaxPoppedBytes"/> until <see cref="Release"/> is called.
+    /// </summary>
+    /// <param name="request">Its bytes must not change afterwards.</param>
+    /// <param name="cancellation">Drops a request that was not sent to the leader yet. Messages that a receive gets after the
+    /// cancellation return to their queue.</param>
+    ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation);
+
+    /// <summary>Executes a request that may subscribe or cancel <paramref name="consumer"/>.</summary>
+    ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation);
+
+    /// <summary>Frees the budget of received messages, after they were sent or the client has disconnected.</summary>
+    void Release(in OperationResult result);
+
+    /// <summary>Receives the direct replies to one client, until <see cref="EndReplies"/>.</summary>
+    /// <param name="name">The name of the client in <see cref="DirectReply"/>.</param>
+    /// <param name="receive">Runs on the replica thread. It must not block, and must copy what it keeps.</param>
+    /// <returns>The routing key on the default exchange that leads to the client.</returns>
+    string BeginReplies(Utf8Text name, Action<MessageContent> receive);
+
+    /// <summary>Stops the direct replies to a client that has disconnected.</summary>
+    void EndReplies(Utf8Text name);
+
+    /// <summary>Reads the queues. The read is linearizable on every node.</summary>
+    /// <param name="read">Runs on the replica thread. It must be fast and change nothing.</param>
+    ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
+
+    /// <summary>
+    /// Reads the queues as far as this node has applied the log. The read needs no leader, and is refused during recovery.
+    /// The request limit does not apply, so that an overloaded node can still be observed.
+    /// </summary>
+    /// <inheritdoc cref="ReadAsync"/>
+    ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
+
+    /// <summary>Reads messages with their payloads, and leaves them in their queue.</summary>
+    /// <param name="find">Runs on the replica thread. It must be fast, change nothing, and select a few MiB at most.</param>
+    /// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is linearizable.</param>
+    ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
+        Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation);
+
+    /// <summary>
+    /// Changes the members of the cluster, or its leader. Only the leader accepts a change. The task ends when the first step
+    /// is committed, at the latest at the request timeout. This leader or a later one completes the other steps.
+    /// </summary>
+    /// <param name="change">Addresses are host:port.</param>
+    /// <param name="cancellation">Drops a change that was not proposed yet.</param>
+    ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation);
+
+    /// <summary>
+    /// Streams a file for <c>raftmq restore</c>: a snapshot with all payloads. The file contains everything that was applied
+    /// at the time of the call. The backup ends if the next piece is not requested within a minute.
+    /// </summary>
+    /// <exception cref="BackupEndedException">The backup could not begin, or is incomplete.</exception>
+    IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync(CancellationToken cancellation);
+}
