@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Cli.Serve;
 using RaftMQ.Consensus;
-using RaftMQ.Server.Commands;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 

@@ -22,11 +22,15 @@ public sealed partial class ProjectTests
         ["Broker"] = ["Node", "Replica", "Queues", "Contracts", "Consensus"],
         ["Http"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
         ["Amqp"] = ["Broker", "Node", "Replica", "Queues", "Consensus"],
-        ["Server"] = ["Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
-        ["Bench"] = ["Server", "Transport", "Node", "Replica", "Storage", "Consensus"],
+        ["Client"] = ["Contracts"],
+        ["Server"] =
+            ["Client", "Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+        ["Cli"] =
+            ["Server", "Client", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+        ["Bench"] = ["Cli", "Transport", "Node", "Replica", "Storage", "Consensus"],
 
         // It only starts the program. With shared code, a bug in an encoder would be the same on both sides, and hide.
-        ["Conformance"] = ["Server"],
+        ["Conformance"] = ["Cli"],
     };
 
     /// <summary>These reference the program only so that it is built. They start it as a process.</summary>
@@ -62,7 +66,7 @@ public sealed partial class ProjectTests
             .Distinct()
             .Except([project]);
 
-        References(project).Except(StartTheProgram.Contains(project) ? ["Server"] : []).ShouldBe(used, ignoreOrder: true);
+        References(project).Except(StartTheProgram.Contains(project) ? ["Cli"] : []).ShouldBe(used, ignoreOrder: true);
     }
 
     [Fact]

@@ -1,5 +1,5 @@
 using System.Collections;
-using RaftMQ.Server.Operation.Login;
+using RaftMQ.Client.Login;
 
 namespace RaftMQ.Server.Configuration;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using RaftMQ.Amqp;
+using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Server.Commands;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;

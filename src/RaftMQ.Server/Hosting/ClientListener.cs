@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Server.Commands;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;

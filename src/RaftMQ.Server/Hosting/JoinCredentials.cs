@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Server.Commands;
-using RaftMQ.Server.Operation;
+using RaftMQ.Client.Login;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Hosting;
 
@@ -17,7 +17,7 @@ internal static class JoinCredentials
         {
             return new ClientCredentials
             {
-                Authorization = LoginOptions.AuthorizationOfVariables(),
+                Authorization = ClientVariables.ReadAuthorization(),
                 AllowsInsecure = plan.AllowsInsecure,
             };
         }

@@ -1,8 +1,8 @@
+using RaftMQ.Client;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
-using RaftMQ.Server.Operation;
 using RaftMQ.Storage;
+using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Transport;
 
@@ -34,7 +34,7 @@ internal static partial class JoiningNode
         ServerIdentity? identity;
         try
         {
-            identity = IdentityFile.Read(DataFolder.Open(plan.DataFolder));
+            identity = IdentityFile.Read(new PhysicalFileSystem(plan.DataFolder));
         }
         catch (Exception other) when (
             other is StorageDamagedException or StorageRefusedException or IOException or UnauthorizedAccessException)
@@ -49,12 +49,12 @@ internal static partial class JoiningNode
 
     private static async Task<NodePlan> AskAgainAsync(NodePlan plan, Uri url, ClusterId mine, ILogger logger)
     {
-        using ClusterClient cluster = ClientOf(plan, url, logger);
+        using ClusterSearch cluster = ClientOf(plan, url, logger);
         using var timeout = new CancellationTokenSource(AnswerTimeout);
         ClusterReport report;
         try
         {
-            report = await cluster.ReportAsync(timeout.Token);
+            report = (await cluster.FindAsync(timeout.Token)).Report;
         }
         catch (Exception silent) when (silent is CommandFailedException or OperationCanceledException)
         {
@@ -82,13 +82,13 @@ internal static partial class JoiningNode
         }
     }
 
-    private static ClusterClient ClientOf(NodePlan plan, Uri url, ILogger logger) => new(
+    private static ClusterSearch ClientOf(NodePlan plan, Uri url, ILogger logger) => new(
         [url], "name another node of the cluster with --join if it does not come", text => LogHeard(logger, text),
         JoinCredentials.Of(plan, url));
 
     private static async Task<NodePlan?> AskFirstAsync(NodePlan plan, Uri url, ILogger logger, StopSignal stop)
     {
-        using ClusterClient cluster = ClientOf(plan, url, logger);
+        using ClusterSearch cluster = ClientOf(plan, url, logger);
         string? said = null;
         while (!stop.Requested.IsCompleted)
         {
@@ -118,11 +118,11 @@ internal static partial class JoiningNode
     }
 
     private static async Task<(NodePlan? Joining, string Problem)> TryAskAsync(
-        NodePlan plan, ClusterClient cluster, Uri url, ILogger logger)
+        NodePlan plan, ClusterSearch cluster, Uri url, ILogger logger)
     {
         try
         {
-            ClusterReport report = await cluster.ReportAsync(CancellationToken.None);
+            ClusterReport report = (await cluster.FindAsync(CancellationToken.None)).Report;
             return report.Cluster is null ? (null, "it has not been created yet") : (Join(plan, report, url, logger), "");
         }
         catch (CommandFailedException failure) when (failure.ExitCode != ExitCode.AccessRefused)

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
 
 namespace RaftMQ.Server.Hosting;
 

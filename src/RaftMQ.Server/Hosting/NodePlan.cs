@@ -80,8 +80,8 @@ internal sealed record NodePlan
     /// <summary>What the node sends to a collector; null for nothing.</summary>
     public OtlpSettings? Otlp { get; init; }
 
-    /// <summary>Whether browsers can show the HTTP API and the playground.</summary>
-    public bool HasReferencePage { get; init; }
+    /// <summary>Adds pages for browsers in front of the HTTP API, such as the playground; null for none.</summary>
+    public Action<IApplicationBuilder>? UsePages { get; init; }
 
     /// <summary>
     /// Whether an orderly stop deletes the data folder. This is a rule of the assignment.

@@ -6,7 +6,6 @@ using RaftMQ.Contracts;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
-using RaftMQ.Server.Commands;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Logging;
 using RaftMQ.Server.Security;
@@ -130,12 +129,7 @@ internal static partial class NodeProcess
 
         void UseApi(IApplicationBuilder app)
         {
-            if (plan.HasReferencePage)
-            {
-                ReferencePage.Use(app);
-                PlaygroundPage.Use(app);
-            }
-
+            plan.UsePages?.Invoke(app);
             HttpApi.Use(app, service, logger);
         }
     }
@@ -212,7 +206,7 @@ internal static partial class NodeProcess
     {
         try
         {
-            return DataFolder.Open(plan.DataFolder);
+            return new PhysicalFileSystem(plan.DataFolder);
         }
         catch (UnauthorizedAccessException denied)
         {

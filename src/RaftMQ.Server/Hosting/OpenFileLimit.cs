@@ -1,7 +1,6 @@
 using System.Globalization;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Server.Commands;
 
 namespace RaftMQ.Server.Hosting;
 

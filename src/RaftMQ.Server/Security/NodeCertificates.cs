@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
 using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Server.Security;

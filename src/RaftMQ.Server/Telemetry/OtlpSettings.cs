@@ -1,5 +1,4 @@
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
 
 namespace RaftMQ.Server.Telemetry;
 

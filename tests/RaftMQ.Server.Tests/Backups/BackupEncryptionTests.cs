@@ -1,4 +1,4 @@
-using RaftMQ.Server.Backups;
+using RaftMQ.Cli.Backups;
 
 namespace RaftMQ.Server.Tests.Backups;
 

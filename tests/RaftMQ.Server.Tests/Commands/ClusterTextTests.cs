@@ -1,5 +1,5 @@
+using RaftMQ.Cli.Cluster;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Operation;
 
 namespace RaftMQ.Server.Tests.Commands;
 

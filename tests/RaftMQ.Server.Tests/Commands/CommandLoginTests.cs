@@ -1,5 +1,5 @@
+using RaftMQ.Client.Login;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Operation.Login;
 using RaftMQ.Server.Tests.Configuration;
 
 namespace RaftMQ.Server.Tests.Commands;

@@ -1,5 +1,5 @@
-using RaftMQ.Server.Commands;
-using RaftMQ.Server.Commands.Queues;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Commands;
 

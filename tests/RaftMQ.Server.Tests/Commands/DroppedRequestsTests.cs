@@ -1,9 +1,10 @@
+using RaftMQ.Cli.Backups;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
-using RaftMQ.Server.Commands;
+using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Commands;
 

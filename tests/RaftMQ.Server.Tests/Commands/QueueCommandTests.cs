@@ -1,5 +1,5 @@
+using RaftMQ.Cli.Queues;
 using RaftMQ.Http.Fields;
-using RaftMQ.Server.Commands.Queues;
 
 namespace RaftMQ.Server.Tests.Commands;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftMQ.Server.Commands.Queues;
+using RaftMQ.Cli.Queues;
 
 namespace RaftMQ.Server.Tests.Commands;
 

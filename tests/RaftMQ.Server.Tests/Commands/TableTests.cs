@@ -1,4 +1,4 @@
-using RaftMQ.Server.Commands.Queues;
+using RaftMQ.Cli.Terminal;
 
 namespace RaftMQ.Server.Tests.Commands;
 

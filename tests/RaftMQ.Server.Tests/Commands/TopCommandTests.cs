@@ -1,6 +1,7 @@
-using RaftMQ.Server.Commands.Watching;
-using RaftMQ.Server.Operation;
-using RaftMQ.Server.Operation.Api;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Cli.Watching;
+using RaftMQ.Client;
+using RaftMQ.Client.Login;
 
 namespace RaftMQ.Server.Tests.Commands;
 

@@ -1,4 +1,4 @@
-using RaftMQ.Server.Commands;
+using RaftMQ.Contracts;
 using RaftMQ.Server.Telemetry;
 
 namespace RaftMQ.Server.Tests.Configuration;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using RaftMQ.Server.Commands;
+using RaftMQ.Cli;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Tests.Configuration;
 using YamlDotNet.Core;

@@ -1,7 +1,6 @@
 using System.Net;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Server.Commands;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Hosting;

@@ -3,6 +3,7 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Cli.Dev;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Hosting;
 

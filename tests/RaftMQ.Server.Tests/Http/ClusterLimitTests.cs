@@ -1,6 +1,6 @@
 using System.Text.Json;
+using RaftMQ.Cli.Cluster;
 using RaftMQ.Queues;
-using RaftMQ.Server.Operation;
 
 namespace RaftMQ.Server.Tests.Http;
 

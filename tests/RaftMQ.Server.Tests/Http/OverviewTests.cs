@@ -49,7 +49,7 @@ public sealed class OverviewTests
             .ShouldBe([("critical", "no-leader"), ("warning", "member-down")]);
         ClusterReport report = (await service.Get("/v1/cluster")).Json.Deserialize(ClusterReportJson.Default.ClusterReport)!;
         $"{overview.Problems[0].Text}: {overview.Problems[0].Advice}"
-            .ShouldBe($"no leader: {Server.Operation.ClusterText.Missing(report)}");
+            .ShouldBe($"no leader: {Cli.Cluster.ClusterText.Missing(report)}");
         overview.Problems[1].Text.ShouldBe("node 2: no link with node 1");
     }
 

@@ -1,8 +1,10 @@
+using RaftMQ.Cli.Inspect;
+using RaftMQ.Cli.Terminal;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Server.Inspection;
+using RaftMQ.Server.Logging;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Server.Tests.Inspection;

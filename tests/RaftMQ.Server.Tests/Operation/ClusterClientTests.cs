@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
+using RaftMQ.Cli.Cluster;
 using RaftMQ.Consensus;
+using RaftMQ.Contracts;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Server.Commands;
-using RaftMQ.Server.Operation;
 using RaftMQ.Server.Tests.Http;
 using RaftMQ.Storage.Identity;
 

@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
-using RaftMQ.Server.Commands;
-using RaftMQ.Server.Operation.Api;
-using RaftMQ.Server.Operation.Messages;
+using RaftMQ.Cli.Messages;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Operation;
 

@@ -6,10 +6,10 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using RaftMQ.Cli;
+using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
-using RaftMQ.Server.Operation;
-using RaftMQ.Server.Operation.Api;
 
 namespace RaftMQ.Server.Tests.Operation;
 

@@ -3,7 +3,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
-using RaftMQ.Server.Inspection;
+using RaftMQ.Server.Logging;
 
 namespace RaftMQ.Server.Tests.Security;
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker.Security;
+using RaftMQ.Cli.Secure;
 using RaftMQ.Server.Security;
 using RaftMQ.Server.Tests.Commands;
 

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker.Security;
-using RaftMQ.Server.Commands;
+using RaftMQ.Contracts;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Server.Tests.Security;

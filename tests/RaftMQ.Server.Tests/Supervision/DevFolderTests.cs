@@ -1,8 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using RaftMQ.Cli.Dev;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Commands;
-using RaftMQ.Server.Supervision;
 using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Server.Tests.Supervision;

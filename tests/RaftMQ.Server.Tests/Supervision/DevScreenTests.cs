@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using RaftMQ.Server.Supervision;
+using RaftMQ.Cli.Dev;
 
 namespace RaftMQ.Server.Tests.Supervision;
 

@@ -1,4 +1,4 @@
-using RaftMQ.Server.Supervision;
+using RaftMQ.Cli.Dev;
 
 namespace RaftMQ.Server.Tests.Supervision;
 

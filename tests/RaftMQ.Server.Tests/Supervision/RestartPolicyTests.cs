@@ -1,5 +1,5 @@
+using RaftMQ.Cli.Dev;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Supervision;
 
 namespace RaftMQ.Server.Tests.Supervision;
 

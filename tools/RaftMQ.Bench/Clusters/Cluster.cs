@@ -67,7 +67,7 @@ internal sealed class Cluster : IDisposable
         if (!File.Exists(server))
         {
             throw new BenchFailedException(
-                $"{server} does not exist; build it with `dotnet build -c Release src/RaftMQ.Server`, or name it with --server");
+                $"{server} does not exist; build it with `dotnet build -c Release src/RaftMQ.Cli`, or name it with --server");
         }
     }
 

@@ -70,6 +70,6 @@ internal static class SharedOptions
             folder = folder.Parent;
         }
 
-        return Path.Combine(folder?.FullName ?? ".", "src", "RaftMQ.Server", "bin", "Release", "net10.0", "raftmq.dll");
+        return Path.Combine(folder?.FullName ?? ".", "src", "RaftMQ.Cli", "bin", "Release", "net10.0", "raftmq.dll");
     }
 }

@@ -1,0 +1,105 @@
+using System.CommandLine;
+using RaftMQ.Client.Login;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Backups;
+
+/// <summary>
+/// <c>raftmq backup</c>: writes everything that a running node holds to one file. The file gets its
+/// name only when it is complete, checked and durable.
+/// </summary>
+internal static class BackupCommand
+{
+    public static Command Build()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        var file = new Argument<string>("FILE")
+        {
+            Description = "The backup file to create. An existing file is not overwritten.",
+        };
+        var encrypt = new Option<bool>("--encrypt") { Description = "Encrypt the file with a passphrase." };
+        Option<string> passphraseFile = PassphraseSource.Option();
+        var command = new CommandWithExample("backup", "Back up a running cluster to a file.", "raftmq backup orders.backup")
+        {
+            url, file, encrypt, passphraseFile,
+        };
+        var login = new LoginOptions(command);
+        command.SetAction((arguments, cancellation) => RunAsync(
+            arguments.GetRequiredValue(url), login.Read(arguments), arguments.GetRequiredValue(file),
+            PassphraseFor(arguments.GetValue(encrypt), new PassphraseSource(arguments.GetValue(passphraseFile))), cancellation));
+        return command;
+    }
+
+    /// <summary>A user who gives a passphrase must not get a file in plain text.</summary>
+    private static PassphraseSource? PassphraseFor(bool isEncrypted, PassphraseSource source) =>
+        isEncrypted ? source
+        : source.GivenBy is null ? null
+        : throw new CommandFailedException(
+            ExitCode.Configuration, $"{source.GivenBy} gives a passphrase, but --encrypt is missing; use both or neither");
+
+    private static async Task<int> RunAsync(
+        Uri url, ClientCredentials credentials, string path, PassphraseSource? source, CancellationToken cancellation)
+    {
+        if (File.Exists(path) || Directory.Exists(path))
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration, $"{path} exists, and a backup never replaces a file; give it another name");
+        }
+
+        string? passphrase = source?.ReadNew();
+        using UnfinishedFile file = Begin(path);
+        using var download = new BackupDownload(url, credentials);
+        try
+        {
+            long bytes = passphrase is null ? await download.ToAsync(file.Content, cancellation)
+                : await BackupEncryption.WriteAsync(file.Content, passphrase, plain => download.ToAsync(plain, cancellation));
+            file.Finish();
+            string kind = passphrase is null ? "" : ", encrypted";
+            Console.WriteLine($"{path}: {bytes:N0} bytes{kind}; to restore it: raftmq restore {path} --data DIR");
+            return ExitCode.Ok.Value;
+        }
+        catch (CommandFailedException refused)
+        {
+            throw new CommandFailedException(
+                refused.ExitCode, $"the backup failed: {refused.Message}; nothing was written to {path}");
+        }
+        catch (IOException failure)
+        {
+            throw new CommandFailedException(
+                ExitCode.DiskFailed, $"the backup failed: {failure.Message.TrimEnd('.')}; nothing was written to {path}");
+        }
+    }
+
+    private static UnfinishedFile Begin(string path)
+    {
+        string part = UnfinishedFile.PartOf(path);
+        string? folder = Path.GetDirectoryName(Path.GetFullPath(path));
+        try
+        {
+            return new UnfinishedFile(path);
+        }
+        catch (IOException) when (!Directory.Exists(folder))
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration, $"there is no folder {folder} for {path}; make it first, or name another file");
+        }
+        catch (IOException) when (File.Exists(part) || Directory.Exists(part))
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"{part} exists: another backup to {path} is running or was interrupted; wait for it, delete {part}, or give "
+                + "this one another name");
+        }
+        catch (IOException failure)
+        {
+            throw new CommandFailedException(
+                ExitCode.DiskFailed, $"{path} cannot be written: {failure.Message.TrimEnd('.')}; name another file");
+        }
+        catch (UnauthorizedAccessException)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"{path} cannot be written: this user may not create files in {folder}; name another file");
+        }
+    }
+}

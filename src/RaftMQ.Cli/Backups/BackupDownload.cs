@@ -1,0 +1,128 @@
+using System.Net;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Client;
+using RaftMQ.Client.Login;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Logging;
+using RaftMQ.Storage.Transfer;
+using RaftMQ.Storage.Wal;
+
+namespace RaftMQ.Cli.Backups;
+
+/// <summary>
+/// Downloads a backup from a running node. Each part is checked when it arrives, and each wait is
+/// limited.
+/// </summary>
+/// <param name="node">The client address of the node.</param>
+/// <param name="credentials">The login.</param>
+internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : IDisposable
+{
+    private const int PieceBytes = 256 * 1024;
+    private const int MaxAnswerCharacters = 500;
+
+    /// <summary>The maximum time for the first answer. The node answers it at once.</summary>
+    private static readonly TimeSpan FirstAnswerTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The maximum pause before a piece, for example while the node takes a snapshot. The node
+    /// itself gives up earlier and then says why.
+    /// </summary>
+    private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(70);
+
+    private readonly HttpClient _http = credentials.CreateClient(node);
+
+    /// <summary>Writes the backup to a file.</summary>
+    /// <returns>Its size in bytes.</returns>
+    /// <exception cref="CommandFailedException">The node cannot be reached, refuses, or does not
+    /// send a complete backup.</exception>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public async Task<long> ToAsync(Stream file, CancellationToken cancellation)
+    {
+        // This finds a node that hangs. The backup itself may take longer.
+        (await WithTimeoutAsync(FirstAnswerTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
+        using HttpResponseMessage answer = await WithTimeoutAsync(
+            ChunkTimeout, token => GetAsync("/v1/backup", token), cancellation);
+        if (answer.StatusCode != HttpStatusCode.OK)
+        {
+            string text = await WithTimeoutAsync(ChunkTimeout, answer.Content.ReadAsStringAsync, cancellation);
+            throw Refused(
+                $"answered {(int)answer.StatusCode}: {EntryText.Printable(text[..Math.Min(text.Length, MaxAnswerCharacters)])}");
+        }
+
+        await using Stream body = await answer.Content.ReadAsStreamAsync(cancellation);
+        try
+        {
+            return await CopyAsync(
+                piece =>
+                    WithTimeoutAsync(ChunkTimeout, token => body.ReadAsync(piece, token).AsTask(), cancellation), file,
+                    cancellation);
+        }
+        catch (FormatException wrong)
+        {
+            throw Refused($"sent an incomplete backup: {wrong.Message.TrimEnd('.')}");
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private static async Task<long> CopyAsync(
+        Func<Memory<byte>, Task<int>> readAsync, Stream file, CancellationToken cancellation)
+    {
+        using ProgressLine? progress = Console.IsErrorRedirected ? null : new ProgressLine(Console.Error, TimeProvider.System);
+        var check = new TransferCheck();
+        byte[] buffer = new byte[PieceBytes];
+        int head = 0;
+        int count;
+        while (head < BackupFile.HeadBytes && (count = await readAsync(buffer.AsMemory(head, BackupFile.HeadBytes - head))) > 0)
+        {
+            head += count;
+        }
+
+        BackupFile.RequireHead(buffer.AsSpan(0, head));
+        await file.WriteAsync(buffer.AsMemory(0, head), cancellation);
+        long bytes = head;
+        while ((count = await readAsync(buffer)) > 0)
+        {
+            check.Add(buffer.AsSpan(0, count));
+            await file.WriteAsync(buffer.AsMemory(0, count), cancellation);
+            bytes += count;
+            progress?.Report(new RecoveryProgress(bytes, 0));
+        }
+
+        return check.IsComplete ? bytes : throw new FormatException("it ends too early");
+    }
+
+    private Task<HttpResponseMessage> GetAsync(string path, CancellationToken cancellation) =>
+        _http.GetAsync(new Uri(node, path), HttpCompletionOption.ResponseHeadersRead, cancellation);
+
+    /// <summary>
+    /// Waits for the node. If it does not answer, the error says why and what to do.
+    /// </summary>
+    private async Task<T> WithTimeoutAsync<T>(
+        TimeSpan timeout, Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(timeout);
+        try
+        {
+            return await ask(limit.Token);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw Refused(limit.IsCancellationRequested
+                ? $"has sent nothing for {timeout.TotalSeconds} s; name another node with --url"
+                : $"cannot be asked: {ConnectionText.TimeoutOf(node)}; name another node with --url");
+        }
+        catch (HttpRequestException failure)
+        {
+            throw Refused($"cannot be asked: {ConnectionText.Of(failure, node, credentials)}");
+        }
+        catch (IOException failure)
+        {
+            throw Refused($"ended the connection: {failure.Message.TrimEnd('.')}");
+        }
+    }
+
+    private CommandFailedException Refused(string what) =>
+        new(ExitCode.ClusterRefused, $"{node.GetLeftPart(UriPartial.Authority)} {what}");
+}

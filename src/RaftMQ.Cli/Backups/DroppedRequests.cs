@@ -1,0 +1,102 @@
+using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Server.Logging;
+
+namespace RaftMQ.Cli.Backups;
+
+/// <summary>
+/// Lists what <c>raftmq recover</c> drops, and the later requests that have no effect. These may have needed a dropped request:
+/// for example a publish to a queue whose declaration is dropped.
+/// </summary>
+internal sealed class DroppedRequests
+{
+    private readonly Groups _dropped = new();
+    private readonly Groups _withoutEffect = new();
+    private readonly HashSet<ulong> _unmatched;
+
+    /// <param name="skipped">The entries that the operator skips.</param>
+    public DroppedRequests(IEnumerable<ulong> skipped) => _unmatched = [.. skipped];
+
+    /// <summary>The skipped entries that had no requests to drop.</summary>
+    public IEnumerable<ulong> Unmatched => _unmatched.Order();
+
+    public void OnDropped(CommittedEntry entry)
+    {
+        _unmatched.Remove(entry.Index);
+        if (!Batch.TryRead(entry.Payload, out Batch batch))
+        {
+            _dropped.Add(entry.Index, "requests that this program does not know");
+            return;
+        }
+
+        foreach ((Request request, Utf8Text user) in batch.WithUsers())
+        {
+            _dropped.Add(entry.Index, EntryText.Describe(request, user));
+        }
+    }
+
+    public void OnAppliedAfterGap(CommittedEntry entry, EngineResults results)
+    {
+        Batch.TryRead(entry.Payload, out Batch batch);
+        foreach ((Request request, Utf8Text user) in batch.WithUsers())
+        {
+            if (WhyWithoutEffect(request, results) is { } why)
+            {
+                _withoutEffect.Add(entry.Index, $"{EntryText.Describe(request, user)}: {why}");
+            }
+        }
+    }
+
+    /// <summary>The lines for the operator.</summary>
+    public IEnumerable<string> Lines() =>
+    [
+        .. _dropped.Lines($"Dropped: {Plural.Of(_dropped.Count, "request")}."),
+        .. _withoutEffect.Count == 0 ? [] : _withoutEffect.Lines(
+            $"Kept, but without effect, perhaps because of a dropped request: {Plural.Of(_withoutEffect.Count, "request")}."),
+    ];
+
+    private static string? WhyWithoutEffect(in Request request, EngineResults results)
+    {
+        if (results.IsSkipped)
+        {
+            return "its run has ended or was never opened";
+        }
+
+        RequestResult result = results.Requests[request.Place];
+        return result.Refusal != Refusal.None ? JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString())
+            : result.IsDuplicate ? null
+            : request.Kind == OperationKind.Publish && result.Count == 0 ? "no-route"
+            : request.Kind == OperationKind.Settle
+                && results.Settled.Skip(result.First).Take(result.Count).Any(settled => settled != SettleResult.Done)
+                ? "a receipt does not match"
+            : null;
+    }
+
+    /// <summary>Counts requests by their description. A log may have millions, so the number of lines is limited.</summary>
+    private sealed class Groups
+    {
+        private const int MaxLines = 100;
+
+        private readonly OrderedDictionary<string, (ulong First, ulong Last, long Count)> _groups = [];
+
+        public long Count { get; private set; }
+
+        public void Add(ulong entry, string text)
+        {
+            Count++;
+            text = _groups.Count < MaxLines || _groups.ContainsKey(text) ? text
+                : "other requests; raftmq inspect --entries shows the entries";
+            _groups[text] = _groups.TryGetValue(text, out (ulong First, ulong Last, long Count) group)
+                ? (group.First, entry, group.Count + 1)
+                : (entry, entry, 1);
+        }
+
+        public IEnumerable<string> Lines(string heading) => _groups.Select(group => group.Value.First == group.Value.Last
+            ? $"  entry {group.Value.First}: {group.Value.Count} x {group.Key}"
+            : $"  entries {group.Value.First} to {group.Value.Last}: {group.Value.Count} x {group.Key}").Prepend(heading);
+    }
+}

@@ -1,0 +1,63 @@
+using System.CommandLine;
+using RaftMQ.Client.Login;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Backups;
+
+/// <summary>
+/// The passphrase of a backup: from a file, from the environment, or from the terminal, in this
+/// order. It is never an argument, because other users can see the arguments of a process.
+/// </summary>
+/// <param name="file">The value of <c>--passphrase-file</c>, or null.</param>
+internal sealed class PassphraseSource(string? file)
+{
+    private const string Variable = ClientVariables.Passphrase;
+    private const string OptionName = "--passphrase-file";
+    private const int MinLength = 12;
+    private const int MaxLength = 256;
+
+    private readonly string? _variable = Environment.GetEnvironmentVariable(Variable);
+
+    /// <summary>The option or variable that gives a passphrase, or null.</summary>
+    public string? GivenBy => file is not null ? OptionName : _variable is not null ? Variable : null;
+
+    /// <summary><c>--passphrase-file FILE</c></summary>
+    public static Option<string> Option() => new(OptionName)
+    {
+        Description = $"A file with the passphrase in its first line. [default: {Variable}, or the command asks]",
+        HelpName = "FILE",
+    };
+
+    /// <summary>Returns the passphrase for a new backup. A person types it twice.</summary>
+    /// <exception cref="CommandFailedException">There is none, or it is invalid.</exception>
+    public string ReadNew()
+    {
+        string passphrase = Read();
+        if (passphrase.Length < MinLength)
+        {
+            throw Invalid($"the passphrase is too short; use at least {MinLength} characters");
+        }
+
+        return GivenBy is not null || Ask("The same passphrase again: ") == passphrase ? passphrase
+            : throw Invalid("the two passphrases differ; nothing was written; try again");
+    }
+
+    /// <summary>Returns the passphrase of an existing backup.</summary>
+    /// <exception cref="CommandFailedException">There is none, or it is invalid.</exception>
+    public string Read()
+    {
+        string passphrase = file is not null ? SecretFile.FirstLineOf(file, OptionName) : _variable ?? Ask("Passphrase: ");
+        return passphrase.Length is > 0 and <= MaxLength && passphrase.All(IsText) ? passphrase
+            : throw Invalid(
+                $"the passphrase from {GivenBy ?? "the terminal"} is empty, has more than {MaxLength} characters, or is not "
+                + "text; use one line of UTF-8 text");
+    }
+
+    /// <summary>The decoder turns all invalid bytes into U+FFFD, which weakens a key.</summary>
+    private static bool IsText(char character) => !char.IsControl(character) && character != '\uFFFD';
+
+    private static string Ask(string question) => PasswordPrompt.Ask(question)
+        ?? throw Invalid($"a passphrase is needed, and there is no terminal to ask for it; set {Variable}, or use {OptionName}");
+
+    private static CommandFailedException Invalid(string message) => new(ExitCode.Configuration, message);
+}

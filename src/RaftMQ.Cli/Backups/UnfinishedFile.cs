@@ -1,0 +1,76 @@
+using System.Runtime.InteropServices;
+using RaftMQ.Storage.Files;
+
+namespace RaftMQ.Cli.Backups;
+
+/// <summary>
+/// A file that gets its name only when it is complete and durable. Until then it is called
+/// <c>NAME.part</c>. It never replaces an existing file. An incomplete file is deleted, also if
+/// Ctrl-C or SIGTERM ends the process.
+/// </summary>
+internal sealed class UnfinishedFile : IDisposable
+{
+    private const int SignalExitCodeBase = 128;
+
+    private readonly string _path;
+    private readonly string _part;
+    private readonly FileStream _file;
+    private readonly PosixSignalRegistration[] _signals;
+    private volatile bool _isFinished;
+
+    /// <summary>Creates the file under its temporary name.</summary>
+    /// <exception cref="IOException">It cannot be created, or a file with this name
+    /// exists.</exception>
+    /// <exception cref="UnauthorizedAccessException">The user may not write to the
+    /// folder.</exception>
+    public UnfinishedFile(string path)
+    {
+        (_path, _part) = (path, PartOf(path));
+
+        // Without a buffer: if the disk is full, a buffer would be written again at the end.
+        _file = new FileStream(_part, FileMode.CreateNew, FileAccess.Write, FileShare.Delete, bufferSize: 0);
+        _signals = [EndBy(PosixSignal.SIGINT, 2), EndBy(PosixSignal.SIGTERM, 15)];
+    }
+
+    public Stream Content => _file;
+
+    /// <summary>The temporary name of a file.</summary>
+    public static string PartOf(string path) => path + ".part";
+
+    /// <summary>Makes the data durable and gives the file its name.</summary>
+    /// <exception cref="IOException">The disk failed, or a file with this name exists
+    /// now.</exception>
+    public void Finish()
+    {
+        _file.Flush(flushToDisk: true);
+        File.Move(_part, _path);
+        _isFinished = true;
+        new PhysicalFileSystem(Path.GetDirectoryName(Path.GetFullPath(_path))!).SyncFolder();
+    }
+
+    public void Dispose()
+    {
+        Array.ForEach(_signals, signal => signal.Dispose());
+        Remove();
+        _file.Dispose();
+    }
+
+    /// <summary>
+    /// Ends the process in any case, even if its parent ignores the signal: a backup must not
+    /// continue without its file. The exit code is the usual one for a signal.
+    /// </summary>
+    private PosixSignalRegistration EndBy(PosixSignal signal, int number) => PosixSignalRegistration.Create(signal, context =>
+    {
+        context.Cancel = true;
+        Remove();
+        Environment.Exit(SignalExitCodeBase + number);
+    });
+
+    private void Remove()
+    {
+        if (!_isFinished)
+        {
+            File.Delete(_part);
+        }
+    }
+}

@@ -1,0 +1,209 @@
+using System.CommandLine;
+using System.Text.Json;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Cluster;
+
+/// <summary>
+/// <c>raftmq cluster</c>: shows and changes the members. Every change can be repeated safely. Once
+/// a change has started, the cluster completes it, even if the command is stopped.
+/// </summary>
+internal static class ClusterCommand
+{
+    private const string HowToStart = "start it, the first time with an empty folder and --join";
+
+    public static Command Build()
+    {
+        var command = new CommandWithExample(
+            "cluster",
+            "Show or change the members of a running cluster.",
+            "raftmq cluster status\nraftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004");
+        command.Add(Status());
+        command.Add(Add());
+        command.Add(Remove());
+        command.Add(Replace());
+        command.Add(Move());
+        command.Add(Transfer());
+        command.Add(Limits());
+        return command;
+    }
+
+    private static CommandWithExample Status()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        var command = new CommandWithExample(
+            "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081") { url };
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
+        {
+            ClusterSearch.Found found = await cluster.FindAsync(cancellation);
+            await cluster.PrintAsync(found.Report, ClusterText.Table(found.Report, found.Unreached));
+        });
+    }
+
+    private static CommandWithExample Add()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        Option<string> client = Client();
+        Option<string> peer = Peer();
+        Option<int> wait = SharedOptions.Wait();
+        Argument<uint> node = SharedOptions.Node("NODE", "Number of the new node.");
+        var command = new CommandWithExample(
+            "add", "Add a node. It becomes a voter when it has received all data.",
+            "raftmq cluster add 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { node, client, peer, url, wait };
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
+        {
+            uint newcomer = arguments.GetValue(node);
+            await cluster.SendAsync(
+                HttpMethod.Put, $"members/{newcomer}", FieldsOf(arguments, client, peer), arguments.GetValue(wait), cancellation);
+            await cluster.UntilAsync(
+                report =>
+                    ClusterText.Arrival(report, newcomer, HowToStart), arguments.GetValue(wait), cancellation,
+                    undo: $"raftmq cluster remove {newcomer}");
+        });
+    }
+
+    private static CommandWithExample Remove()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        Option<int> wait = SharedOptions.Wait();
+        Argument<uint> node = SharedOptions.Node("NODE", "The node to remove.");
+        var command = new CommandWithExample(
+            "remove", "Remove a node. You can stop it afterwards.", "raftmq cluster remove 4") { node, url, wait };
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
+        {
+            uint leaves = arguments.GetValue(node);
+            string done = ClusterText.Removed(await cluster.ReportAsync(arguments.GetValue(wait), cancellation), leaves);
+            await cluster.SendAsync(HttpMethod.Delete, $"members/{leaves}", null, arguments.GetValue(wait), cancellation);
+            await cluster.UntilAsync(
+                report => ClusterText.Departure(report, leaves), arguments.GetValue(wait), cancellation, done);
+            await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
+        });
+    }
+
+    private static CommandWithExample Replace()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        Option<string> client = Client();
+        Option<string> peer = Peer();
+        Option<int> wait = SharedOptions.Wait();
+        Argument<uint> old = SharedOptions.Node("OLD", "The node to remove.");
+        Argument<uint> node = SharedOptions.Node("NEW", "Number of the new node.");
+        var command = new CommandWithExample(
+            "replace", "Replace a node by a new one, when the new one has received all data.",
+            "raftmq cluster replace 2 4 --client 127.0.0.1:8084 --peer 127.0.0.1:7004") { old, node, client, peer, url, wait };
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
+        {
+            (uint leaves, uint newcomer) = (arguments.GetValue(old), arguments.GetValue(node));
+            ChangeFields fields = FieldsOf(arguments, client, peer) with { Replaces = leaves };
+            string done = ClusterText.Replaced(
+                await cluster.ReportAsync(arguments.GetValue(wait), cancellation), leaves, newcomer);
+            await cluster.SendAsync(HttpMethod.Put, $"members/{newcomer}", fields, arguments.GetValue(wait), cancellation);
+            await cluster.UntilAsync(
+                report =>
+                    ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
+                    arguments.GetValue(wait), cancellation, done,
+                undo: $"raftmq cluster remove {newcomer}");
+            await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
+        });
+    }
+
+    private static CommandWithExample Move()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        Option<string> client = Client();
+        Option<string> peer = Peer();
+        Argument<uint> node = SharedOptions.Node("NODE", "The node whose addresses change.");
+        var command = new CommandWithExample(
+            "move", "Change the addresses of a node. They are valid from its next start.",
+            "raftmq cluster move 2 --client 127.0.0.1:9082 --peer 127.0.0.1:9002") { node, client, peer, url };
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
+        {
+            uint moves = arguments.GetValue(node);
+            await cluster.SendAsync(
+                HttpMethod.Patch, $"members/{moves}", FieldsOf(arguments, client, peer), ClusterClient.LongestAskingSeconds,
+                cancellation);
+            string done = $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
+                + $"{arguments.GetValue(peer)}";
+            await (cluster.PrintsJson ? cluster.PrintAsync(await cluster.ReportAsync(cancellation), done)
+                : Console.Out.WriteLineAsync(done));
+        });
+    }
+
+    private static CommandWithExample Transfer()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        Argument<uint> node = SharedOptions.Node("NODE", "The new leader. Without it, the voter with the longest log.");
+        node.Arity = ArgumentArity.ZeroOrOne;
+        var command = new CommandWithExample(
+            "transfer", "Transfer leadership to another node.", "raftmq cluster transfer 2") { node, url };
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
+        {
+            await cluster.TransferAsync(
+                arguments.GetResult(node) is { Tokens.Count: > 0 } ? arguments.GetValue(node) : null, cancellation);
+            ClusterReport report = await cluster.ReportAsync(cancellation);
+            await cluster.PrintAsync(report, report.Leader is { } leader ? $"node {leader} leads" : "another node leads");
+        });
+    }
+
+    private static CommandWithExample Limits()
+    {
+        Option<Uri> url = SharedOptions.Url();
+        Option<Dictionary<string, long>> set = LimitOption.Build();
+        var command = new CommandWithExample(
+            "limits", "Show or change the limits of the cluster.",
+            "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set, url };
+        return Runs(command, url, async (cluster, arguments, cancellation) =>
+        {
+            Dictionary<string, long> limits = await cluster.LimitsAsync(arguments.GetValue(set) ?? [], cancellation);
+            await Console.Out.WriteLineAsync(
+                cluster.PrintsJson ? JsonSerializer.Serialize(limits, ChangeFieldsJson.Default.DictionaryStringInt64)
+                : ClusterText.Limits(limits));
+        });
+    }
+
+    /// <summary>Adds the shared options, and says what the command does.</summary>
+    private static CommandWithExample Runs(
+        CommandWithExample command, Option<Uri> url, Func<ClusterClient, ParseResult, CancellationToken, Task> act)
+    {
+        Option<bool> json = SharedOptions.Json();
+        command.Add(json);
+        var login = new LoginOptions(command);
+        command.SetAction(async (arguments, cancellation) =>
+        {
+            using var cluster = new ClusterClient(arguments.GetRequiredValue(url), login.Read(arguments))
+            {
+                PrintsJson = arguments.GetValue(json),
+            };
+            await act(cluster, arguments, cancellation);
+            return ExitCode.Ok.Value;
+        });
+        return command;
+    }
+
+    private static Task WarnOfCertificateAsync(Uri url, uint removed) => url.Scheme != Uri.UriSchemeHttps ? Task.CompletedTask
+        : Console.Error.WriteLineAsync(
+            $"the certificate of node {removed} still gives full control; if others can get its key, replace the authority, "
+            + "beginning with raftmq secure authority add (docs/guides/secure-a-cluster.md#replace-the-authority)");
+
+    private static ChangeFields FieldsOf(ParseResult arguments, Option<string> client, Option<string> peer)
+    {
+        var fields = new ChangeFields { Client = arguments.GetRequiredValue(client), Peer = arguments.GetRequiredValue(peer) };
+        SharedOptions.RequireAddresses(fields.Client, fields.Peer);
+        return fields;
+    }
+
+    private static Option<string> Client()
+    {
+        Option<string> client = SharedOptions.Client("Address of the node for clients.");
+        client.Required = true;
+        return client;
+    }
+
+    private static Option<string> Peer()
+    {
+        Option<string> peer = SharedOptions.Peer("Address of the node for other nodes.");
+        peer.Required = true;
+        return peer;
+    }
+}

@@ -1,0 +1,61 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
+using RaftMQ.Server.Configuration;
+
+namespace RaftMQ.Cli.Cluster;
+
+/// <summary>
+/// <c>--set NAME=VALUE</c> of the commands that change limits. The cluster checks names and values.
+/// </summary>
+internal static class LimitOption
+{
+    private const string Name = "--set";
+
+    public static Option<Dictionary<string, long>> Build() => new(Name)
+    {
+        Description = "Set a limit. Can be given several times. Without it, the limits are only shown.",
+        HelpName = "NAME=VALUE",
+        Arity = ArgumentArity.OneOrMore,
+        CustomParser = result => Parse(result, "maxMessageBytes=2097152", allowsNone: false)
+            ?.ToDictionary(each => each.Key, each => each.Value!.Value),
+    };
+
+    /// <summary>The option for a virtual host or a user. There the value <c>none</c> removes a limit.</summary>
+    public static Option<Dictionary<string, long?>> BuildWithNone() => new(Name)
+    {
+        Description = "Set a limit, or remove it with NAME=none. Can be given several times. Without it, limits are only shown.",
+        HelpName = "NAME=VALUE",
+        Arity = ArgumentArity.OneOrMore,
+        CustomParser = result => Parse(result, "maxConnections=100 or maxConnections=none", allowsNone: true),
+    };
+
+    private static Dictionary<string, long?>? Parse(ArgumentResult result, string example, bool allowsNone)
+    {
+        var changes = new Dictionary<string, long?>();
+        foreach (Token token in result.Tokens)
+        {
+            string text = token.Value;
+            int equals = text.IndexOf('=');
+            string written = text[(equals + 1)..];
+            long? value =
+                long.TryParse(written, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
+            if (equals <= 0 || (value is null && !(allowsNone && written == "none")))
+            {
+                result.AddError($"{Name}: \"{text}\" is not a limit and its new value; write it as {example}");
+                return null;
+            }
+
+            // Errors name a limit by its key in the configuration file.
+            string name = text.StartsWith(Settings.LimitPrefix, StringComparison.Ordinal)
+                ? text[Settings.LimitPrefix.Length..equals] : text[..equals];
+            if (!changes.TryAdd(name, value))
+            {
+                result.AddError($"{Name} names {name} twice");
+                return null;
+            }
+        }
+
+        return changes;
+    }
+}

@@ -1,0 +1,190 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Invocation;
+using System.CommandLine.Parsing;
+using RaftMQ.Broker;
+using RaftMQ.Cli.Backups;
+using RaftMQ.Cli.Cluster;
+using RaftMQ.Cli.Dev;
+using RaftMQ.Cli.Inspect;
+using RaftMQ.Cli.Messages;
+using RaftMQ.Cli.Queues;
+using RaftMQ.Cli.Secure;
+using RaftMQ.Cli.Serve;
+using RaftMQ.Cli.Users;
+using RaftMQ.Cli.Watching;
+using RaftMQ.Contracts;
+using RaftMQ.Server;
+using RaftMQ.Server.Configuration;
+
+namespace RaftMQ.Cli;
+
+/// <summary>
+/// The command line with all commands. Every error becomes one line and an exit code.
+/// </summary>
+internal static class CommandLine
+{
+    /// <summary>Returns the program with all its commands.</summary>
+    public static RootCommand Build()
+    {
+        var root = new RootCommand("RaftMQ: a replicated, durable message broker for AMQP 0-9-1 and HTTP.");
+        root.Options.OfType<VersionOption>().Single().Action = new PrintVersion();
+        HelpOption help = root.Options.OfType<HelpOption>().Single();
+        help.Action = new PrintHelp((HelpAction)help.Action!);
+        root.Add(DevCommand.Build());
+        root.Add(ServeCommand.Build());
+        root.Add(SecureCommand.Build());
+        root.Add(ClassroomCommand.Build());
+        root.Add(ClusterCommand.Build());
+        root.Add(TopCommand.Build());
+        root.Add(ConnectionCommand.Build());
+        root.Add(QueueCommand.Build());
+        root.Add(ExchangeCommand.Build());
+        root.Add(BindCommand.Build());
+        root.Add(PolicyCommand.Build());
+        root.Add(VirtualHostCommand.Build());
+        root.Add(UserCommand.Build());
+        root.Add(TokenCommand.Build());
+        root.Add(PublishCommand.Build());
+        root.Add(ReceiveCommand.Build());
+        root.Add(PeekCommand.Build());
+        root.Add(InspectCommand.Build());
+        root.Add(BackupCommand.Build());
+        root.Add(RestoreCommand.Build());
+        root.Add(RecoverCommand.Build());
+        return root;
+    }
+
+    /// <summary>Carries out a command line.</summary>
+    /// <returns>The exit code.</returns>
+    public static async Task<int> RunAsync(string[] args)
+    {
+        try
+        {
+            ParseResult parsed = Build().Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+            bool isWrong = parsed.Errors.Count > 0 || Empty(parsed) is not null || UnknownOption(parsed) is not null;
+            if (isWrong && parsed.Action is not (PrintHelp or PrintVersion))
+            {
+                throw new CommandFailedException(ExitCode.Configuration, ErrorOf(parsed));
+            }
+
+            // The commands handle signals themselves, because an orderly stop takes longer than the
+            // timeout of the library.
+            var configuration = new InvocationConfiguration
+            {
+                EnableDefaultExceptionHandler = false,
+                ProcessTerminationTimeout = null,
+            };
+            return await parsed.InvokeAsync(configuration);
+        }
+        catch (CommandFailedException failure)
+        {
+            await Console.Error.WriteLineAsync($"raftmq: {failure.Message}");
+            return failure.ExitCode.Value;
+        }
+        catch (Exception defect)
+        {
+            return Report(defect).Value;
+        }
+    }
+
+    /// <summary>Reports an internal error.</summary>
+    /// <returns>The exit code.</returns>
+    public static ExitCode Report(object defect)
+    {
+        Console.Error.WriteLine($"raftmq: internal error, please report it: {defect}");
+        return ExitCode.Defect;
+    }
+
+    private static string ErrorOf(ParseResult parsed)
+    {
+        Command command = parsed.CommandResult.Command;
+        string name = NameOf(command);
+        string[] missing = [.. Missing(parsed)];
+        string wrong = Empty(parsed) is { } empty ? $"{empty} is empty: was a variable not set?"
+            : (UnknownOption(parsed) ?? parsed.UnmatchedTokens.FirstOrDefault()) is { } unknown ? Unknown(command, name, unknown)
+            : command.Action is null && command.Subcommands.Count > 0
+                ? $"a command is missing: {Plural.List(command.Subcommands.Select(each => each.Name), "or")}"
+            : missing.Length > 0 ? $"{Plural.List(missing, "and")} {(missing.Length == 1 ? "is" : "are")} missing"
+            : parsed.Errors[0].Message.TrimEnd('.');
+        return $"{wrong}; see `{name} --help`";
+    }
+
+    /// <summary>
+    /// The library takes an unknown option as an argument, for example as the text of a message.
+    /// After <c>--</c> everything is an argument.
+    /// </summary>
+    private static string? UnknownOption(ParseResult parsed) =>
+        parsed.CommandResult.Command.Subcommands.Count > 0 ? null
+        : parsed.Tokens
+            .TakeWhile(token => token.Type != TokenType.DoubleDash)
+            .FirstOrDefault(token => token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))?
+            .Value;
+
+    private static string Unknown(Command command, string name, string unknown)
+    {
+        if (command.Subcommands.Count == 0 && !unknown.StartsWith('-'))
+        {
+            string taken = command.Arguments.Count == 0 ? "options"
+                : Plural.List(command.Arguments.Select(argument => argument.Name), "and");
+            return $"`{name}` takes {taken} and no more, not \"{unknown}\"";
+        }
+
+        IEnumerable<Symbol> known = command.Subcommands.Concat<Symbol>(command.Options).Where(symbol => !symbol.Hidden);
+        string nearest = ConfigurationKeys.Nearest(unknown, known.Select(symbol => symbol.Name));
+        return $"`{name}` does not know \"{unknown}\""
+            + (ConfigurationKeys.IsNear(unknown, nearest) ? $"; the nearest known name is \"{nearest}\"" : "");
+    }
+
+    /// <summary>
+    /// The missing options and arguments. The library would name only one of them.
+    /// </summary>
+    private static IEnumerable<string> Missing(ParseResult parsed)
+    {
+        Command command = parsed.CommandResult.Command;
+        return command.Arguments.Where(
+            argument => argument.Arity.MinimumNumberOfValues > (parsed.GetResult(argument)?.Tokens.Count ?? 0))
+            .Select(argument => argument.Name)
+            .Concat(command.Options.Where(option => option.Required && parsed.GetResult(option) is null or { Implicit: true })
+                .Select(option => option.Name));
+    }
+
+    /// <summary>The option or argument that is empty. None may be.</summary>
+    private static string? Empty(ParseResult parsed) =>
+        parsed.CommandResult.Children.FirstOrDefault(given => given.Tokens.Any(token => token.Value.Length == 0)) switch
+        {
+            OptionResult option => option.Option.Name,
+            ArgumentResult argument => argument.Argument.Name,
+            _ => null,
+        };
+
+    private static string NameOf(Command command) =>
+        command is RootCommand ? "raftmq" : $"{NameOf(command.Parents.OfType<Command>().First())} {command.Name}";
+
+    private sealed class PrintHelp(HelpAction library) : SynchronousCommandLineAction
+    {
+        public override bool ClearsParseErrors => true;
+
+        public override int Invoke(ParseResult parseResult)
+        {
+            library.Invoke(parseResult);
+            if (parseResult.CommandResult.Command is CommandWithExample command)
+            {
+                Console.Out.WriteLine($"Example:\n  {command.Example.ReplaceLineEndings("\n  ")}\n");
+            }
+
+            return ExitCode.Ok.Value;
+        }
+    }
+
+    private sealed class PrintVersion : SynchronousCommandLineAction
+    {
+        public override bool ClearsParseErrors => true;
+
+        public override int Invoke(ParseResult parseResult)
+        {
+            Console.Out.WriteLine($"raftmq {ProgramVersion.Number}");
+            return ExitCode.Ok.Value;
+        }
+    }
+}

@@ -1,0 +1,93 @@
+using System.Diagnostics;
+using RaftMQ.Server.Hosting;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// The process of a node. The supervisor holds the other end of its standard input, so the node
+/// ends with the supervisor in every case. Closing this end stops the node.
+/// </summary>
+internal sealed class ChildProcess : IDisposable
+{
+    private const string OverridePrefix = "RAFTMQ_";
+
+    private readonly Process _process;
+    private readonly long _started = Stopwatch.GetTimestamp();
+
+    private ChildProcess(Process process) => _process = process;
+
+    public int Pid => _process.Id;
+
+    public TimeSpan RanFor => Stopwatch.GetElapsedTime(_started);
+
+    /// <summary>Starts a node with this program.</summary>
+    /// <param name="configuration">Its configuration file.</param>
+    /// <param name="onLine">Gets each line of its output, on threads of the pool.</param>
+    public static ChildProcess Start(string configuration, Action<string> onLine)
+    {
+        var start = new ProcessStartInfo(ThisProgram.Command[0])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
+        string[] arguments =
+        [
+            .. ThisProgram.Command[1..], "serve", "--config", configuration, SupervisedProcess.Option, ReferencePage.Option,
+        ];
+        foreach (string argument in arguments)
+        {
+            start.ArgumentList.Add(argument);
+        }
+
+        // These variables override the configuration, so all nodes would become the same one.
+        foreach (string name
+            in start.Environment.Keys.Where(name => name.StartsWith(OverridePrefix, StringComparison.OrdinalIgnoreCase))
+            .ToArray())
+        {
+            start.Environment.Remove(name);
+        }
+
+        var process = new Process { StartInfo = start };
+        process.OutputDataReceived += (_, line) => Tell(line.Data);
+        process.ErrorDataReceived += (_, line) => Tell(line.Data);
+        process.Start();
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
+        return new ChildProcess(process);
+
+        void Tell(string? line)
+        {
+            if (line is not null)
+            {
+                onLine(line);
+            }
+        }
+    }
+
+    /// <summary>Waits for the end.</summary>
+    /// <returns>The exit code. After a signal it is 128 plus the number of the signal.</returns>
+    public async Task<int> WaitAsync()
+    {
+        await _process.WaitForExitAsync();
+        return _process.ExitCode;
+    }
+
+    public void Stop() => _process.StandardInput.Close();
+
+    /// <summary>Kills the process.</summary>
+    /// <returns>False if it has ended already.</returns>
+    public bool Kill()
+    {
+        if (_process.HasExited)
+        {
+            return false;
+        }
+
+        _process.Kill();
+        return true;
+    }
+
+    public void Dispose() => _process.Dispose();
+}

@@ -1,0 +1,62 @@
+using System.CommandLine;
+using RaftMQ.Cli.Cluster;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// <c>raftmq dev add</c>: adds a node to a running <c>dev</c> cluster. First the cluster adds it as
+/// a learner, so that a refusal changes nothing. Then the node is added to the plan, and the
+/// supervisor starts it. If the command is interrupted, the next call continues.
+/// </summary>
+internal static class DevAddCommand
+{
+    public static Command Build()
+    {
+        Option<string> data = DevCommand.Data();
+        Option<int> wait = SharedOptions.Wait();
+        var command = new CommandWithExample("add", "Add a node to the running cluster.", "raftmq dev add") { data, wait };
+        command.SetAction(
+            (arguments, cancellation) => RunAsync(arguments.GetRequiredValue(data), arguments.GetValue(wait), cancellation));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(string data, int seconds, CancellationToken cancellation)
+    {
+        using DevFolder folder = DevFolder.OpenRunning(data);
+        DevPlan plan = DevCluster.PlanOf(folder);
+        using ClusterClient cluster = DevCluster.ClientOf(plan);
+        ClusterReport report = await cluster.ReportAsync(seconds, cancellation);
+        DevNode node = StartedBefore(plan, report) ?? Choose(folder, plan, report);
+        var addresses = new ChangeFields { Client = plan.ClientAddress(node.Number), Peer = node.PeerAddress };
+        await cluster.SendAsync(HttpMethod.Put, $"members/{node.Number}", addresses, seconds, cancellation);
+        folder.Save(plan.With(node));
+        await cluster.UntilAsync(
+            next => ClusterText.Arrival(next, (uint)node.Number, "`raftmq dev` starts it"), seconds, cancellation);
+        await Console.Out.WriteLineAsync($"node {node.Number} accepts requests at http://{plan.ClientAddress(node.Number)}");
+        return ExitCode.Ok.Value;
+    }
+
+    /// <summary>A node of this cluster that is not a voter yet.</summary>
+    private static DevNode? StartedBefore(DevPlan plan, ClusterReport report)
+    {
+        ClusterMember? begun = report.Members.FirstOrDefault(
+            member =>
+                member.Suffrage is ClusterMember.Learner or ClusterMember.Incoming
+                && member.Client == plan.ClientAddress((int)member.Node));
+        return begun is null ? null : plan.Find((int)begun.Node)
+            ?? plan.WithRabbitPorts(new DevNode((int)begun.Node, new Uri($"tcp://{begun.Peer}").Port, Joins: true));
+    }
+
+    private static DevNode Choose(DevFolder folder, DevPlan plan, ClusterReport report)
+    {
+        // Never use a folder that exists already.
+        int? number = plan.FreeNumber(
+            taken => report.Members.Any(member => member.Node == taken) || Directory.Exists(folder.FolderOf(taken)));
+        return number is { } free
+            ? plan.WithRabbitPorts(new DevNode(free, plan.ChoosePeerPort(free), Joins: true))
+            : throw new CommandFailedException(
+                ExitCode.AddressUnavailable,
+                $"there is no free port for a further node above {plan.FirstClientPort}; stop what listens there");
+    }
+}

@@ -1,0 +1,130 @@
+using System.CommandLine;
+using RaftMQ.Broker;
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Logging;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// <c>raftmq dev</c>: runs a whole cluster on this machine. Each node is a process of a supervisor.
+/// </summary>
+internal static class DevCommand
+{
+    private const int DefaultNodes = 3;
+    private const int DefaultPort = 8080;
+    private const string DefaultFolder = ".raftmq";
+
+    public static Command Build()
+    {
+        Option<int?> nodes = SharedOptions.Number(
+            "--nodes", $"Number of nodes of a new cluster, 1 to {Membership.MaxVoters}. [default: {DefaultNodes}]", "N",
+            Membership.MaxVoters);
+        Option<int?> port = SharedOptions.Number(
+            "--port",
+            $"Client port of the first node of a new cluster. The other nodes use the next ports. [default: {DefaultPort}]",
+            "PORT", DevPlan.LargestPort);
+        Option<int?> amqpPort = SharedOptions.Number(
+            "--amqp-port",
+            "AMQP port of the first node. The others use the next ones, or any if those are in use. "
+                + $"[default: {DevPlan.UsualAmqpPort}]",
+            "PORT", DevPlan.LargestPort);
+        Option<int?> managementPort = SharedOptions.Number(
+            "--management-port",
+            "Port of the first node for RabbitMQ's management API. The others use the next ones, or any if those are in use. "
+                + $"[default: {DevPlan.UsualManagementPort}]",
+            "PORT", DevPlan.LargestPort);
+        Option<string> data = Data();
+
+        var command = new CommandWithExample(
+            "dev", "Run a cluster on this machine, a new one or the existing one.",
+            "raftmq dev\nraftmq dev --nodes 5 --port 9000 --data /tmp/five\nraftmq dev add")
+        {
+            nodes, port, amqpPort, managementPort, data,
+        };
+        command.Add(DevAddCommand.Build());
+        command.Add(DevRemoveCommand.Build());
+        command.SetAction(
+            (arguments, _) => RunAsync(
+                arguments.GetValue(nodes),
+                arguments.GetValue(port),
+                arguments.GetValue(amqpPort) ?? DevPlan.UsualAmqpPort,
+                arguments.GetValue(managementPort) ?? DevPlan.UsualManagementPort,
+                arguments.GetRequiredValue(data)));
+        return command;
+    }
+
+    /// <summary><c>--data DIR</c></summary>
+    public static Option<string> Data() => new("--data")
+    {
+        Description = "Data folder of the cluster.",
+        DefaultValueFactory = _ => DefaultFolder,
+        HelpName = "DIR",
+    };
+
+    /// <summary>
+    /// Returns a command that changes the cluster in a folder, for the current shell.
+    /// </summary>
+    public static string InShell(string change, string folder)
+    {
+        string data = ThisProgram.PathInShell(folder);
+        return $"{ThisProgram.InShell} dev {change}{(data == DefaultFolder ? "" : $" --data {data}")}";
+    }
+
+    private static async Task<int> RunAsync(int? nodes, int? port, int amqpPort, int managementPort, string data)
+    {
+        int count = nodes ?? DefaultNodes;
+        if (port + count - 1 > DevPlan.LargestPort)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"--port is 1 to {DevPlan.LargestPort - count + 1}, so that {count} nodes have a port each, not {port}");
+        }
+
+        OutputQueue.ReplaceStandardError(OnSeparateLine);
+        var stop = new SupervisorStop();
+        using DevFolder folder = DevFolder.Open(data);
+        DevPlan? last = folder.ReadPlanOrBegin();
+        if (last is not null)
+        {
+            RequireSameOptions(last, nodes, port, folder.Path);
+            last.RequireFreePorts("stop that one, or begin a new cluster with --port and another folder (--data)");
+        }
+
+        DevPlan plan = (last ?? DevPlan.Create(port ?? DefaultPort, count)).WithRabbitPorts(amqpPort, managementPort);
+        folder.Save(plan);
+        var screen = new DevScreen(OutputQueue.ToStandardOutput(OnSeparateLine), isTerminal: !Console.IsOutputRedirected);
+        foreach (DevNode node in plan.Nodes)
+        {
+            screen.Port(node, "AMQP clients", node.AmqpPort, amqpPort + node.Number - 1);
+            screen.Port(node, "the management API", node.ManagementPort, managementPort + node.Number - 1);
+        }
+
+        return await new Supervisor(folder, plan, screen).RunAsync(stop);
+    }
+
+    private static string OnSeparateLine(string sentence) => sentence + Environment.NewLine;
+
+    /// <summary>
+    /// An existing cluster keeps its nodes and ports, because the nodes know each other by them.
+    /// </summary>
+    private static void RequireSameOptions(DevPlan last, int? nodes, int? port, string folder)
+    {
+        if (nodes is { } count && count != last.Nodes.Count)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"the cluster in {folder} has {Plural.Of(last.Nodes.Count, "node")}, not {count}; "
+                + $"leave --nodes out, start it, and use "
+                + $"`{InShell("add", folder)}` or `{InShell("remove", folder)}`; or begin a new one with --data");
+        }
+
+        if (port is { } first && first != last.FirstClientPort)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"the cluster in {folder} has its clients from port {last.FirstClientPort} on, not {first}; leave --port out, "
+                + "or begin a new one in another folder with --data");
+        }
+    }
+}

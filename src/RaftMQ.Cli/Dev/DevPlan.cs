@@ -1,0 +1,195 @@
+using System.Net;
+using System.Net.Sockets;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// The nodes of a <c>dev</c> cluster and their ports. The ports of a node never change, because the
+/// cluster knows them.
+/// </summary>
+/// <param name="FirstClientPort">The client port of node 1. Node n uses the port n - 1 above
+/// it.</param>
+/// <param name="Nodes">The nodes, in ascending order.</param>
+internal sealed record DevPlan(int FirstClientPort, IReadOnlyList<DevNode> Nodes)
+{
+    public const int LargestPort = 65_535;
+
+    /// <summary>The peer ports are this much above the client ports, if they are free.</summary>
+    private const int ToPeerPort = 1_000;
+
+    /// <summary>The port of AMQP.</summary>
+    public const int UsualAmqpPort = 5_672;
+
+    /// <summary>The port of RabbitMQ's management API.</summary>
+    public const int UsualManagementPort = 15_672;
+
+    /// <summary>
+    /// The highest number for a new node. It is far above the maximum number of members.
+    /// </summary>
+    private const int LargestNumber = 100;
+
+    /// <summary>
+    /// Creates the plan for a new cluster of the nodes 1 to <paramref name="nodes"/>.
+    /// </summary>
+    /// <exception cref="CommandFailedException">A client port is in use.</exception>
+    public static DevPlan Create(int firstClientPort, int nodes)
+    {
+        var plan = new DevPlan(
+            firstClientPort, [.. Enumerable.Range(1, nodes).Select(number => new DevNode(number, 0, Joins: false))]);
+        plan.RequireFreePorts($"choose others with --port (it needs {nodes} in a row), or stop that one");
+        foreach (DevNode node in plan.Nodes)
+        {
+            plan = plan.With(node with { PeerPort = plan.ChoosePeerPort(node.Number) });
+        }
+
+        return plan;
+    }
+
+    /// <summary>Requires that the ports of all nodes are free.</summary>
+    /// <param name="advice">What the user can do if not.</param>
+    /// <exception cref="CommandFailedException">One is in use.</exception>
+    public void RequireFreePorts(string advice)
+    {
+        foreach (DevNode node in Nodes)
+        {
+            foreach (int port in new[] { ClientPort(node.Number), node.PeerPort }.Where(port => port != 0 && !IsFree(port)))
+            {
+                throw new CommandFailedException(
+                    ExitCode.AddressUnavailable, $"port {port} is in use by another process; {advice}");
+            }
+        }
+    }
+
+    /// <summary>The lowest free number for a new node, or null if there is none.</summary>
+    /// <param name="isTaken">Whether a number is in use.</param>
+    public int? FreeNumber(Func<int, bool> isTaken)
+    {
+        for (int number = 1; number <= LargestNumber && ClientPort(number) <= LargestPort; number++)
+        {
+            bool isFree = Find(number) is null && !isTaken(number) && !IsPeerPort(ClientPort(number))
+                && IsFree(ClientPort(number));
+            if (isFree)
+            {
+                return number;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns a free peer port for a node.</summary>
+    public int ChoosePeerPort(int number)
+    {
+        int usual = ClientPort(number) + ToPeerPort;
+        int port = usual <= LargestPort && IsFree(usual) ? usual : ChosenBySystem();
+        while (IsInPlan(port))
+        {
+            port = ChosenBySystem();
+        }
+
+        return port;
+    }
+
+    /// <summary>
+    /// Returns the plan with the ports of each node for the clients of RabbitMQ: node n gets the
+    /// ports n - 1 above the first ones, or any other if those are in use.
+    /// </summary>
+    public DevPlan WithRabbitPorts(int firstAmqp, int firstManagement)
+    {
+        DevPlan plan = this with { Nodes = [.. Nodes.Select(node => node with { AmqpPort = 0, ManagementPort = 0 })] };
+        foreach (DevNode node in Nodes)
+        {
+            plan = plan.With(plan.WithRabbitPorts(plan.Find(node.Number)!, firstAmqp, firstManagement));
+        }
+
+        return plan;
+    }
+
+    /// <summary>Returns a node with free ports for the clients of RabbitMQ.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="firstAmqp">The usual AMQP port of node 1.</param>
+    /// <param name="firstManagement">The usual port of its management API.</param>
+    public DevNode WithRabbitPorts(DevNode node, int firstAmqp = UsualAmqpPort, int firstManagement = UsualManagementPort)
+    {
+        int amqp = ChoosePort(node.Number, firstAmqp);
+        DevNode chosen = node with { AmqpPort = amqp };
+        return chosen with { ManagementPort = With(chosen).ChoosePort(node.Number, firstManagement) };
+    }
+
+    private int ChoosePort(int number, int first)
+    {
+        int port = first + number - 1;
+        while (port > LargestPort || !IsFree(port) || IsInPlan(port))
+        {
+            port = ChosenBySystem();
+        }
+
+        return port;
+    }
+
+    public DevNode? Find(int number) => Nodes.FirstOrDefault(node => node.Number == number);
+
+    /// <summary>Returns the plan with a node, which replaces a node with the same number.</summary>
+    public DevPlan With(DevNode node) => this with
+    {
+        Nodes = [.. Without(node.Number).Nodes.Append(node).OrderBy(other => other.Number)],
+    };
+
+    public DevPlan Without(int number) => this with { Nodes = [.. Nodes.Where(node => node.Number != number)] };
+
+    public string ClientAddress(int number) => $"127.0.0.1:{ClientPort(number)}";
+
+    public Uri ClientUrl(int number) => new($"http://{ClientAddress(number)}");
+
+    private int ClientPort(int number) => FirstClientPort + number - 1;
+
+    private bool IsInPlan(int port) =>
+        Nodes.Any(node => node.PeerPort == port || node.AmqpPort == port || node.ManagementPort == port
+            || ClientPort(node.Number) == port);
+
+    private bool IsPeerPort(int port) => Nodes.Any(node => node.PeerPort == port);
+
+    private static int ChosenBySystem()
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return ((IPEndPoint)socket.LocalEndPoint!).Port;
+    }
+
+    private static bool IsFree(int port)
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            // Like the server itself, so that old connections of an earlier run do not matter.
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            socket.Listen(1);
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+}
+
+/// <summary>A node of a <c>dev</c> cluster.</summary>
+/// <param name="Number">Its number, 1 or more.</param>
+/// <param name="PeerPort">Its peer port; 0 if it is not chosen yet.</param>
+/// <param name="Joins">Whether it joined an existing cluster.</param>
+internal sealed record DevNode(int Number, int PeerPort, bool Joins)
+{
+    /// <summary>Its port for AMQP clients; 0 if it is not chosen yet.</summary>
+    public int AmqpPort { get; init; }
+
+    /// <summary>Its port for clients of the management API; 0 if it is not chosen yet.</summary>
+    public int ManagementPort { get; init; }
+
+    public string PeerAddress => $"127.0.0.1:{PeerPort}";
+
+    public string AmqpAddress => $"127.0.0.1:{AmqpPort}";
+
+    public string ManagementAddress => $"127.0.0.1:{ManagementPort}";
+}

@@ -1,0 +1,125 @@
+using System.Text;
+using RaftMQ.Broker;
+using RaftMQ.Http.WebConsole;
+using RaftMQ.Server;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// The output of <c>raftmq dev</c>: first a table, then a line for each event. On a terminal it has
+/// colours.
+/// </summary>
+internal sealed class DevScreen
+{
+    private readonly TextWriter _out;
+    private readonly bool _colours;
+
+    public DevScreen(TextWriter output, bool isTerminal)
+    {
+        _out = output;
+        _colours = isTerminal && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"));
+    }
+
+    public void Starting(int nodes, string folder) =>
+        Line($"raftmq {ProgramVersion.Number}: starting {Plural.Of(nodes, "node")} in {folder}");
+
+    /// <summary>Shows the cluster and some commands to try.</summary>
+    public void Table(DevPlan plan, IReadOnlyList<NodeView> nodes, string folder)
+    {
+        string url = $"http://{plan.ClientAddress(plan.Nodes[0].Number)}";
+        var text = new StringBuilder().AppendLine();
+        text.AppendLine($"  {Bold("node  role       HTTP                    AMQP")}");
+        foreach (NodeView node in nodes)
+        {
+            string role = node.Role.PadRight(9);
+            string http = $"http://{plan.ClientAddress(node.Node)}".PadRight(22);
+            string amqp = $"amqp://{plan.Find(node.Node)!.AmqpAddress}";
+            text.AppendLine($"  {node.Node,-4}  {(node.Role == "Leader" ? Green(role) : role)}  {http}  {amqp}");
+        }
+
+        text.AppendLine().AppendLine("  Any node takes any request. Try:").AppendLine();
+        text.AppendLine($"  curl -X PUT {url}/v1/queues/orders");
+        text.AppendLine($"  curl --json '{{\"body\": \"hello\"}}' {url}/v1/queues/orders/messages");
+        text.AppendLine($"  curl -X POST {url}/v1/queues/orders/receive").AppendLine();
+        text.AppendLine($"  Web console: {url}{ConsolePages.Path}");
+        text.AppendLine($"  All requests: {url}{ReferencePage.Path}");
+        text.Append(PlaygroundPage.IsIncluded ? $"  Raft, live in your browser: {url}{PlaygroundPage.Path}\n" : string.Empty);
+        text.AppendLine($"  RabbitMQ's management API: http://{plan.Nodes[0].ManagementAddress}/api").AppendLine();
+        text.AppendLine("  Add or remove a node, in a second terminal and this folder:").AppendLine();
+        text.AppendLine($"  {DevCommand.InShell("add", folder)}");
+        text.AppendLine($"  {DevCommand.InShell("remove", folder)}").AppendLine();
+        text.AppendLine($"  Ctrl-C stops it; the data stays in {folder}").AppendLine();
+        _out.Write(text.ToString());
+    }
+
+    /// <summary>Tells if a node uses another port than the usual one.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="purpose">What the port is for.</param>
+    /// <param name="port">The port.</param>
+    /// <param name="usual">The usual port.</param>
+    public void Port(DevNode node, string purpose, int port, int usual)
+    {
+        if (port != usual)
+        {
+            Line($"port {usual} is in use: node {node.Number} listens for {purpose} on port {port}");
+        }
+    }
+
+    public void NewLeader(int node, ulong term) => Event($"node {node}", Green($"leader of term {term}"));
+
+    public void NoLeader() => Event("cluster", Yellow("no leader yet; the logs of the nodes say why"));
+
+    public void Started(int node, int pid) => Event($"node {node}", $"started again, process {pid}");
+
+    /// <summary>A node was added to the plan.</summary>
+    public void Added(int node, string clients) =>
+        Event($"node {node}", $"started, to join the others: clients at http://{clients}");
+
+    /// <summary>A node was removed, and its process has ended.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="problem">Why its folder still exists, or null.</param>
+    public void Removed(int node, string? problem) => Event(
+        $"node {node}", problem is null ? "has left; its folder is removed"
+        : Yellow($"has left; its folder cannot be removed: {problem}"));
+
+    /// <summary>The plan is invalid.</summary>
+    public void InvalidPlan(string why) => Event("cluster", Yellow(why));
+
+    public void Ended(int node, int exitCode, string why, TimeSpan? restartIn) => Event(
+        $"node {node}",
+        Yellow($"ended with {Describe(exitCode, why)}; ")
+        + (restartIn is { } wait ? $"starting it again in {wait.TotalSeconds:0} s"
+            : Yellow("not restarted: this needs your attention")));
+
+    /// <summary>A warning or an error of a node.</summary>
+    public void Said(int node, string line) => Event($"node {node}", Yellow(line));
+
+    /// <summary>The progress of a starting node.</summary>
+    public void Progress(int node, string sentence) => Event($"node {node}", sentence);
+
+    public void Stopping() => Line("stopping all nodes");
+
+    /// <summary>The user has asked again to stop.</summary>
+    public void KillingNodes() => Line("asked again: killing the other nodes");
+
+    public void Stopped(int killed) =>
+        Line(killed == 0 ? "all nodes have stopped" : $"all nodes have stopped, {killed} of them killed");
+
+    private static string Describe(int exitCode, string why) =>
+        exitCode > 128 ? $"signal {exitCode - 128}" : $"exit code {exitCode}{why}";
+
+    private void Event(string who, string what) =>
+        Line($"{Dim(DateTime.Now.ToString("HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture))}  {who,-8}  {what}");
+
+    private void Line(string line) => _out.WriteLine(line);
+
+    private string Bold(string text) => Colour("1", text);
+
+    private string Dim(string text) => Colour("2", text);
+
+    private string Green(string text) => Colour("32", text);
+
+    private string Yellow(string text) => Colour("33", text);
+
+    private string Colour(string code, string text) => _colours ? $"\u001b[{code}m{text}\u001b[0m" : text;
+}

@@ -1,0 +1,32 @@
+using RaftMQ.Node;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// A log line of a node as text: time, level, message (<see cref="Server.Logging.TextLineFormatter"/>).
+/// </summary>
+internal static class LogLine
+{
+    private const int LevelAt = 9;
+    private const int MessageColumn = LevelAt + 6;
+
+    /// <summary>Whether it is a warning, an error, or not a log line.</summary>
+    public static bool IsNoteworthy(string line) =>
+        !HasTime(line) || !(HasLevel(line, "info") || HasLevel(line, "debug") || HasLevel(line, "trace"));
+
+    /// <summary>Whether it shows the progress of a start.</summary>
+    public static bool IsProgress(string line) => HasTime(line) && line.Length > MessageColumn
+        && (line.AsSpan(MessageColumn).StartsWith(StartProgress.Reading, StringComparison.Ordinal)
+            || line.AsSpan(MessageColumn).StartsWith(StartProgress.Replaying, StringComparison.Ordinal));
+
+    /// <summary>The message of a log line.</summary>
+    public static string MessageOf(string line) => line[MessageColumn..];
+
+    /// <summary>The line without its time.</summary>
+    public static string WithoutTime(string line) => HasTime(line) ? line[LevelAt..] : line;
+
+    private static bool HasTime(string line) =>
+        line.Length > LevelAt && line[2] == ':' && line[5] == ':' && line[LevelAt - 1] == ' ';
+
+    private static bool HasLevel(string line, string level) => line.AsSpan(LevelAt).StartsWith(level, StringComparison.Ordinal);
+}

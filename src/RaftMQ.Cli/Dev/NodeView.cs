@@ -1,0 +1,27 @@
+using System.Text.Json;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>The state of a node, by its own report.</summary>
+internal sealed record NodeView(int Node, string Role, ulong Term)
+{
+    /// <summary>The role of a node that does not answer.</summary>
+    public const string NotRunning = "not up";
+
+    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(1) };
+
+    public static async Task<NodeView> AskAsync(int node, Uri url)
+    {
+        try
+        {
+            using Stream body = await Http.GetStreamAsync(new Uri(url, "/status"));
+            using JsonDocument status = await JsonDocument.ParseAsync(body);
+            return new NodeView(
+                node, status.RootElement.GetProperty("role").GetString()!, status.RootElement.GetProperty("term").GetUInt64());
+        }
+        catch (Exception gone) when (gone is HttpRequestException or OperationCanceledException or JsonException or IOException)
+        {
+            return new NodeView(node, NotRunning, 0);
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using System.IO.Compression;
+using Microsoft.AspNetCore.StaticFiles;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// Serves the files of the playground on the nodes of <c>raftmq dev</c>. They come from an archive
+/// inside the program. The playground runs in the browser, and sends no request to the node.
+/// </summary>
+internal static class PlaygroundPage
+{
+    /// <summary>The path of the page.</summary>
+    public const string Path = "/playground";
+
+    private const string Resource = "playground.zip";
+
+    /// <summary>Whether the program was built with the playground (docs/decisions/0027).</summary>
+    public static bool IsIncluded => typeof(PlaygroundPage).Assembly.GetManifestResourceInfo(Resource) is not null;
+
+    /// <summary>Answers requests for the playground. All others go on.</summary>
+    public static void Use(IApplicationBuilder app) =>
+        Use(app, () => typeof(PlaygroundPage).Assembly.GetManifestResourceStream(Resource));
+
+    /// <summary>As the other overload, with the files of any archive, or of none.</summary>
+    public static void Use(IApplicationBuilder app, Func<Stream?> openArchive) => app.Use((context, next) =>
+        context.Request.Path.StartsWithSegments(Path, out PathString file) ? AnswerAsync(context, file, openArchive())
+            : next(context));
+
+    private static async Task AnswerAsync(HttpContext context, PathString file, Stream? stream)
+    {
+        HttpResponse response = context.Response;
+        using ZipArchive? archive = stream is null ? null : new ZipArchive(stream);
+        if (!file.HasValue)
+        {
+            // The page names its files relative to its folder.
+            response.Redirect(Path + "/");
+        }
+        else if (archive?.GetEntry(file == "/" ? "index.html" : file.Value[1..]) is { } entry)
+        {
+            bool isKnown = new FileExtensionContentTypeProvider().TryGetContentType(entry.Name, out string? type);
+            (response.ContentType, response.ContentLength) = (isKnown ? type : "application/octet-stream", entry.Length);
+            response.Headers.CacheControl = "no-cache";
+            await using Stream content = entry.Open();
+            await content.CopyToAsync(response.Body, context.RequestAborted);
+        }
+        else
+        {
+            (response.StatusCode, response.ContentType) = (StatusCodes.Status404NotFound, "text/plain");
+            await response.WriteAsync(archive is null
+                ? "This program was built without the playground; build it with -c Release or -p:Playground=true.\n"
+                : $"The playground has no such file; open {Path}/.\n");
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// One node of a <c>dev</c> cluster. It is restarted until it must stop or the user must act.
+/// </summary>
+internal sealed class SupervisedNode
+{
+    private readonly DevFolder _folder;
+    private readonly DevScreen _screen;
+    private readonly Func<bool> _showsWarnings;
+    private readonly Lock _gate = new();
+    private readonly CancellationTokenSource _stop = new();
+    private ChildProcess? _running;
+
+    /// <summary>Starts a node.</summary>
+    /// <param name="number">Its number.</param>
+    /// <param name="folder">The folder of the cluster.</param>
+    /// <param name="screen">The output.</param>
+    /// <param name="showsWarnings">Whether warnings are shown now, and not only errors.</param>
+    public SupervisedNode(int number, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
+    {
+        Number = number;
+        _folder = folder;
+        _screen = screen;
+        _showsWarnings = showsWarnings;
+        Ended = KeepAsync();
+    }
+
+    public int Number { get; }
+
+    /// <summary>The last exit code, when it is not restarted any more.</summary>
+    public Task<int> Ended { get; }
+
+    /// <summary>Whether it has a process.</summary>
+    public bool IsRunning => Volatile.Read(ref _running) is not null;
+
+    /// <summary>Asks it to stop, and does not restart it.</summary>
+    public void Stop()
+    {
+        lock (_gate)
+        {
+            _stop.Cancel();
+            _running?.Stop();
+        }
+    }
+
+    /// <summary>Kills its process.</summary>
+    /// <returns>Whether it was running.</returns>
+    public bool Kill()
+    {
+        lock (_gate)
+        {
+            return _running?.Kill() == true;
+        }
+    }
+
+    private async Task<int> KeepAsync()
+    {
+        using var log = new BoundedLog(_folder.LogOf(Number));
+        var policy = new RestartPolicy();
+        for (bool again = false; ; again = true)
+        {
+            using ChildProcess? child = TryStart(log);
+            if (child is null)
+            {
+                return ExitCode.Ok.Value;
+            }
+
+            if (again)
+            {
+                _screen.Started(Number, child.Pid);
+            }
+
+            int exitCode = await child.WaitAsync();
+            lock (_gate)
+            {
+                _running = null;
+            }
+
+            if (_stop.IsCancellationRequested)
+            {
+                return exitCode;
+            }
+
+            TimeSpan? wait = policy.After(exitCode, child.RanFor);
+            _screen.Ended(Number, exitCode, ExitCode.Find(exitCode) is { } code ? $" ({code.Meaning})" : "", wait);
+            if (wait is null)
+            {
+                return exitCode;
+            }
+
+            await Task.Delay(wait.Value, _stop.Token).ContinueWith(_ => { }, TaskScheduler.Default);
+        }
+    }
+
+    private ChildProcess? TryStart(BoundedLog log)
+    {
+        lock (_gate)
+        {
+            if (_stop.IsCancellationRequested)
+            {
+                return null;
+            }
+
+            _running = ChildProcess.Start(_folder.ConfigurationOf(Number), line => Hear(line, log));
+            _folder.WritePid(Number, _running.Pid);
+            return _running;
+        }
+    }
+
+    private void Hear(string line, BoundedLog log)
+    {
+        log.Write(line);
+        if (LogLine.IsProgress(line))
+        {
+            _screen.Progress(Number, LogLine.MessageOf(line));
+            return;
+        }
+
+        bool isFailure = line.StartsWith("raftmq: ", StringComparison.Ordinal);
+        if (isFailure || (_showsWarnings() && !_stop.IsCancellationRequested && LogLine.IsNoteworthy(line)))
+        {
+            _screen.Said(Number, LogLine.WithoutTime(line));
+        }
+    }
+}

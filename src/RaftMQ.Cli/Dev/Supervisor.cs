@@ -1,0 +1,159 @@
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// Runs the nodes in the plan of a <c>dev</c> cluster, shows events, and stops all nodes on
+/// request. It reads the plan regularly, because <c>raftmq dev add</c> and <c>remove</c> change it
+/// from another terminal.
+/// </summary>
+internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen screen)
+{
+    /// <summary>While all nodes run and one leads, they are asked only this often.</summary>
+    private const int SettledIntervalMs = 2_000;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan TableAfterAtMost = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(7);
+
+    private readonly Dictionary<int, SupervisedNode> _nodes = [];
+    private readonly List<Task> _removals = [];
+    private readonly long _started = Environment.TickCount64;
+    private DevPlan _plan = first;
+    private string? _problem;
+    private ulong _leadersTerm;
+    private long _nextLookMs;
+    private volatile bool _tableIsShown;
+    private int _killed;
+
+    /// <summary>
+    /// Runs the cluster until it is asked to stop, or no node can continue without the user.
+    /// </summary>
+    /// <returns>The exit code.</returns>
+    public async Task<int> RunAsync(SupervisorStop stop)
+    {
+        screen.Starting(_plan.Nodes.Count, folder.Path);
+        StartMissing();
+        using var timer = new PeriodicTimer(PollInterval);
+        var stopped = Task.Delay(Timeout.Infinite, stop.Requested);
+        while (await NextLookAsync(timer, stop.Requested))
+        {
+            FollowPlan(stop.KillRequested);
+            if (Environment.TickCount64 >= _nextLookMs || !_nodes.Values.All(node => node.IsRunning))
+            {
+                await Task.WhenAny(LookAsync(), stopped);
+            }
+
+            bool haveEnded = _removals.TrueForAll(leaving => leaving.IsCompleted)
+                && _nodes.Values.All(node => node.Ended.IsCompleted);
+            if (haveEnded)
+            {
+                return (await Task.WhenAll(_nodes.Values.Select(node => node.Ended))).Max();
+            }
+        }
+
+        screen.Stopping();
+        using CancellationTokenRegistration impatience = stop.KillRequested.Register(screen.KillingNodes);
+        await Task.WhenAll(_removals.Concat(_nodes.Values.Select(node => StopAsync(node, stop.KillRequested))));
+        screen.Stopped(_killed);
+        return ExitCode.Ok.Value;
+    }
+
+    private static async Task<bool> NextLookAsync(PeriodicTimer timer, CancellationToken stop)
+    {
+        try
+        {
+            return await timer.WaitForNextTickAsync(stop);
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Starts nodes that were added to the plan, and stops removed ones.</summary>
+    private void FollowPlan(CancellationToken killRequested)
+    {
+        try
+        {
+            _plan = folder.ReadPlan() ?? _plan;
+            _problem = null;
+        }
+        catch (CommandFailedException wrong)
+        {
+            // The user has changed the file by hand. The running nodes continue.
+            if (wrong.Message != _problem)
+            {
+                _problem = wrong.Message;
+                screen.InvalidPlan(wrong.Message);
+            }
+        }
+
+        foreach (SupervisedNode node in _nodes.Values.Where(node => _plan.Find(node.Number) is null).ToArray())
+        {
+            _nodes.Remove(node.Number);
+            _removals.Add(RemoveAsync(node, killRequested));
+        }
+
+        StartMissing();
+    }
+
+    private void StartMissing()
+    {
+        foreach (DevNode node in _plan.Nodes.Where(node => !_nodes.ContainsKey(node.Number)))
+        {
+            _nodes.Add(node.Number, new SupervisedNode(node.Number, folder, screen, () => _tableIsShown));
+            if (_tableIsShown)
+            {
+                screen.Added(node.Number, _plan.ClientAddress(node.Number));
+            }
+        }
+    }
+
+    private async Task RemoveAsync(SupervisedNode node, CancellationToken killRequested)
+    {
+        await StopAsync(node, killRequested);
+        screen.Removed(node.Number, folder.RemoveFolderOf(node.Number));
+    }
+
+    private async Task StopAsync(SupervisedNode node, CancellationToken killRequested)
+    {
+        node.Stop();
+        await Task.WhenAny(node.Ended, Task.Delay(StopTimeout, killRequested));
+        if (!node.Ended.IsCompleted && node.Kill())
+        {
+            Interlocked.Increment(ref _killed);
+        }
+
+        await node.Ended;
+    }
+
+    /// <summary>
+    /// Shows the table when there is a leader, and later every change of the leader.
+    /// </summary>
+    private async Task LookAsync()
+    {
+        NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));
+        NodeView? leader = views.Where(view => view.Role == "Leader").MaxBy(view => view.Term);
+        bool isComplete = leader is not null && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
+        _nextLookMs = isComplete ? Environment.TickCount64 + SettledIntervalMs : 0;
+        if (!_tableIsShown && (isComplete || Environment.TickCount64 - _started >= TableAfterAtMost.TotalMilliseconds))
+        {
+            screen.Table(_plan, views, folder.Path);
+            _tableIsShown = true;
+            if (leader is null)
+            {
+                screen.NoLeader();
+            }
+
+            _leadersTerm = leader?.Term ?? 0;
+        }
+        else if (_tableIsShown && leader is not null && leader.Term > _leadersTerm)
+        {
+            _leadersTerm = leader.Term;
+            screen.NewLeader(leader.Node, leader.Term);
+        }
+    }
+
+    private Task<NodeView> AskAsync(DevNode node) => NodeView.AskAsync(node.Number, _plan.ClientUrl(node.Number));
+}

@@ -1,0 +1,42 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using RaftMQ.Server.Hosting;
+
+namespace RaftMQ.Cli.Dev;
+
+/// <summary>
+/// Ctrl-C or SIGTERM to the supervisor. The first signal asks for an orderly stop. Another one,
+/// more than a second later, asks to end the nodes at once. Signals that arrive together are one
+/// request: GNU <c>timeout</c> signals the process, and then its whole group.
+/// </summary>
+internal sealed class SupervisorStop
+{
+    private static readonly TimeSpan SameRequest = TimeSpan.FromSeconds(1);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationTokenSource _kill = new();
+    private long _firstAt;
+
+    public SupervisorStop() =>
+        Array.ForEach(
+            [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP], signal => ProcessSignals.Handle(signal, OnSignal));
+
+    /// <summary>The user wants the cluster to stop.</summary>
+    public CancellationToken Requested => _stop.Token;
+
+    /// <summary>The user does not want to wait.</summary>
+    public CancellationToken KillRequested => _kill.Token;
+
+    private void OnSignal()
+    {
+        long firstAt = Interlocked.CompareExchange(ref _firstAt, Stopwatch.GetTimestamp(), 0);
+        if (firstAt == 0)
+        {
+            _stop.Cancel();
+        }
+        else if (Stopwatch.GetElapsedTime(firstAt) > SameRequest)
+        {
+            _kill.Cancel();
+        }
+    }
+}

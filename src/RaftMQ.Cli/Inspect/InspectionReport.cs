@@ -1,0 +1,227 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using RaftMQ.Consensus;
+using RaftMQ.Http.Reports;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Server.Logging;
+using RaftMQ.Storage.Inspection;
+
+namespace RaftMQ.Cli.Inspect;
+
+/// <summary>
+/// The result of an inspection as JSON (<c>docs/reference/inspect.md</c>). Numbers that may exceed
+/// 2^53 are strings of hexadecimal digits. Times are milliseconds since 1970.
+/// </summary>
+internal sealed record InspectionReport(
+    string Folder,
+    bool Sound,
+    bool BeingEmptied,
+    bool BeingReplaced,
+    IdentityReport? Identity,
+    LogReport Log,
+    IReadOnlyList<SegmentReport> Segments,
+    IReadOnlyList<SnapshotReport> Snapshots,
+    IReadOnlyList<BodyFileReport> BodyFiles,
+    IReadOnlyList<OtherFileReport> OtherFiles,
+    IReadOnlyList<FindingReport> Findings)
+{
+    public static InspectionReport Of(string path, FolderInspection folder) => new(
+        path,
+        folder.IsSound,
+        folder.IsBeingEmptied,
+        folder.IsBeingReplaced,
+        folder.Identity is { } identity
+            ? new IdentityReport(
+                identity.Cluster.IsSet ? identity.Cluster.ToString() : null, identity.Server.Node.Value,
+                Hex(identity.Server.Incarnation))
+            : null,
+        LogReport.Of(folder.Log),
+        [.. folder.Segments.Select(SegmentReport.Of)],
+        [.. folder.Snapshots.Select(SnapshotReport.Of)],
+        [.. folder.BodyFiles.Select(BodyFileReport.Of)],
+        [.. folder.OtherFiles.Select(OtherFileReport.Of)],
+        [.. folder.Findings.Select(FindingReport.Of)]);
+
+    internal static string Hex(ulong value) => value.ToString("x16", CultureInfo.InvariantCulture);
+}
+
+/// <summary>The owner of the folder. The cluster is missing while the node has no data.</summary>
+internal sealed record IdentityReport(string? Cluster, uint Node, string Incarnation);
+
+/// <summary>The log, up to its end or to the first damage.</summary>
+internal sealed record LogReport(
+    bool Whole,
+    ulong BeginsAfter,
+    PositionReport? First,
+    PositionReport? Last,
+    long LastTimeMs,
+    ulong Term,
+    VoteReport? Vote,
+    IReadOnlyList<MemberReport>? Members,
+    ulong? MembersSince,
+    WrittenReport Written,
+    long Truncations,
+    ulong TruncatedEntries,
+    bool MarkedAsSynced,
+    long EntriesAfterDamage)
+{
+    public static LogReport Of(InspectedLog log) => new(
+        log.IsWhole,
+        log.BeginsAfter.Value,
+        PositionReport.Of(log.First),
+        PositionReport.Of(log.Last),
+        log.LastTime.Milliseconds,
+        log.HardState.CurrentTerm.Value,
+        log.HardState.VotedFor is { } vote ? new VoteReport(vote.Node.Value, InspectionReport.Hex(vote.Incarnation)) : null,
+        log.Membership is { } membership ? [.. membership.Members.Select(MemberReport.Of)] : null,
+        log.Membership is null ? null : log.MembershipIndex.Value,
+        new WrittenReport(
+            log.Written.Bootstraps, log.Written.NoOps, log.Written.Commands, log.Written.Memberships, log.Written.PayloadBytes),
+        log.Truncations,
+        log.TruncatedEntries,
+        log.EndsWithMark,
+        log.EntriesAfterDamage);
+}
+
+/// <summary>The position of an entry.</summary>
+internal sealed record PositionReport(ulong Index, ulong Term)
+{
+    public static PositionReport? Of(LogPosition position) =>
+        position.Index == LogIndex.Zero ? null : new(position.Index.Value, position.Term.Value);
+}
+
+/// <summary>The server that got the vote.</summary>
+internal sealed record VoteReport(uint Node, string Incarnation);
+
+/// <summary>The number of entries of each kind, with those that were removed later.</summary>
+internal sealed record WrittenReport(long Bootstraps, long NoOps, long Commands, long Memberships, long PayloadBytes);
+
+/// <summary>A segment. The id is missing if the header is damaged.</summary>
+internal sealed record SegmentReport(
+    string File, ulong Sequence, string? Id, long Records, long UsedBytes, long FileBytes, ulong? FirstIndex, ulong? LastIndex)
+{
+    public static SegmentReport Of(InspectedSegment segment) => new(
+        segment.Name,
+        segment.Sequence,
+        segment.Id is { } id ? InspectionReport.Hex(id) : null,
+        segment.Records,
+        segment.UsedBytes,
+        segment.FileBytes,
+        segment.FirstIndex?.Value,
+        segment.LastIndex?.Value);
+}
+
+/// <summary>A snapshot. The last entry is missing if it is damaged.</summary>
+internal sealed record SnapshotReport(string File, long Bytes, PositionReport? Last, string? StateHash)
+{
+    public static SnapshotReport Of(InspectedSnapshot snapshot) => new(
+        snapshot.Name, snapshot.Bytes, snapshot.Last is { } last ? PositionReport.Of(last) : null, snapshot.Last is null ? null
+        : InspectionReport.Hex(snapshot.StateHash));
+}
+
+/// <summary>
+/// A file with message bodies for the log entries from <c>First</c> to <c>Last</c>: a
+/// <c>segment</c>, a <c>copy</c>, or null if its header is damaged. <c>Within</c> is the file that
+/// contains the same entries, too.
+/// </summary>
+internal sealed record BodyFileReport(
+    string File, long Bytes, ulong First, ulong Last, string? Kind, long Entries, bool Sound, string? Within)
+{
+    public static BodyFileReport Of(InspectedBodyFile file) => new(
+        file.Name,
+        file.FileBytes,
+        file.First.Value,
+        file.Last.Value,
+        file.Kind == BodyFileKind.Unreadable ? null : file.Kind.ToString().ToLowerInvariant(),
+        file.Entries,
+        file.IsSound,
+        file.Within);
+}
+
+/// <summary>Any other file, with its <see cref="FileUse"/>.</summary>
+internal sealed record OtherFileReport(string File, long Bytes, string Use)
+{
+    public static OtherFileReport Of(InspectedFile file) =>
+        new(file.Name, file.Bytes, JsonNamingPolicy.KebabCaseLower.ConvertName(file.Use.ToString()));
+}
+
+/// <summary>
+/// A problem: <c>damage</c>; a <c>torn-tail</c>, which is harmless; or <c>ignored-damage</c>,
+/// which the node does not need to start.
+/// </summary>
+internal sealed record FindingReport(string Kind, string File, long Offset, string What)
+{
+    public static FindingReport Of(Finding finding) =>
+        new(KindOf(finding.Kind), finding.File, finding.Offset, finding.What);
+
+    private static string KindOf(FindingKind kind) => kind switch
+    {
+        FindingKind.Damage => "damage",
+        FindingKind.IgnoredDamage => "ignored-damage",
+        _ => "torn-tail",
+    };
+}
+
+/// <summary>An element of the list of entries: an entry, a truncation, or a problem.</summary>
+internal sealed record ListedReport
+{
+    public ulong? Index { get; init; }
+
+    public ulong? Term { get; init; }
+
+    public string? Kind { get; init; }
+
+    public long? TimeMs { get; init; }
+
+    public int? PayloadBytes { get; init; }
+
+    /// <summary>
+    /// The run that sent the entry, and the number of the entry in it. Missing if a leader proposed
+    /// it.
+    /// </summary>
+    public BatchReport? Batch { get; init; }
+
+    /// <summary>The requests of the entry. Missing if the program does not know them.</summary>
+    public IReadOnlyList<RequestReport>? Requests { get; init; }
+
+    public ulong? TruncatedFrom { get; init; }
+
+    public FindingReport? Finding { get; init; }
+
+    public static ListedReport Of(in LogEntry entry)
+    {
+        Batch batch = default;
+        bool isKnown = entry.Kind == EntryKind.Command && RaftMQ.Queues.Entries.Batch.TryRead(entry.Payload, out batch);
+        return new ListedReport
+        {
+            Index = entry.Index.Value,
+            Term = entry.Term.Value,
+            Kind = EntryText.KindOf(entry.Kind),
+            TimeMs = entry.Time.Milliseconds,
+            PayloadBytes = entry.Payload.Length,
+            Batch = isKnown && batch.Run != 0 ? new BatchReport(batch.Run, batch.Number) : null,
+            Requests = isKnown ? RequestReport.AllOf(batch) : null,
+        };
+    }
+}
+
+/// <summary>An entry among those of its run.</summary>
+internal sealed record BatchReport(uint Run, ulong Number);
+
+/// <summary>A request. The queue is missing if it names none, and the user if a node itself sent it.</summary>
+internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempotencyKey, string? User)
+{
+    public static IReadOnlyList<RequestReport> AllOf(Batch batch) =>
+    [
+        .. batch.WithUsers().Select(sent => new RequestReport(
+            EntryText.NameOf(sent.Request.Kind), EntryText.QueueOf(sent.Request), !sent.Request.Key.IsEmpty,
+            sent.User.IsEmpty ? null : sent.User.ToString())),
+    ];
+}
+
+/// <summary>Generated at build time, without reflection.</summary>
+[JsonSerializable(typeof(InspectionReport))]
+[JsonSerializable(typeof(ListedReport))]
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+internal sealed partial class InspectionJson : JsonSerializerContext;

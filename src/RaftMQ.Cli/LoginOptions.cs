@@ -1,0 +1,95 @@
+using System.CommandLine;
+using System.Net.Http.Headers;
+using RaftMQ.Client.Login;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli;
+
+/// <summary>
+/// The options and variables for the login of a command. An option overrides its variable. No
+/// option takes a secret, because other users of a machine can see arguments.
+/// </summary>
+internal sealed class LoginOptions
+{
+    private const string PasswordFile = "--password-file";
+
+    private readonly Option<string> _user = new("--user")
+    {
+        Description = $"Log in as this user (or {ClientVariables.User}). For a token, set {ClientVariables.Token} instead.",
+        HelpName = "NAME",
+    };
+
+    private readonly Option<string> _passwordFile = new(PasswordFile)
+    {
+        Description = "A file with the password for the login in its first line. "
+            + $"[default: {ClientVariables.Password}, or the command asks]",
+        HelpName = "FILE",
+    };
+
+    private readonly Option<string> _authorities = new("--ca")
+    {
+        Description = $"Trust only the certificate authorities in this file (or {ClientVariables.Authorities}).",
+        HelpName = "FILE",
+    };
+
+    private readonly Option<string> _certificate = new("--certificate")
+    {
+        Description = $"Log in with tls.crt and tls.key in this folder (or {ClientVariables.Certificate}). Its ca.crt is the "
+            + "default of --ca.",
+        HelpName = "DIR",
+    };
+
+    private readonly Option<bool> _allowInsecure = new("--allow-insecure")
+    {
+        Description = $"Send passwords and tokens to other machines in clear text (or {ClientVariables.AllowInsecure}=true).",
+    };
+
+    /// <summary>Adds the options to a command.</summary>
+    public LoginOptions(Command command)
+    {
+        command.Add(_user);
+        command.Add(_passwordFile);
+        command.Add(_authorities);
+        command.Add(_certificate);
+        command.Add(_allowInsecure);
+    }
+
+    /// <summary>Reads the files, and asks for the password if that is necessary.</summary>
+    /// <exception cref="CommandFailedException">Something is missing or cannot be used.</exception>
+    public ClientCredentials Read(ParseResult arguments)
+    {
+        string? folder = arguments.GetValue(_certificate) ?? ClientVariables.Read(ClientVariables.Certificate);
+        string? authorities = arguments.GetValue(_authorities) ?? ClientVariables.Read(ClientVariables.Authorities);
+        return new ClientCredentials
+        {
+            Certificate = folder is null ? null : ClientFiles.ReadCertificate(folder),
+            Authorities = authorities is not null ? ClientFiles.ReadAuthorities(authorities)
+                : folder is null ? null : ClientFiles.FindAuthorities(folder),
+            AllowsInsecure = arguments.GetValue(_allowInsecure) || IsTrue(ClientVariables.AllowInsecure),
+            Authorization = AuthorizationOf(arguments),
+        };
+    }
+
+    private AuthenticationHeaderValue? AuthorizationOf(ParseResult arguments) =>
+        (arguments.GetValue(_user), arguments.GetValue(_passwordFile)) switch
+        {
+            ({ } user, var file) => PasswordOf(user, file),
+            (null, { } file) => ClientVariables.Read(ClientVariables.User) is { } user ? PasswordOf(user, file)
+                : throw Wrong($"{PasswordFile} is for the login, and no user is named; give --user NAME"),
+
+            // A node prefers the header to a certificate. But an option overrides variables.
+            _ => arguments.GetValue(_certificate) is null ? ClientVariables.ReadAuthorization() : null,
+        };
+
+    private static AuthenticationHeaderValue PasswordOf(string user, string? file) =>
+        ClientVariables.PasswordLoginOf(user, file is null ? null : () => SecretFile.FirstLineOf(file, PasswordFile));
+
+    private static bool IsTrue(string name) => ClientVariables.Read(name) switch
+    {
+        "true" => true,
+        "false" or null => false,
+        var other => throw Wrong($"{name} is true or false, not \"{other}\""),
+    };
+
+    private static CommandFailedException Wrong(string why) => new(ExitCode.Configuration, why);
+}

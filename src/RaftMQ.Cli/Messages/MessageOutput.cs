@@ -1,0 +1,36 @@
+using System.Text;
+using System.Text.Json;
+using Microsoft.Win32.SafeHandles;
+
+namespace RaftMQ.Cli.Messages;
+
+/// <summary>Writes received messages to standard output.</summary>
+/// <param name="output">The output, without a buffer.</param>
+/// <param name="isTerminal">Whether the output is a terminal.</param>
+/// <param name="isJson">Whether each line is the message as JSON, and not only its body.</param>
+internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
+{
+    /// <summary>The output of this process.</summary>
+    /// <remarks>
+    /// The console's stream ignores that a pipe was closed, and messages would be lost. A file
+    /// stream reports it. But in a file it does not move the position for the next program of a
+    /// script, which would then overwrite the messages.
+    /// </remarks>
+    public static MessageOutput OfProcess(bool isJson)
+    {
+        var file = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        return new MessageOutput(file.CanSeek ? Console.OpenStandardOutput() : file, !Console.IsOutputRedirected, isJson);
+    }
+
+    /// <summary>Writes a message as a line.</summary>
+    /// <exception cref="IOException">The output is closed or full.</exception>
+    public void Write(JsonElement message)
+    {
+        byte[] line = [.. isJson ? Encoding.UTF8.GetBytes(message.GetRawText()) : MessageBody.Of(message), (byte)'\n'];
+        output.Write(isTerminal && !isJson ? Array.ConvertAll(line, Harmless) : line);
+    }
+
+    /// <summary>Control characters of a message must not change the terminal.</summary>
+    private static byte Harmless(byte character) =>
+        character is (< 32 and not (byte)'\n' and not (byte)'\t') or 127 ? (byte)'?' : character;
+}

@@ -1,0 +1,99 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Cli.Queues;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+using RaftMQ.Storage.Wal;
+
+namespace RaftMQ.Cli.Messages;
+
+/// <summary><c>raftmq publish</c>: publishes a text, a file, or each line of a file.</summary>
+internal static class PublishCommand
+{
+    private const string DeduplicationId = "deduplicationId";
+
+    public static Command Build()
+    {
+        var target = new PublishTarget();
+        var source = new PublishInput();
+        Option<JsonObject> headers = HeaderOption.Build("A header of the message. Can be given several times.");
+        Field[] fields = FieldTable.MessageProperties();
+        var command = new CommandWithExample(
+            "publish", "Publish a message, or each line of a file.",
+            "raftmq publish jobs 'resize cat.jpg'\nraftmq publish jobs --lines --file jobs.txt\n"
+            + "raftmq publish --exchange orders --routing-key order.new --file order.json --content-type application/json");
+        target.AddTo(command);
+        source.AddTo(command);
+        command.Add(headers);
+        fields.AddTo(command);
+        return command.Runs(async call =>
+        {
+            JsonObject properties = fields.Read(call.Arguments);
+            if (source.HasLines(call.Arguments) && properties.ContainsKey(DeduplicationId))
+            {
+                throw new CommandFailedException(
+                    ExitCode.Configuration, "with --deduplication-id, --lines would store only the first line; omit one of them");
+            }
+
+            if (call.Get(headers) is { } given)
+            {
+                properties["headers"] = given;
+            }
+
+            (string path, string? body) = target.Read(call.Arguments, properties);
+            await using Stream input = source.Open(call.Arguments, body);
+            return source.HasLines(call.Arguments) ? await LinesAsync(call, path, properties, input)
+                : await MessageAsync(call, path, properties, input);
+        });
+    }
+
+    private static async Task<int> MessageAsync(ApiCall call, string path, JsonObject properties, Stream input)
+    {
+        using var body = new MemoryStream();
+        await input.CopyToAsync(body, call.Cancellation);
+        var request = new ApiRequest(HttpMethod.Post, path)
+        {
+            Body = new MessageEncoder(properties).Encode(body.ToArray()),
+            Key = ApiRequest.NewKey(),
+        };
+        JsonElement answer = (await call.Api.AskAsync(request, call.Cancellation)).Required();
+        JsonElement message = answer.GetProperty("messages")[0];
+
+        // Without an id, a duplicate means only that this command has repeated its request.
+        bool isDuplicate = properties.ContainsKey(DeduplicationId) && message.GetProperty("duplicate").GetBoolean();
+        string text = isDuplicate ? "duplicate: a message with this deduplication id was published before"
+            : $"published {message.GetProperty("id")}";
+        call.Print(answer, text);
+        return ExitCode.Ok.Value;
+    }
+
+    private static async Task<int> LinesAsync(ApiCall call, string path, JsonObject properties, Stream input)
+    {
+        using var stop = new Interruption();
+        var publisher = new LinePublisher(call.Api, path, properties);
+        try
+        {
+            await WithProgressAsync(publisher, input, stop.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            await Console.Error.WriteLineAsync($"raftmq: stopped; {BatchResult.Progress(publisher.Lines + 1, null)}");
+            return stop.ExitCode;
+        }
+
+        var answer = new JsonObject { ["messages"] = publisher.Lines };
+        call.Print(ApiJson.ElementOf(answer), $"published {Plural.Of(publisher.Lines, "message")}");
+        return ExitCode.Ok.Value;
+    }
+
+    private static async Task WithProgressAsync(LinePublisher publisher, Stream input, CancellationToken stop)
+    {
+        using ProgressLine? progress = Console.IsErrorRedirected ? null : new ProgressLine(Console.Error, TimeProvider.System);
+        long length = input.CanSeek ? input.Length : 0;
+        var lines = new LineReader(input);
+        await publisher.PublishAsync(lines, () => progress?.Report(new RecoveryProgress(lines.BytesRead, length)), stop);
+    }
+}

@@ -1,0 +1,58 @@
+using System.CommandLine;
+using System.Text;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Messages;
+
+/// <summary>Where messages come from: the command line, a file, or standard input.</summary>
+internal sealed class PublishInput
+{
+    private readonly Option<string> _file = new("--file") { Description = "Read this file.", HelpName = "FILE" };
+    private readonly Option<bool> _lines = new("--lines") { Description = "Publish each line as a message." };
+
+    public void AddTo(Command command)
+    {
+        command.Add(_file);
+        command.Add(_lines);
+    }
+
+    /// <summary>Whether each line is a message.</summary>
+    public bool HasLines(ParseResult arguments) => arguments.GetValue(_lines);
+
+    /// <summary>Opens the input.</summary>
+    /// <param name="arguments">The command line.</param>
+    /// <param name="body">The argument for the body, if there is one.</param>
+    /// <exception cref="CommandFailedException">There is no input, there are two, or the file
+    /// cannot be read.</exception>
+    public Stream Open(ParseResult arguments, string? body)
+    {
+        string? file = arguments.GetValue(_file);
+        if (file is not null && body is not null)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration, "the message is given twice, as BODY and with --file; omit one");
+        }
+
+        if (body is not (null or "-"))
+        {
+            return new MemoryStream(Encoding.UTF8.GetBytes(body));
+        }
+
+        if (file is null)
+        {
+            return body is null && !Console.IsInputRedirected && !HasLines(arguments)
+                ? throw new CommandFailedException(
+                    ExitCode.Configuration, "BODY is missing; give a text, --file FILE, or - to type the message")
+                : Console.OpenStandardInput();
+        }
+
+        try
+        {
+            return File.OpenRead(file);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"--file: {failure.Message.TrimEnd('.')}");
+        }
+    }
+}

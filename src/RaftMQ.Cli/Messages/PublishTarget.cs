@@ -1,0 +1,71 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using RaftMQ.Cli.Queues;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Messages;
+
+/// <summary>
+/// Where a message goes: <c>QUEUE [BODY]</c>, or <c>--exchange NAME --routing-key KEY [BODY]</c>.
+/// </summary>
+internal sealed class PublishTarget
+{
+    private readonly Argument<string?> _queue = new("QUEUE")
+    {
+        Description = "Name of the queue. Leave it out with --exchange.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Argument<string?> _body = new("BODY")
+    {
+        Description = "The message. Without it, or with -, it is read from standard input.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Option<string> _exchange = new("--exchange")
+    {
+        Description = "Publish to this exchange.",
+        HelpName = "EXCHANGE",
+    };
+
+    private readonly Option<string> _routingKey = new("--routing-key")
+    {
+        Description = "Routing key for the exchange.",
+        HelpName = "KEY",
+    };
+
+    public void AddTo(Command command)
+    {
+        command.Add(_queue);
+        command.Add(_body);
+        command.Add(_exchange);
+        command.Add(_routingKey);
+    }
+
+    /// <summary>Reads the command line.</summary>
+    /// <param name="arguments">The command line.</param>
+    /// <param name="properties">Gets the routing key.</param>
+    /// <returns>The path for the messages, and the body if it is given.</returns>
+    public (string Path, string? Body) Read(ParseResult arguments, JsonObject properties)
+    {
+        string? first = arguments.GetValue(_queue);
+        string? second = arguments.GetValue(_body);
+        if (arguments.GetValue(_exchange) is not { } exchange)
+        {
+            return first is null ? throw Wrong("QUEUE is missing, or --exchange")
+                : arguments.GetValue(_routingKey) is not null ? throw Wrong("--routing-key needs --exchange")
+                : ($"{QueueCommand.PathOf(first)}/messages", second);
+        }
+
+        if (second is not null)
+        {
+            throw Wrong($"a message goes to a queue or to --exchange, not to both: \"{first}\" and \"{exchange}\"");
+        }
+
+        properties["routingKey"] = arguments.GetValue(_routingKey) ?? "";
+        return ($"{ExchangeCommand.PathOf(exchange)}/messages", first);
+    }
+
+    private static CommandFailedException Wrong(string what) =>
+        new(ExitCode.Configuration, $"{what}; see `raftmq publish --help`");
+}

@@ -1,0 +1,62 @@
+using System.CommandLine;
+using RaftMQ.Broker;
+using RaftMQ.Cli.Queues;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Messages;
+
+/// <summary><c>raftmq receive</c>: writes messages to standard output, and accepts them.</summary>
+internal static class ReceiveCommand
+{
+    /// <summary>EPIPE: the next program of the pipeline has closed its input (errno(3)).</summary>
+    private const int BrokenPipe = 32;
+
+    public static Command Build()
+    {
+        Argument<string> queue = ApiCommand.Queue();
+        Option<int?> most = SharedOptions.Number(
+            "--max", "The most messages. [default: 1, or no limit with --follow]", "N", int.MaxValue);
+        var follow = new Option<bool>("--follow") { Description = "Wait for more messages until Ctrl-C." };
+        var keep = new Option<bool>("--keep") { Description = "Return the messages to the queue at the end." };
+        var command = new CommandWithExample(
+            "receive", "Write messages of a queue to standard output. Each is removed after it was written.",
+            "raftmq receive jobs --max 10\nraftmq receive jobs --follow --json") { queue, most, follow, keep };
+        return command.Runs(async call =>
+        {
+            if (call.Get(follow) && call.Get(keep))
+            {
+                throw new CommandFailedException(
+                    ExitCode.Configuration, "--keep would return the messages to --follow again and again; omit one of them");
+            }
+
+            var output = MessageOutput.OfProcess(call.IsJson);
+            var receiver = new MessageReceiver(call.Api, QueueCommand.PathOf(call.Get(queue)), output.Write)
+            {
+                Waits = call.Get(follow),
+                Keeps = call.Get(keep),
+            };
+            using var stop = new Interruption();
+            try
+            {
+                await receiver.ReceiveAsync(call.Get(most) ?? (receiver.Waits ? long.MaxValue : 1), stop.Token);
+            }
+            catch (IOException failure) when (failure.HResult != BrokenPipe)
+            {
+                throw new CommandFailedException(
+                    ExitCode.DiskFailed,
+                    $"standard output: {failure.Message.TrimEnd('.')}; what was not written is back in the queue");
+            }
+            catch (IOException)
+            {
+                return;
+            }
+
+            if (receiver.Late > 0)
+            {
+                await Console.Error.WriteLineAsync(
+                    $"{Plural.Of(receiver.Late, "message")} written too late: somebody else gets them, too");
+            }
+        });
+    }
+}

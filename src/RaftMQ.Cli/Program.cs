@@ -1,0 +1,13 @@
+using RaftMQ.Cli;
+using RaftMQ.Server.Hosting;
+
+OwnerOnly.Apply();
+SupervisedProcess.IgnoreTerminalIfSupervised(args);
+
+// Otherwise the runtime writes the exception, and a process whose output nobody reads never ends.
+AppDomain.CurrentDomain.UnhandledException += (_, defect) => Environment.Exit(CommandLine.Report(defect.ExceptionObject).Value);
+
+int exitCode = await CommandLine.RunAsync(args);
+
+// Not `return`: a thread that hangs on a failed disk must not keep the process alive.
+Environment.Exit(exitCode);

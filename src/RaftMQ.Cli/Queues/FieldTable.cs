@@ -1,0 +1,68 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Cli.Queues;
+
+/// <summary>
+/// The fields of each kind of request. For a new field, one line here is enough. The texts are
+/// short; <c>docs/reference</c> has the details.
+/// </summary>
+internal static class FieldTable
+{
+    /// <summary>The settings of a queue. Policies have the same.</summary>
+    public static Field[] QueueSettings() =>
+    [
+        .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row =>
+            row.IsFlag ? Field.Flag(row.Name, row.Help)
+            : row.Words.IsEmpty ? Field.Number(row.Name, row.Help, row.Range.MayBeNull)
+            : Field.Text(row.Name, row.Help, string.Join('|', row.Words))),
+        Field.Text(
+            "deadLetterQueue", "The queue for messages that have failed too often, were rejected or have expired. "
+            + "The three dead-letter options are one setting: those that you omit are cleared.", "QUEUE", mayBeNone: true),
+        Field.Text("deadLetterExchange", "The exchange for these messages, instead of a queue.", "EXCHANGE", mayBeNone: true),
+        Field.Text(
+            "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",
+            mayBeNone: true),
+    ];
+
+    /// <summary>The settings of an exchange.</summary>
+    public static Field[] ExchangeSettings() =>
+    [
+        Field.Text("type", "How messages are routed.", "direct|fanout|topic|headers"),
+        Field.Text("alternateExchange", "The exchange for messages that no binding matches.", "EXCHANGE"),
+        Field.Flag("autoDelete", "Delete the exchange after its last binding."),
+        Field.Flag("internal", "Accept messages from other exchanges only."),
+    ];
+
+    /// <summary>What a message can have besides its body and its headers.</summary>
+    public static Field[] MessageProperties() =>
+    [
+        Field.Number("priority", "Messages with a higher priority are received first."),
+        Field.Number("delayMs", "How long nobody can receive it."),
+        Field.Number("timeToLiveMs", "Remove it after this time."),
+        Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
+        Field.Text("contentType", "Its media type.", "TYPE"),
+        Field.Text("messageId", "An id for the consumer.", "ID"),
+        Field.Text("correlationId", "The id of the request that it answers.", "ID"),
+        Field.Text("replyTo", "The queue for an answer.", "QUEUE"),
+        Field.Text("type", "Its kind, for the consumer.", "NAME"),
+    ];
+
+    /// <summary>Adds the options of some fields to a command.</summary>
+    public static void AddTo(this Field[] fields, Command command)
+    {
+        foreach (Field field in fields)
+        {
+            command.Add(field.Option);
+        }
+    }
+
+    /// <summary>The fields that the command line has.</summary>
+    public static JsonObject Read(this Field[] fields, ParseResult arguments)
+    {
+        var request = new JsonObject();
+        Array.ForEach(fields, field => field.AddTo(request, arguments));
+        return request;
+    }
+}

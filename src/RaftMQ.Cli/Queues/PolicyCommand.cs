@@ -1,0 +1,64 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Cli.Terminal;
+
+namespace RaftMQ.Cli.Queues;
+
+/// <summary><c>raftmq policy</c>: settings for all queues with matching names.</summary>
+internal static class PolicyCommand
+{
+    public static Command Build() => new CommandWithExample(
+        "policy", "Set, list and delete policies, which change the settings of many queues.",
+        "raftmq policy set limits --pattern 'orders.*' --max-messages 100000")
+    {
+        Set(), List(), Delete(),
+    };
+
+    /// <summary>The path of a policy.</summary>
+    public static string PathOf(string policy) => $"policies/{ApiCommand.SegmentOf(policy)}";
+
+    private static Argument<string> Policy() => new("POLICY") { Description = "Name of the policy." };
+
+    private static Command Set()
+    {
+        Argument<string> policy = Policy();
+        Field[] match =
+        [
+            Field.Text("pattern", "Names of the queues, with * for any text.", "PATTERN"),
+            Field.Number("priority", "If several policies match a queue, the highest priority wins."),
+        ];
+        Field[] settings = FieldTable.QueueSettings();
+        match[0].Option.Required = true;
+        var command = new CommandWithExample(
+            "set", "Create or replace a policy.", "raftmq policy set limits --pattern 'orders.*' --max-messages 100000")
+        {
+            policy,
+        };
+        match.AddTo(command);
+        settings.AddTo(command);
+        return command.Runs(async call =>
+        {
+            JsonObject request = match.Read(call.Arguments);
+            request["settings"] = settings.Read(call.Arguments);
+            call.Print(await call.SendAsync(HttpMethod.Put, PathOf(call.Get(policy)), request), "set");
+        });
+    }
+
+    private static Command List() =>
+        new CommandWithExample("list", "List the policies.", "raftmq policy list").Runs(async call =>
+        {
+            JsonElement answer = await call.SendAsync(HttpMethod.Get, "policies");
+            Table table = Rows.Of(answer.GetProperty("policies"), "policy", "pattern", "priority", "settings");
+            call.Print(answer, table, "no policies");
+        });
+
+    private static Command Delete()
+    {
+        Argument<string> policy = Policy();
+        var command = new CommandWithExample(
+            "delete", "Delete a policy. The queues get their own settings back.", "raftmq policy delete limits") { policy };
+        return command.Runs(async call =>
+            call.Print(await call.SendAsync(HttpMethod.Delete, PathOf(call.Get(policy))), "deleted"));
+    }
+}

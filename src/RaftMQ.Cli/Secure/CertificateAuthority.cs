@@ -1,0 +1,108 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Broker.Security;
+using RaftMQ.Transport.Tls;
+
+namespace RaftMQ.Cli.Secure;
+
+/// <summary>The authority of a cluster. It signs certificates with keys of ECDSA P-256.</summary>
+/// <param name="Signer">Its certificate, with its key.</param>
+/// <param name="Trusted">All authorities of the cluster. During a change there are two.</param>
+internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyList<X509Certificate2> Trusted)
+{
+    /// <summary>How long a new authority is valid.</summary>
+    public const int ValidDays = 3_650;
+
+    private const int SerialBytes = 16;
+
+    /// <summary>Certificates begin earlier, because the clocks of machines differ.</summary>
+    private static readonly TimeSpan ClockTolerance = TimeSpan.FromHours(1);
+
+    private static readonly string[] LoopbackNames = ["localhost", "127.0.0.1", "::1"];
+
+    /// <summary>Creates an authority.</summary>
+    /// <param name="earlier">Authorities that stay trusted beside it.</param>
+    public static CertificateAuthority Create(IEnumerable<X509Certificate2> earlier)
+    {
+        // Each authority has its own name, because some clients look up the issuer by name only.
+        using ECDsa key = NewKey();
+        CertificateRequest request = Request($"RaftMQ authority {RandomNumberGenerator.GetHexString(8, lowercase: true)}", key);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        X509Certificate2 signer = request.CreateSelfSigned(now - ClockTolerance, now.AddDays(ValidDays));
+        return new CertificateAuthority(signer, [signer, .. earlier]);
+    }
+
+    /// <summary>The host names and addresses in a certificate.</summary>
+    public static IEnumerable<string> HostsOf(X509Certificate2 certificate) =>
+        certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => ip.ToString())));
+
+    /// <summary>The private key of a certificate from this class, as text.</summary>
+    public static string KeyOf(X509Certificate2 certificate)
+    {
+        using ECDsa key = certificate.GetECDsaPrivateKey()!;
+        return key.ExportPkcs8PrivateKeyPem() + "\n";
+    }
+
+    /// <summary>Returns a node certificate with its key.</summary>
+    /// <param name="hosts">Its host names and addresses. Those of loopback are added.</param>
+    /// <param name="days">How long it is valid, at most as long as the authority.</param>
+    public X509Certificate2 IssueNode(IEnumerable<string> hosts, int days)
+    {
+        var names = new SubjectAlternativeNameBuilder();
+        foreach (string host in hosts.Concat(LoopbackNames).Distinct(StringComparer.OrdinalIgnoreCase))
+        {
+            if (IPAddress.TryParse(host, out IPAddress? address))
+            {
+                names.AddIpAddress(address);
+            }
+            else
+            {
+                names.AddDnsName(host);
+            }
+        }
+
+        return Issue(
+            CertificateLogin.NodeName, days, names.Build(), TrustedAuthorities.ServerUsage, TrustedAuthorities.ClientUsage);
+    }
+
+    /// <summary>Returns the certificate of a user with its key.</summary>
+    public X509Certificate2 IssueClient(string user, int days) => Issue(user, days, null, TrustedAuthorities.ClientUsage);
+
+    private static ECDsa NewKey() => ECDsa.Create(ECCurve.NamedCurves.nistP256);
+
+    private static CertificateRequest Request(string name, ECDsa key)
+    {
+        var subject = new X500DistinguishedNameBuilder();
+        subject.AddCommonName(name);
+        var request = new CertificateRequest(subject.Build(), key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        return request;
+    }
+
+    private X509Certificate2 Issue(string name, int days, X509Extension? hosts, params string[] usages)
+    {
+        using ECDsa key = NewKey();
+        CertificateRequest request = Request(name, key);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForEndEntity(critical: true));
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
+        request.CertificateExtensions.Add(
+            new X509EnhancedKeyUsageExtension([.. usages.Select(usage => new Oid(usage))], critical: false));
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+            Signer, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        if (hosts is not null)
+        {
+            request.CertificateExtensions.Add(hosts);
+        }
+
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        DateTimeOffset begin = now - ClockTolerance < Signer.NotBefore ? Signer.NotBefore : now - ClockTolerance;
+        DateTimeOffset end = now.AddDays(days) > Signer.NotAfter ? Signer.NotAfter : now.AddDays(days);
+        using X509Certificate2 signed = request.Create(Signer, begin, end, RandomNumberGenerator.GetBytes(SerialBytes));
+        return signed.CopyWithPrivateKey(key);
+    }
+}

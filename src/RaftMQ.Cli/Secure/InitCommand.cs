@@ -1,0 +1,145 @@
+using System.CommandLine;
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Security;
+
+namespace RaftMQ.Cli.Secure;
+
+/// <summary>
+/// <c>raftmq secure init</c>: creates an authority, the certificates of the nodes, and the password
+/// of the first administrator. The folder gets its name only when it is complete.
+/// </summary>
+internal static class InitCommand
+{
+    /// <summary>About 139 bits. Characters that look alike are left out.</summary>
+    private const int PasswordLength = 24;
+    private const string PasswordCharacters = "abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
+
+    private const int MaxNodes = 100;
+
+    public static Command Build()
+    {
+        var nodes = new Argument<string[]>("NODE")
+        {
+            Description = SecureCommand.NodeHelp,
+            Arity = new ArgumentArity(1, MaxNodes),
+        };
+        Option<string> secrets = SecureCommand.Secrets();
+        Option<int?> days = SecureCommand.Days();
+        Option<bool> json = SharedOptions.Json();
+        var passwordFile = new Option<string>("--password-file")
+        {
+            Description = "Write the password of admin to this new file, and do not show it. Required without a terminal.",
+            HelpName = "FILE",
+        };
+        var command = new CommandWithExample(
+            "init", "Create an authority, a certificate for each node, and the password of admin.",
+            "raftmq secure init mq1.example.com,10.0.0.11 mq2.example.com,10.0.0.12 mq3.example.com,10.0.0.13")
+        {
+            nodes, secrets, days, passwordFile, json,
+        };
+        command.SetAction(arguments =>
+        {
+            string path = Path.TrimEndingDirectorySeparator(arguments.GetRequiredValue(secrets));
+            string[][] hosts = [.. arguments.GetRequiredValue(nodes).Select(SecureCommand.HostsOf)];
+            string? file = arguments.GetValue(passwordFile);
+            Validate(path, hosts, file);
+            return SecureCommand.Run(path, () =>
+            {
+                string password = Create(path, hosts, arguments.GetValue(days) ?? SecureCommand.DefaultDays);
+                if (file is not null)
+                {
+                    WritePassword(file, password, path);
+                }
+
+                Print(new SecretsFolder(path), hosts, password, file, arguments.GetValue(json));
+            });
+        });
+        return command;
+    }
+
+    private static void Validate(string path, string[][] nodes, string? passwordFile)
+    {
+        var secrets = new SecretsFolder(path);
+        string? problem = Path.Exists(path)
+            ? $"{path} exists, and its keys are never replaced; add a node with `raftmq secure node`, or use --secrets DIR"
+            : nodes.GroupBy(hosts => secrets.NodeFolder(hosts[0])).FirstOrDefault(same => same.Count() > 1) is { } twice
+                ? $"two nodes have the first name {twice.First()[0]}; give each its own, for example node1 node2 node3"
+            : passwordFile is null && Console.IsOutputRedirected
+                ? "the password of admin is shown only on a terminal, and the output is redirected; use --password-file FILE"
+            : Path.Exists(passwordFile) ? $"{passwordFile} exists, and is never replaced; name a new file with --password-file"
+            : null;
+        if (problem is not null)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, problem);
+        }
+    }
+
+    /// <returns>The password of the administrator.</returns>
+    private static string Create(string path, string[][] nodes, int days)
+    {
+        string unfinished = $"{path}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}.part";
+        var secrets = new SecretsFolder(unfinished);
+        string password = RandomNumberGenerator.GetString(PasswordCharacters, PasswordLength);
+        string hash = PasswordHash.Of(password);
+        var authority = CertificateAuthority.Create([]);
+        try
+        {
+            secrets.WriteAuthority(authority);
+            foreach (string[] hosts in nodes)
+            {
+                SecretsFolder.WriteCertificate(secrets.NodeFolder(hosts[0]), authority.IssueNode(hosts, days), authority);
+                SecretFiles.Write(secrets.NodeFolder(hosts[0]), (TlsFiles.AdminHashFile, hash + "\n"));
+            }
+
+            Directory.Move(unfinished, path);
+            return password;
+        }
+        finally
+        {
+            if (Directory.Exists(unfinished))
+            {
+                Directory.Delete(unfinished, recursive: true);
+            }
+        }
+    }
+
+    /// <summary>The file may be in the new folder. Without it the folder is useless.</summary>
+    private static void WritePassword(string file, string password, string newFolder)
+    {
+        try
+        {
+            SecretFiles.WriteNew(file, password + "\n");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            Directory.Delete(newFolder, recursive: true);
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"{file} cannot be written: {failure.Message.TrimEnd('.')}; name another file with --password-file");
+        }
+    }
+
+    private static void Print(SecretsFolder secrets, string[][] nodes, string password, string? passwordFile, bool isJson)
+    {
+        string[] folders = [.. nodes.Select(hosts => secrets.NodeFolder(hosts[0]))];
+        string authority = Path.Combine(secrets.AuthorityFolder, TlsFiles.AuthoritiesFile);
+        var json = new JsonObject
+        {
+            ["user"] = "admin",
+            [passwordFile is null ? "password" : "passwordFile"] = passwordFile ?? password,
+            ["authority"] = authority,
+            ["nodes"] = new JsonArray([.. folders.Select(folder => JsonValue.Create(folder))]),
+        };
+        Console.Out.WriteLine(isJson ? json.ToJsonString() : $"""
+            The password of the user admin is {(passwordFile is null ? $"shown only now: {password}" : $"in {passwordFile}")}
+
+            1. Copy each of these folders to its node: {string.Join(", ", folders)}
+            2. Start each node with its folder: raftmq serve --config FILE --tls-folder DIR
+            3. Give {authority} to the clients. They connect with https:// and amqps://.
+            4. Keep {secrets.AuthorityFolder} in a safe place, not on a node. You need it to renew certificates.
+            """);
+    }
+}

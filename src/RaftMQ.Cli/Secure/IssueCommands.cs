@@ -1,0 +1,85 @@
+using System.CommandLine;
+using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Security;
+
+namespace RaftMQ.Cli.Secure;
+
+/// <summary>
+/// <c>raftmq secure node</c> and <c>raftmq secure client</c>: create or renew one certificate.
+/// </summary>
+internal static class IssueCommands
+{
+    /// <summary>The limit of a common name (RFC 5280, appendix A).</summary>
+    private const int MaxNameLength = 64;
+
+    public static Command BuildNode() => Build(
+        new CommandWithExample(
+            "node", "Create or renew the certificate of a node. A renewed one keeps its names.",
+            "raftmq secure node mq4.example.com,10.0.0.14"),
+        new Argument<string>("NODE") { Description = SecureCommand.NodeHelp },
+        IssueNode);
+
+    public static Command BuildClient() => Build(
+        new CommandWithExample(
+            "client", "Create or renew a certificate with which a user logs in.", "raftmq secure client shop"),
+        new Argument<string>("NAME") { Description = "The name of the user." },
+        IssueClient);
+
+    private static Command Build(Command command, Argument<string> name, Action<SecretsFolder, string, int> issue)
+    {
+        Option<string> secrets = SecureCommand.Secrets();
+        Option<int?> days = SecureCommand.Days();
+        command.Add(name);
+        command.Add(secrets);
+        command.Add(days);
+        command.SetAction(arguments => SecureCommand.Run(arguments.GetRequiredValue(secrets), () => issue(
+            new SecretsFolder(arguments.GetRequiredValue(secrets)),
+            arguments.GetRequiredValue(name),
+            arguments.GetValue(days) ?? SecureCommand.DefaultDays)));
+        return command;
+    }
+
+    private static void IssueNode(SecretsFolder secrets, string node, int days)
+    {
+        string[] hosts = SecureCommand.HostsOf(node);
+        string folder = secrets.NodeFolder(hosts[0]);
+        CertificateAuthority authority = ValidAuthorityOf(secrets);
+        IEnumerable<string> earlier = SecretsFolder.CertificateIn(folder) is { } old ? CertificateAuthority.HostsOf(old) : [];
+        X509Certificate2 certificate = authority.IssueNode(hosts.Concat(earlier), days);
+        SecretsFolder.WriteCertificate(folder, certificate, authority);
+        Console.Out.WriteLine(
+            $"{folder}: {ValidUntil(certificate)} for {string.Join(", ", CertificateAuthority.HostsOf(certificate))}; "
+            + "copy its files to the node, which needs no restart");
+    }
+
+    private static void IssueClient(SecretsFolder secrets, string user, int days)
+    {
+        bool isName = user.Length <= MaxNameLength && char.IsAsciiLetterOrDigit(user[0])
+            && user.All(each => char.IsAsciiLetterOrDigit(each) || each is '.' or '_' or '-' or '@');
+        if (!isName || user.Equals(CertificateLogin.NodeName, StringComparison.OrdinalIgnoreCase))
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                isName ? $"{CertificateLogin.NodeName} is the name of all nodes; name a user, or use `raftmq secure node`"
+                : $"NAME has at most {MaxNameLength} letters, digits and . _ - @, and begins with a letter or digit");
+        }
+
+        CertificateAuthority authority = ValidAuthorityOf(secrets);
+        X509Certificate2 certificate = authority.IssueClient(user, days);
+        SecretsFolder.WriteCertificate(secrets.ClientFolder(user), certificate, authority);
+        Console.Out.WriteLine(
+            $"{secrets.ClientFolder(user)}: {ValidUntil(certificate)}; it logs in as the user {user}, who must exist");
+    }
+
+    private static CertificateAuthority ValidAuthorityOf(SecretsFolder secrets)
+    {
+        CertificateAuthority authority = secrets.ReadAuthority();
+        return authority.Signer.NotAfter > DateTimeOffset.UtcNow ? authority
+            : throw new TlsFolderException("the authority has expired; create a new one with `raftmq secure authority add`");
+    }
+
+    private static string ValidUntil(X509Certificate2 certificate) =>
+        $"valid until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}";
+}

@@ -1,0 +1,60 @@
+using System.Text;
+
+namespace RaftMQ.Cli.Secure;
+
+/// <summary>Writes files that only their owner can read.</summary>
+internal static class SecretFiles
+{
+    private const UnixFileMode OwnerFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const string Unfinished = ".part";
+
+    /// <summary>Creates a folder and its missing parents.</summary>
+    public static void CreateFolder(string folder)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            Directory.CreateDirectory(folder);
+        }
+        else if (!Directory.Exists(folder))
+        {
+            // The library gives the mode only to the last folder of the path.
+            CreateFolder(Path.GetDirectoryName(Path.GetFullPath(folder))!);
+            Directory.CreateDirectory(folder, OwnerFile | UnixFileMode.UserExecute);
+        }
+    }
+
+    /// <summary>
+    /// Creates or replaces files. They get their names, in this order, when all are on the disk.
+    /// </summary>
+    public static void Write(string folder, params (string Name, string Text)[] files)
+    {
+        CreateFolder(folder);
+        try
+        {
+            Array.ForEach(files, file => File.Delete(Path.Combine(folder, file.Name + Unfinished)));
+            Array.ForEach(files, file => WriteNew(Path.Combine(folder, file.Name + Unfinished), file.Text));
+            foreach ((string name, _) in files)
+            {
+                File.Move(Path.Combine(folder, name + Unfinished), Path.Combine(folder, name), overwrite: true);
+            }
+        }
+        finally
+        {
+            Array.ForEach(files, file => File.Delete(Path.Combine(folder, file.Name + Unfinished)));
+        }
+    }
+
+    /// <summary>Creates a file that must not exist.</summary>
+    public static void WriteNew(string path, string text)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = OwnerFile;
+        }
+
+        using var file = new FileStream(path, options);
+        file.Write(Encoding.ASCII.GetBytes(text));
+        file.Flush(flushToDisk: true);
+    }
+}

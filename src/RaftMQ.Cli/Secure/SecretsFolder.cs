@@ -1,0 +1,73 @@
+using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Server.Security;
+
+namespace RaftMQ.Cli.Secure;
+
+/// <summary>
+/// The folder of <c>raftmq secure</c>: the authority, a TLS folder for each node, and one for each
+/// user with a certificate.
+/// </summary>
+/// <param name="path">The folder.</param>
+internal sealed class SecretsFolder(string path)
+{
+    public const string Authority = "authority";
+    public const string Clients = "clients";
+
+    private const string AuthorityKeyFile = "ca.key";
+
+    public string AuthorityFolder => Path.Combine(path, Authority);
+
+    /// <summary>The folders of all nodes and users.</summary>
+    public IEnumerable<string> TlsFolders =>
+        new[] { path, Path.Combine(path, Clients) }.Where(Directory.Exists).SelectMany(Directory.GetDirectories)
+            .Where(folder => File.Exists(Path.Combine(folder, TlsFiles.CertificateFile))).Order(StringComparer.Ordinal);
+
+    /// <summary>The certificate in a folder; null if there is none.</summary>
+    /// <exception cref="TlsFolderException">It cannot be read.</exception>
+    public static X509Certificate2? CertificateIn(string folder) =>
+        TlsFiles.ReadFile(folder, TlsFiles.CertificateFile) is { } text
+            ? Pem.Certificates(text, Path.Combine(folder, TlsFiles.CertificateFile))[0] : null;
+
+    /// <summary>Writes a certificate, its key and the authorities.</summary>
+    public static void WriteCertificate(string folder, X509Certificate2 certificate, CertificateAuthority authority) =>
+        SecretFiles.Write(
+            folder,
+            (TlsFiles.AuthoritiesFile, Pem.Of(authority.Trusted)),
+            (TlsFiles.KeyFile, CertificateAuthority.KeyOf(certificate)),
+            (TlsFiles.CertificateFile, Pem.Of(certificate)));
+
+    /// <summary>The folder of the node with this first host name or address.</summary>
+    public string NodeFolder(string host) => Path.Combine(path, host.Replace(':', '_').Replace('*', '_'));
+
+    public string ClientFolder(string user) => Path.Combine(path, Clients, user);
+
+    /// <summary>Reads the authority. The certificate that fits the key signs.</summary>
+    /// <exception cref="TlsFolderException">It cannot be read.</exception>
+    public CertificateAuthority ReadAuthority()
+    {
+        string key = TlsFiles.ReadFile(AuthorityFolder, AuthorityKeyFile) ?? throw new TlsFolderException(
+            $"{Authority}/{AuthorityKeyFile} is missing; name the folder of `raftmq secure init` with --secrets");
+        X509Certificate2Collection trusted = Pem.Certificates(
+            TlsFiles.ReadFile(AuthorityFolder, TlsFiles.AuthoritiesFile), $"{Authority}/{TlsFiles.AuthoritiesFile}");
+        X509Certificate2? signer = trusted.Select(each => Pem.WithKey(each, key)).FirstOrDefault(each => each is not null);
+        return signer?.GetECDsaPublicKey() is not null && signer.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Any()
+            ? new CertificateAuthority(signer, [.. trusted])
+            : throw new TlsFolderException(
+                $"{Authority}/ does not hold a certificate and its key from `raftmq secure init`; restore it from a copy");
+    }
+
+    /// <summary>
+    /// Writes the authority, and its <c>ca.crt</c> into all folders. The key is last: after an
+    /// interruption the old key still signs, and all folders still trust it.
+    /// </summary>
+    public void WriteAuthority(CertificateAuthority authority)
+    {
+        (string, string) trusted = (TlsFiles.AuthoritiesFile, Pem.Of(authority.Trusted));
+        foreach (string folder in TlsFolders)
+        {
+            SecretFiles.Write(folder, trusted);
+        }
+
+        SecretFiles.Write(AuthorityFolder, trusted, (AuthorityKeyFile, CertificateAuthority.KeyOf(authority.Signer)));
+    }
+}

@@ -1,0 +1,78 @@
+using System.CommandLine;
+using System.Net;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Security;
+
+namespace RaftMQ.Cli.Secure;
+
+/// <summary><c>raftmq secure</c>: creates certificates. It needs no running node.</summary>
+internal static class SecureCommand
+{
+    /// <summary>Apple's systems refuse certificates of servers with more than 825 days.</summary>
+    public const int DefaultDays = 730;
+
+    /// <summary>The description of an argument that names a node.</summary>
+    public const string NodeHelp =
+        "The host names and addresses under which clients reach a node, separated by commas. The first one names its folder.";
+
+    private const int MaxHosts = 64;
+    private const int MaxHostLength = 253;
+
+    public static Command Build() => new("secure", "Create and renew the certificates of a cluster.")
+    {
+        InitCommand.Build(), IssueCommands.BuildNode(), IssueCommands.BuildClient(), AuthorityCommand.Build(),
+    };
+
+    /// <summary><c>--secrets DIR</c></summary>
+    public static Option<string> Secrets() => new("--secrets")
+    {
+        Description = "The folder with the authority and all certificates.",
+        HelpName = "DIR",
+        DefaultValueFactory = _ => "secrets",
+    };
+
+    /// <summary><c>--days N</c></summary>
+    public static Option<int?> Days() => SharedOptions.Number(
+        "--days", $"How many days a certificate is valid. [default: {DefaultDays}]", "N", CertificateAuthority.ValidDays);
+
+    /// <summary>Reads an argument that names a node.</summary>
+    /// <exception cref="CommandFailedException">It is invalid.</exception>
+    public static string[] HostsOf(string node)
+    {
+        string[] hosts = node.ToLowerInvariant().Split(',');
+        string? problem = hosts.Length > MaxHosts ? $"a node has at most {MaxHosts} names; use a wildcard, such as *.example.com"
+            : Array.Find(hosts, host => !IsHost(host)) is { } wrong
+                ? $"\"{wrong}\" is not a host name or IP address; write a node as mq1.example.com,10.0.0.11, without a port"
+            : hosts[0] is SecretsFolder.Authority or SecretsFolder.Clients
+                ? $"the folder \"{hosts[0]}\" has another purpose; put another name of that node first"
+            : null;
+        return problem is null ? hosts : throw new CommandFailedException(ExitCode.Configuration, problem);
+    }
+
+    /// <summary>Runs the work of a command, and turns its errors into one line.</summary>
+    public static int Run(string secrets, Action work)
+    {
+        try
+        {
+            work();
+            return ExitCode.Ok.Value;
+        }
+        catch (TlsFolderException problem)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"{secrets}: {problem.Message}");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandFailedException(
+                failure is IOException ? ExitCode.DiskFailed : ExitCode.Configuration,
+                $"{secrets} cannot be written: {failure.Message.TrimEnd('.')}; correct that, or name another folder (--secrets)");
+        }
+    }
+
+    // The library also reads "1" as the address 0.0.0.1, and "[::1]:80" as ::1.
+    private static bool IsHost(string host) =>
+        IPAddress.TryParse(host, out IPAddress? address) ? address.ToString() == host || (host.Contains(':') && host[0] != '[')
+        : host.Length <= MaxHostLength && (host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host).Split('.').All(
+            label => label.Length is > 0 and < 64 && label[0] != '-' && label[^1] != '-'
+                && label.All(each => char.IsAsciiLetterOrDigit(each) || each is '-' or '_'));
+}

@@ -1,0 +1,132 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Net;
+using RaftMQ.Broker.Security;
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Replica;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Logging;
+using RaftMQ.Transport;
+
+namespace RaftMQ.Cli.Serve;
+
+/// <summary>
+/// <c>raftmq classroom</c>: runs one node by the rules of the course assignment
+/// (<c>docs/course.md</c>). Followers refuse requests instead of forwarding them. An orderly stop
+/// deletes the data. A majority without data creates a new cluster.
+/// </summary>
+internal static class ClassroomCommand
+{
+    public static Command Build()
+    {
+        var config = new Argument<string>("CONFIG")
+        {
+            Description = """The assignment's configuration file: {"addresses":[{"ip":…,"port":…,"internal_port":…},…]}""",
+        };
+        var index = new Argument<int>("INDEX")
+        {
+            Description = "Position of this node in the list of addresses, from 0.",
+            CustomParser = result =>
+            {
+                if (!int.TryParse(
+                    result.Tokens[0].Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int place))
+                {
+                    result.AddError(
+                        $"INDEX is a position in the list of addresses, 0 for the first, not \"{result.Tokens[0].Value}\"");
+                }
+
+                return place;
+            },
+        };
+        Option<LogFormat> logFormat = SharedOptions.LogFormat();
+        Option<bool> allowInsecure = SharedOptions.AllowInsecure();
+
+        var command = new CommandWithExample(
+            "classroom", "Run one node as the course assignment demands.", "raftmq classroom config.json 0")
+        {
+            config, index, logFormat, allowInsecure,
+        };
+        command.SetAction((arguments, _) => RunAsync(
+            arguments.GetRequiredValue(config), arguments.GetRequiredValue(index), arguments.GetValue(logFormat),
+            arguments.GetValue(allowInsecure)));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(string config, int index, LogFormat logFormat, bool allowInsecure)
+    {
+        using ILoggerFactory logs = Logs.Create(logFormat);
+        var stop = StopSignal.OfProcess(supervised: false, logs.CreateLogger("RaftMQ.Server"));
+        ClassroomConfiguration configuration;
+        try
+        {
+            configuration = ClassroomConfiguration.Load(config);
+        }
+        catch (ConfigurationException wrong)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
+        }
+
+        int count = configuration.Addresses.Count;
+        if (index < 0 || index >= count)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"INDEX {index} is not a place in the list of addresses; it has {count}, from 0 to {count - 1}");
+        }
+
+        NodePlan plan = await PlanAsync(configuration, index, allowInsecure);
+        plan = plan with
+        {
+            Http = OpenFileLimit.LimitConnections(plan.Http, OpenFileLimit.OfProcess(), logs.CreateLogger("RaftMQ.Server")),
+        };
+        await NodeProcess.RunAsync(plan, logs, stop);
+        return ExitCode.Ok.Value;
+    }
+
+    private static async Task<NodePlan> PlanAsync(ClassroomConfiguration configuration, int index, bool allowInsecure)
+    {
+        ClassroomAddress self = configuration.Addresses[index];
+        IPEndPoint clients = await ListenAddress.ResolveAsync(self.Client, $"addresses[{index}].ip", allowInsecure);
+        Member[] members =
+        [
+            .. configuration.Addresses.Select(
+                (address, i) => new Member(Number(i), 0, address.Peer.ToString(), address.Client.ToString())),
+        ];
+        var budgets = new Budgets();
+        return new NodePlan
+        {
+            Node = new NodeOptions
+            {
+                Node = Number(index),
+                Members = members,
+                Forward = false,
+                Bootstrap = BootstrapPolicy.Majority,
+
+                // The tests of the course expect a new leader without sending a request to it.
+                IdleAfterMilliseconds = null,
+                MaxRequestBytes = budgets.MaxRequestBytes,
+                MaxUncommittedBytes = budgets.MaxUncommittedBytes,
+                MemoryBudgetBytes = budgets.MemoryBytesHere,
+                Heap = MemoryShares.Heap,
+            },
+            Clients = clients,
+            Peers = new PeerNetworkOptions
+            {
+                Listen = self.InternalPort is { } port ? new IPEndPoint(clients.Address, port) : null,
+                Peers = members.Where(member => member.Node != Number(index))
+                .ToDictionary(member => member.Node, member => member.PeerAddress),
+            },
+            DataFolder = Path.Combine(Path.GetTempPath(), $"raftmq-classroom-{configuration.StateName}-{index}"),
+            RemoveDataAtStop = true,
+
+            // The assignment has no users.
+            Access = new AccessOptions { Guest = GuestAccess.Anywhere },
+        };
+    }
+
+    // The list counts from 0 and nodes from 1, because node 0 does not exist.
+    private static NodeId Number(int index) => new((uint)index + 1);
+}

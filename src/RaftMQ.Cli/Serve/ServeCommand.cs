@@ -1,0 +1,189 @@
+using System.CommandLine;
+using RaftMQ.Broker.Security;
+using RaftMQ.Cli.Dev;
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Logging;
+using RaftMQ.Server.Security;
+using RaftMQ.Server.Telemetry;
+using RaftMQ.Transport;
+
+namespace RaftMQ.Cli.Serve;
+
+/// <summary><c>raftmq serve</c>: runs one production node.</summary>
+internal static partial class ServeCommand
+{
+    public static Command Build()
+    {
+        var config = new Option<string>("--config")
+        {
+            Description = "The configuration file of the node (JSON).",
+            Required = true,
+            HelpName = "FILE",
+        };
+        var join = new Option<string>("--join")
+        {
+            Description = "Client address of any node of a running cluster, which this node joins. Same as the key \"join\".",
+            HelpName = "URL",
+        };
+        var tlsFolder = new Option<string>("--tls-folder")
+        {
+            Description = "The folder with the certificate of this node. All ports then use TLS. Same as the key \"tls.folder\".",
+            HelpName = "DIR",
+        };
+        Option<LogFormat> logFormat = SharedOptions.LogFormat();
+        Option<bool> allowInsecure = SharedOptions.AllowInsecure();
+        var supervised = new Option<bool>(SupervisedProcess.Option) { Hidden = true };
+        var reference = new Option<bool>(ReferencePage.Option) { Hidden = true };
+
+        var command = new CommandWithExample(
+            "serve", "Run one node of a cluster.",
+            "raftmq serve --config node1.json\nraftmq serve --config node4.json --join http://127.0.0.1:8081")
+        {
+            config, join, tlsFolder, logFormat, allowInsecure, supervised, reference,
+        };
+        command.SetAction((arguments, _) => RunAsync(
+            arguments.GetRequiredValue(config),
+            arguments.GetValue(join),
+            arguments.GetValue(tlsFolder),
+            arguments.GetValue(logFormat),
+            arguments.GetValue(allowInsecure),
+            arguments.GetValue(supervised),
+            arguments.GetValue(reference) ? UseDevPages : null));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(
+        string config, string? join, string? tlsFolder, LogFormat logFormat, bool allowInsecure, bool supervised,
+        Action<IApplicationBuilder>? usePages)
+    {
+        using ILoggerFactory logs = Logs.Create(logFormat);
+        ILogger logger = logs.CreateLogger("RaftMQ.Server");
+        var stop = StopSignal.OfProcess(supervised, logger);
+        LoadedConfiguration loaded;
+        try
+        {
+            loaded = ServeConfigurationLoader.Load(config, EnvironmentOverrides.OfProcess(), join, tlsFolder);
+        }
+        catch (ConfigurationException wrong)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
+        }
+
+        foreach (string warning in loaded.Warnings)
+        {
+            LogWarning(logger, warning);
+        }
+
+        ServeConfiguration configuration = loaded.Configuration;
+        configuration = configuration with
+        {
+            AllowInsecure = configuration.AllowInsecure || allowInsecure,
+            Http = OpenFileLimit.LimitConnections(
+                configuration.Http, OpenFileLimit.OfProcess(), logger,
+                (configuration.AmqpListen ?? configuration.PlainAmqpListen) is null ? 1 : 2),
+        };
+        await using NodeCertificates? certificates =
+            configuration.TlsFolder is { } folder ? new NodeCertificates(folder, configuration.TlsPublicFolder, logger) : null;
+        NodePlan? joining = null;
+        await (supervised ? RunNodeAsync() : AddressWait.RunAsync(RunNodeAsync, logger, stop));
+        return ExitCode.Ok.Value;
+
+        async Task RunNodeAsync()
+        {
+            NodePlan plan = (await PlanAsync(configuration)).SecuredBy(certificates) with { UsePages = usePages };
+            if (configuration.Join is { } cluster)
+            {
+                joining ??= await JoiningNode.AskAsync(plan, cluster, logger, stop);
+                if (joining is null)
+                {
+                    return;
+                }
+
+                plan = joining.ListeningAs(plan);
+            }
+
+            await NodeProcess.RunAsync(plan, logs, stop);
+        }
+    }
+
+    /// <summary>Returns the plan for a configuration.</summary>
+    /// <exception cref="CommandFailedException">An address cannot be used.</exception>
+    public static async Task<NodePlan> PlanAsync(ServeConfiguration configuration)
+    {
+        MemberAddresses self = configuration.Self;
+        ServeAddresses listen = await ServeAddresses.FindAsync(configuration);
+        return new NodePlan
+        {
+            Node = NodeOptionsOf(configuration),
+            Http = configuration.Http,
+            Clients = listen.Clients,
+            Amqp = listen.Amqp,
+            Management = listen.Management,
+            PlainClients = listen.PlainClients,
+            PlainAmqp = listen.PlainAmqp,
+            MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
+
+            // A proxy on the same machine would make every client a guest.
+            Access = configuration.Access with
+            {
+                Guest = configuration.Guest ?? (configuration.TlsFolder is null ? GuestAccess.Loopback : GuestAccess.Off),
+            },
+            OpenId = configuration.OpenId,
+            MetricsEnabled = configuration.MetricsEnabled,
+            Otlp = OtlpSettings.Read(EnvironmentOverrides.OfProcess(), configuration.MetricsEnabled),
+            AllowsInsecure = configuration.AllowInsecure,
+            ListenWarning = listen.Warning,
+            Peers = new PeerNetworkOptions
+            {
+                Address = self.Peer.ToString(),
+                Listen = listen.Peers,
+                Peers = configuration.Members.Where(member => member != self)
+                .ToDictionary(Number, member => member.Peer.ToString()),
+            },
+            DataFolder = configuration.DataFolder,
+        };
+    }
+
+    private static NodeOptions NodeOptionsOf(ServeConfiguration configuration) => new()
+    {
+        Node = Number(configuration.Self),
+        Members =
+        [.. configuration.Members.Select(
+            member => new Member(Number(member), 0, member.Peer.ToString(), member.Client.ToString()))],
+        Limits = configuration.Limits,
+        Wal = configuration.Wal,
+        SnapshotAfterBytes = configuration.SnapshotAfterBytes,
+        AutomaticRepair = configuration.AutomaticRepair,
+        ScrubPauseMs = configuration.ScrubPauseMs,
+        MaxRequests = configuration.Budgets.MaxRequests,
+        MaxRequestBytes = configuration.Budgets.MaxRequestBytes,
+        MaxUncommittedEntries = configuration.Budgets.MaxUncommittedEntries,
+        MaxUncommittedBytes = configuration.Budgets.MaxUncommittedBytes,
+        MemoryBudgetBytes = configuration.Budgets.MemoryBytesHere,
+        Heap = MemoryShares.Heap,
+        DiskBudgetBytes = configuration.Budgets.DiskBytes > 0 ? configuration.Budgets.DiskBytes : null,
+        TickMilliseconds = configuration.Timeouts.TickMs,
+        ElectionTimeoutMilliseconds = configuration.Timeouts.ElectionMs,
+        MaxElectionTimeoutMilliseconds = configuration.Timeouts.MaxElectionMs,
+        HeartbeatMilliseconds = configuration.Timeouts.HeartbeatMs,
+        LeaderWaitMilliseconds = configuration.Timeouts.LeaderWaitMs,
+        RequestTimeoutMilliseconds = configuration.Timeouts.RequestMs,
+        CutOffMilliseconds = configuration.Timeouts.CutOffMs,
+        LostNodeMilliseconds = configuration.Timeouts.LostNodeMs,
+    };
+
+    private static void UseDevPages(IApplicationBuilder app)
+    {
+        ReferencePage.Use(app);
+        PlaygroundPage.Use(app);
+    }
+
+    private static NodeId Number(MemberAddresses member) => new((uint)member.Id);
+
+    [LoggerMessage(Level = LogLevel.Warning, EventName = "OddConfiguration", Message = "{Text}")]
+    private static partial void LogWarning(ILogger logger, string text);
+}

@@ -1,0 +1,188 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Logging;
+
+namespace RaftMQ.Cli;
+
+/// <summary>Options and arguments of several commands.</summary>
+internal static class SharedOptions
+{
+    private const int LongestWaitSeconds = 86_400;
+    private const string DefaultUrl = "http://127.0.0.1:8080";
+
+    /// <summary><c>--log-format text|json</c></summary>
+    public static Option<LogFormat> LogFormat()
+    {
+        var option = new Option<LogFormat>("--log-format")
+        {
+            Description = "Format of the log lines. [default: text]",
+            HelpName = "text|json",
+            CustomParser = result =>
+            {
+                switch (result.Tokens[0].Value)
+                {
+                    case "text":
+                        return Server.Logging.LogFormat.Text;
+                    case "json":
+                        return Server.Logging.LogFormat.Json;
+                    default:
+                        result.AddError($"--log-format is text or json, not \"{result.Tokens[0].Value}\"");
+                        return default;
+                }
+            },
+        };
+        return option;
+    }
+
+    /// <summary><c>--allow-insecure</c></summary>
+    public static Option<bool> AllowInsecure() => new("--allow-insecure")
+    {
+        Description = "Allow clear text on addresses that other machines can reach.",
+    };
+
+    /// <summary><c>--json</c></summary>
+    public static Option<bool> Json() => new("--json") { Description = "Print JSON instead of text." };
+
+    /// <summary><c>--wait SECONDS</c></summary>
+    public static Option<int> Wait() => new("--wait")
+    {
+        Description =
+            $"How long to wait until the change is complete, 0 to {LongestWaitSeconds}. The cluster completes it in any case.",
+        HelpName = "SECONDS",
+        DefaultValueFactory = _ => 600,
+        CustomParser = result =>
+        {
+            string text = result.Tokens[0].Value;
+            bool isAllowed = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int seconds)
+                && seconds <= LongestWaitSeconds;
+            if (!isAllowed)
+            {
+                result.AddError($"--wait is 0 to {LongestWaitSeconds} seconds, not \"{text}\"");
+            }
+
+            return seconds;
+        },
+    };
+
+    /// <summary>A number with limits; null if it is not given.</summary>
+    /// <param name="name">The name of the option.</param>
+    /// <param name="description">What it counts.</param>
+    /// <param name="help">The name of its value.</param>
+    /// <param name="max">The maximum; the minimum is 1.</param>
+    public static Option<int?> Number(string name, string description, string help, int max) => new(name)
+    {
+        Description = description,
+        HelpName = help,
+        CustomParser = result =>
+        {
+            string text = result.Tokens[0].Value;
+            bool isAllowed = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= 1
+                && number <= max;
+            if (!isAllowed)
+            {
+                result.AddError($"{name} is a number from 1 to {max}, not \"{text}\"");
+            }
+
+            return number;
+        },
+    };
+
+    /// <summary><c>--url URL</c></summary>
+    public static Option<Uri> Url() => new("--url")
+    {
+        Description = "Client address of any node of the cluster.",
+        HelpName = "URL",
+        DefaultValueFactory = _ => new Uri(DefaultUrl),
+        CustomParser = result => UrlOf(result.Tokens[0].Value, result),
+    };
+
+    /// <summary><c>--url URL</c>, which may be there several times.</summary>
+    public static Option<Uri[]> Urls() => new("--url")
+    {
+        Description = "Client address of any node. Repeat it to name nodes that are asked if the first one fails.",
+        HelpName = "URL",
+        DefaultValueFactory = _ => [new Uri(DefaultUrl)],
+        CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, result)).OfType<Uri>()],
+    };
+
+    /// <summary><c>--client HOST:PORT</c></summary>
+    /// <param name="description">Who uses the address.</param>
+    public static Option<string> Client(string description) => Address("--client", description, Settings.ClientAddress);
+
+    /// <summary><c>--peer HOST:PORT</c></summary>
+    /// <param name="description">Who uses the address.</param>
+    public static Option<string> Peer(string description) => Address("--peer", description, Settings.PeerAddress);
+
+    /// <summary>The number of a node.</summary>
+    /// <param name="name">The name of the argument.</param>
+    /// <param name="description">Which node it is.</param>
+    public static Argument<uint> Node(string name, string description) => new(name)
+    {
+        Description = description,
+        CustomParser = result =>
+        {
+            bool isNumber = uint.TryParse(
+                result.Tokens[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number >= 1;
+            if (!isNumber)
+            {
+                result.AddError($"{name} is the number of a node, 1 or more, not \"{result.Tokens[0].Value}\"");
+            }
+
+            return number;
+        },
+    };
+
+    /// <summary>Requires two different addresses that others can reach.</summary>
+    /// <exception cref="CommandFailedException">They are not.</exception>
+    public static void RequireAddresses(string client, string peer)
+    {
+        try
+        {
+            if (Settings.ClientAddress(client) == Settings.PeerAddress(peer))
+            {
+                throw new FormatException($"{client} cannot be both addresses, --client and --peer");
+            }
+        }
+        catch (FormatException wrong)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
+        }
+    }
+
+    private static Uri? UrlOf(string text, ArgumentResult result)
+    {
+        try
+        {
+            return Settings.Url(text);
+        }
+        catch (FormatException wrong)
+        {
+            result.AddError($"--url: {wrong.Message}");
+            return null;
+        }
+    }
+
+    private static Option<string> Address(string name, string description, Func<string, HostPort> read) => new(name)
+    {
+        Description = description,
+        HelpName = "HOST:PORT",
+        CustomParser = result =>
+        {
+            string text = result.Tokens[0].Value;
+            try
+            {
+                read(text);
+            }
+            catch (FormatException wrong)
+            {
+                result.AddError($"{name}: {wrong.Message}");
+            }
+
+            return text;
+        },
+    };
+}

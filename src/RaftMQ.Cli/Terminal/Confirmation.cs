@@ -1,0 +1,37 @@
+using System.CommandLine;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Terminal;
+
+/// <summary>
+/// Asks before something is lost. A script cannot answer, so it has to say <c>--yes</c>.
+/// </summary>
+/// <param name="terminal">Where a person answers; null if there is none.</param>
+/// <param name="output">Where the question goes.</param>
+internal sealed class Confirmation(TextReader? terminal, TextWriter output)
+{
+    public static Confirmation OfProcess() =>
+        new(Console.IsInputRedirected || Console.IsErrorRedirected ? null : Console.In, Console.Error);
+
+    /// <summary><c>--yes</c></summary>
+    public static Option<bool> Yes() => new("--yes") { Description = "Do not ask. Required if there is no terminal." };
+
+    /// <summary>Continues only if a person agrees.</summary>
+    /// <param name="loss">What would be lost, for example <c>jobs and its 3 messages will be
+    /// deleted</c>.</param>
+    /// <exception cref="CommandFailedException">Nobody agrees.</exception>
+    public void Require(string loss)
+    {
+        if (terminal is null)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"{loss}; add --yes to confirm it");
+        }
+
+        output.Write($"{loss}. Continue? [y/N] ");
+        output.Flush();
+        if (terminal.ReadLine()?.Trim().ToUpperInvariant() is not ("Y" or "YES"))
+        {
+            throw new CommandFailedException(ExitCode.Configuration, "not confirmed; nothing was done");
+        }
+    }
+}

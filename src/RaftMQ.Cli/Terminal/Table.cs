@@ -1,0 +1,49 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+
+namespace RaftMQ.Cli.Terminal;
+
+/// <summary>
+/// Lines with columns, below their titles. On a terminal they are aligned. Otherwise one tab is
+/// between two columns, and nothing is cut.
+/// </summary>
+/// <param name="titles">The titles of the columns; empty if the first column says
+/// everything.</param>
+internal sealed class Table(params string[] titles)
+{
+    private const int MaxCharacters = 60;
+    private const string Gap = "  ";
+
+    private readonly List<string[]> _rows = [];
+
+    public bool IsEmpty => _rows.Count == 0;
+
+    /// <summary>Adds a line.</summary>
+    public void Add(params IEnumerable<string> cells) => _rows.Add([.. cells.Select(Printable)]);
+
+    /// <summary>The lines, without a line break at the end.</summary>
+    /// <param name="isTerminal">Whether a person reads them.</param>
+    public string Text(bool isTerminal)
+    {
+        IEnumerable<string[]> rows = titles.Length > 0 ? _rows.Prepend(titles) : _rows;
+        if (!isTerminal)
+        {
+            return string.Join('\n', rows.Select(row => string.Join('\t', row)));
+        }
+
+        string[][] lines = [.. rows.Select(row => row.Select(Cut).ToArray())];
+        int[] widths = [.. Enumerable.Range(0, lines.Max(line => line.Length))
+            .Select(column => lines.Max(line => column < line.Length ? line[column].Length : 0))];
+        return string.Join('\n', lines.Select(line =>
+            string.Join(Gap, line.Select((cell, column) => cell.PadRight(widths[column]))).TrimEnd()));
+    }
+
+    /// <summary>
+    /// A message or a name may have anything in it. Control characters would end the line, or
+    /// change the terminal.
+    /// </summary>
+    public static string Printable(string cell) =>
+        cell.Any(char.IsControl) ? JsonEncodedText.Encode(cell, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value : cell;
+
+    private static string Cut(string cell) => cell.Length > MaxCharacters ? $"{cell[..(MaxCharacters - 1)]}…" : cell;
+}

@@ -1,0 +1,114 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Cli.Queues;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Cli.Users;
+
+/// <summary>The options for the permissions of a user in one virtual host.</summary>
+internal sealed class PermissionOptions
+{
+    private const string DefaultHost = "/";
+
+    private readonly Option<string> _host = new("--vhost")
+    {
+        Description = "Virtual host of the permissions. [default: /]",
+        HelpName = "NAME",
+    };
+
+    private readonly Option<bool> _all = new("--all") { Description = "Permit everything in the virtual host." };
+
+    private readonly Field[] _patterns =
+    [
+        Pattern("configure", "create, change and delete"),
+        Pattern("write", "publish to"),
+        Pattern("read", "receive from"),
+    ];
+
+    /// <summary>Adds the options to a command.</summary>
+    public PermissionOptions(Command command)
+    {
+        command.Add(_host);
+        _patterns.AddTo(command);
+        command.Add(_all);
+    }
+
+    /// <summary>The virtual host.</summary>
+    public string HostOf(ApiCall call) => call.Get(_host) ?? DefaultHost;
+
+    /// <summary>Reads and checks the patterns that are named; null if there is none.</summary>
+    /// <param name="call">The command.</param>
+    /// <param name="revokes">Whether it removes the permissions.</param>
+    /// <exception cref="CommandFailedException">The options or a pattern are wrong.</exception>
+    public JsonObject? Read(ApiCall call, bool revokes = false)
+    {
+        JsonObject named = _patterns.Read(call.Arguments);
+        bool isAll = call.Get(_all);
+        string? problem = (named.Count > 0 || isAll) switch
+        {
+            true when revokes => "--revoke removes all patterns of the virtual host; omit it, or omit the patterns",
+            true when isAll && named.Count > 0 => $"--all and --{named.First().Key} exclude each other; omit one of them",
+            false when !revokes && call.Get(_host) is not null => "--vhost permits nothing by itself; add --all or a pattern",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, problem);
+        }
+
+        var patterns = new JsonObject();
+        foreach (Field field in _patterns.Where(each => isAll || named.ContainsKey(each.Name)))
+        {
+            patterns[field.Name] = isAll ? ".*" : (string?)named[field.Name] ?? "";
+        }
+
+        Check(patterns);
+        return patterns.Count > 0 ? patterns : null;
+    }
+
+    /// <summary>Adds the present patterns of a user that are not named.</summary>
+    public void KeepOthers(ApiCall call, JsonElement user, JsonObject patterns)
+    {
+        foreach (JsonElement present in user.GetProperty("permissions").EnumerateArray()
+            .Where(each => each.GetProperty("vhost").ValueEquals(HostOf(call))))
+        {
+            Array.ForEach(_patterns, field => patterns.TryAdd(field.Name, present.GetProperty(field.Name).GetString()));
+        }
+    }
+
+    /// <summary>Requires that the virtual host exists.</summary>
+    /// <exception cref="CommandFailedException">It does not.</exception>
+    public async Task RequireHostAsync(ApiCall call)
+    {
+        string host = HostOf(call);
+        bool exists = host == DefaultHost
+            || (await call.SendAsync(HttpMethod.Get, "vhosts")).GetProperty("vhosts").EnumerateArray()
+                .Any(each => each.GetProperty("vhost").ValueEquals(host));
+        if (!exists)
+        {
+            throw new CommandFailedException(
+                ExitCode.ClusterRefused,
+                $"there is no virtual host \"{host}\", so nothing was changed; create it first: raftmq vhost create {host}");
+        }
+    }
+
+    private static Field Pattern(string name, string verbs) =>
+        Field.Text(name, $"Regular expression for the queues and exchanges that the user may {verbs}.", "RE", mayBeNone: true);
+
+    private static void Check(JsonObject patterns)
+    {
+        string TextOf(string field) => (string?)patterns[field] ?? "";
+        try
+        {
+            UserRules.RequirePatterns(new Permission("", 0, TextOf("configure"), TextOf("write"), TextOf("read")));
+        }
+        catch (ProblemException wrong)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"--{wrong.Problem.Field}: {wrong.Message}");
+        }
+    }
+}

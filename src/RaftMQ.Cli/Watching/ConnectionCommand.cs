@@ -1,0 +1,78 @@
+using System.CommandLine;
+using System.Text.Json;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Client;
+
+namespace RaftMQ.Cli.Watching;
+
+/// <summary><c>raftmq connection</c>: lists and closes the AMQP connections of all nodes.</summary>
+internal static class ConnectionCommand
+{
+    private const int MaxListed = 1_000;
+
+    public static Command Build() => new CommandWithExample(
+        "connection", "List and close the AMQP connections of all nodes.", "raftmq connection list --search billing")
+    {
+        List(), Close(),
+    };
+
+    private static Command List()
+    {
+        var search = new Option<string>("--search")
+        {
+            Description = "Show only those with this text in id, address, name, user or virtual host.",
+            HelpName = "TEXT",
+        };
+        var command = new CommandWithExample("list", "List up to 1,000 connections.", "raftmq connection list") { search };
+        return command.Runs(
+            async call =>
+            {
+                JsonElement answer = await call.SendAsync(
+                    HttpMethod.Get, $"connections?limit={MaxListed}&search={Uri.EscapeDataString(call.Get(search) ?? "")}");
+                Table table = Rows.Of(
+                    answer.GetProperty("connections"), "id", "name", "clientName", "user", "vhost", "channelCount", "consumers",
+                    "held", "withoutConfirms");
+                call.Print(answer, table, "no connections");
+                foreach (JsonElement node in answer.GetProperty("unreachable").EnumerateArray())
+                {
+                    await Console.Error.WriteLineAsync($"node {node} does not answer, so its connections are missing");
+                }
+
+                if (answer.GetProperty("total").GetInt32() is > MaxListed and var total)
+                {
+                    await Console.Error.WriteLineAsync($"these are the first of {total:N0}; find the others with --search");
+                }
+            },
+            inVirtualHost: false);
+    }
+
+    private static Command Close()
+    {
+        var id = new Argument<string>("ID")
+        {
+            Description = "Id from raftmq connection list, or session from raftmq queue consumers.",
+        };
+        var reason = new Option<string>("--reason") { Description = "What the client is told.", HelpName = "TEXT" };
+        var channel = new Option<ushort?>("--channel")
+        {
+            Description = "Close only this channel. The connection and its exclusive queues stay.",
+            HelpName = "NUMBER",
+        };
+        var command = new CommandWithExample(
+            "close", "Close a connection. The messages that it holds return, and its exclusive queues are deleted.",
+            "raftmq connection close 2-17-1798001703800") { id, channel, reason };
+        return command.Runs(
+            async call =>
+            {
+                string query = call.Get(reason) is { } text ? $"?reason={Uri.EscapeDataString(text)}" : "";
+                string part = call.Get(channel) is { } number ? $"/channels/{number}" : "";
+                string path = $"connections/{ApiCommand.SegmentOf(call.Get(id))}{part}{query}";
+
+                // After a restart of its node, a session may mean another connection.
+                bool isSession = call.Get(id).Count('-') == 1;
+                var request = new ApiRequest(HttpMethod.Delete, path) { IsRepeatable = !isSession };
+                call.Print((await call.Api.AskAsync(request, call.Cancellation)).Required(), "closed");
+            },
+            inVirtualHost: false);
+    }
+}

@@ -1,0 +1,82 @@
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Watching;
+
+/// <summary>The overview for a terminal. What is wrong comes first.</summary>
+internal static class OverviewText
+{
+    private const string Unknown = "-";
+
+    /// <summary>More would push the nodes and the messages off a small screen.</summary>
+    private const int MaxProblems = 5;
+
+    public static string Of(Overview overview)
+    {
+        string head = $"{(overview.Leader is { } leader ? $"node {leader} leads" : "no leader")}, term {overview.Term}; "
+            + $"as node {overview.Node} reports it at {TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(overview.TimeMs))}";
+
+        // A stale node may know no members. Otherwise only the rights of the user hide them.
+        bool isLimited = overview.Nodes.Count == 0 && !overview.Stale;
+        string[] parts =
+        [
+            head, Problems(overview.Problems, isLimited ? "no problems in your virtual hosts" : "no problems"),
+            isLimited ? "to see the nodes and their problems, you need the role monitor" : Nodes(overview.Nodes),
+            Messages(overview),
+        ];
+        return string.Join("\n\n", parts.Where(part => part.Length > 0));
+    }
+
+    private static string Problems(IReadOnlyList<OverviewProblem> problems, string ifNone)
+    {
+        IEnumerable<string> lines = problems.Take(MaxProblems).SelectMany(problem =>
+            new[] { $"{problem.Severity.ToUpperInvariant()}: {problem.Text}", $"  {problem.Advice}" });
+        string more = problems.Count > MaxProblems ? $"\nand {problems.Count - MaxProblems} more; --json shows all" : "";
+
+        // Clients choose the names of queues and virtual hosts.
+        return problems.Count == 0 ? ifNone : string.Join('\n', lines.Select(Table.Printable)) + more;
+    }
+
+    private static string Nodes(IReadOnlyList<OverviewNode> nodes)
+    {
+        var table = new Table("node", "role", "term", "lag", "disk", "free", "resident", "connections");
+        foreach (OverviewNode node in nodes)
+        {
+            table.Add(
+                $"{node.Node}", node.Suffrage == "voter" ? node.Role : $"{node.Role} ({node.Suffrage})", Number(node.Term),
+                Number(node.LagEntries), Size(node.DiskBytes), Size(node.DiskFreeBytes), Size(node.ProcessBytes),
+                Number(node.Connections));
+        }
+
+        return table.IsEmpty ? "" : table.Text(isTerminal: true);
+    }
+
+    private static string Messages(Overview overview)
+    {
+        if (overview.Totals is not { } totals)
+        {
+            return $"node {overview.Node} cannot read its queues at the moment";
+        }
+
+        var counts = new Table("queues", "consumers", "ready", "held", "delayed", "parked", "size");
+        counts.Add(
+            Number(totals.Queues), Number(totals.Consumers), Number(totals.Ready), Number(totals.Held), Number(totals.Delayed),
+            Number(totals.Parked), Size(totals.Bytes));
+        string rates = overview.Stale ? $"these numbers may be old: node {overview.Node} has no leader, or is behind"
+            : $"per second: {Number(overview.Rates?.Published)} published, {Number(overview.Rates?.Delivered)} delivered, "
+                + $"{Number(overview.Rates?.Accepted)} accepted";
+        return $"{counts.Text(isTerminal: true)}\n{rates}";
+    }
+
+    private static string Number(double? number) => number is null ? Unknown : $"{number:N0}";
+
+    private static string Size(long? bytes) => bytes switch
+    {
+        null => Unknown,
+        < 1L << 10 => $"{bytes} B",
+        < 1L << 20 => $"{bytes / 1024.0:N0} KiB",
+        < 1L << 30 => $"{bytes >> 20} MiB",
+        _ => $"{bytes / (double)(1L << 30):N1} GiB",
+    };
+}

@@ -1,0 +1,78 @@
+using System.CommandLine;
+using System.Text.Json;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Watching;
+
+/// <summary><c>raftmq top</c>: the overview in a terminal.</summary>
+internal static class TopCommand
+{
+    /// <summary>A node takes a new sample after a second, not before.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(1_020);
+
+    public static Command Build()
+    {
+        Option<Uri[]> urls = SharedOptions.Urls();
+        var once = new Option<bool>("--once") { Description = "Print it once. This is the default without a terminal." };
+        Option<bool> json = SharedOptions.Json();
+        var command = new CommandWithExample(
+            "top", "Show what is wrong, the nodes, and the messages, each second. Ctrl-C ends it.",
+            "raftmq top --url http://127.0.0.1:8080 --url http://127.0.0.1:8081") { urls, once, json };
+        var login = new LoginOptions(command);
+        command.SetAction(async (arguments, cancellation) =>
+        {
+            using var source = new OverviewSource(arguments.GetRequiredValue(urls), login.Read(arguments));
+            Overview overview = await source.ReadAsync(cancellation);
+            if (arguments.GetValue(json) || arguments.GetValue(once) || Console.IsOutputRedirected)
+            {
+                overview = await WithRatesAsync(overview, source, cancellation);
+                await Console.Out.WriteLineAsync(arguments.GetValue(json)
+                    ? JsonSerializer.Serialize(overview, OverviewJson.Default.Overview) : OverviewText.Of(overview));
+            }
+            else
+            {
+                using var interruption = new Interruption();
+                await FollowAsync(overview, source, Console.Out, interruption.Token);
+            }
+        });
+        return command;
+    }
+
+    /// <summary>Rates need two samples.</summary>
+    private static async Task<Overview> WithRatesAsync(Overview first, OverviewSource source, CancellationToken cancellation)
+    {
+        if (first.Rates is not null || first.Stale)
+        {
+            return first;
+        }
+
+        await Task.Delay(Interval, cancellation);
+        return await source.ReadAsync(cancellation);
+    }
+
+    /// <summary>Shows a new overview in place of the last one, until it is cancelled.</summary>
+    internal static async Task FollowAsync(Overview overview, OverviewSource source, TextWriter terminal, CancellationToken stop)
+    {
+        using var screen = new Screen(terminal);
+        string failure = "";
+        while (!stop.IsCancellationRequested)
+        {
+            screen.Show(failure + OverviewText.Of(overview), Console.WindowWidth, Console.WindowHeight);
+            try
+            {
+                await Task.Delay(Interval, stop);
+                (overview, failure) = (await source.ReadAsync(stop), "");
+            }
+            catch (CommandFailedException failed) when (failed.ExitCode == ExitCode.ClusterRefused)
+            {
+                failure = $"NO NODE ANSWERS, so the rest of this screen is old: {failed.Message}\n\n";
+            }
+            catch (OperationCanceledException)
+            {
+                return;
+            }
+        }
+    }
+}

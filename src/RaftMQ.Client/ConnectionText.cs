@@ -1,0 +1,38 @@
+using RaftMQ.Client.Login;
+
+namespace RaftMQ.Client;
+
+/// <summary>Says why a node has not answered a request.</summary>
+internal static class ConnectionText
+{
+    private const string Question = "is it the address for clients?";
+
+    /// <summary>The reason if a connection was not ready in time.</summary>
+    public static string TimeoutOf(Uri url) =>
+        $"it accepts no connection within {ClientCredentials.ConnectTimeoutOf(url).TotalSeconds} s";
+
+    /// <summary>The reason, and what to check.</summary>
+    /// <param name="failure">The error of the request.</param>
+    /// <param name="url">The address of the node.</param>
+    /// <param name="credentials">The login.</param>
+    public static string Of(HttpRequestException failure, Uri url, ClientCredentials credentials)
+    {
+        if (failure.HttpRequestError == HttpRequestError.SecureConnectionError)
+        {
+            return $"the TLS handshake failed; if the node has no TLS, write http://; otherwise, {Question}";
+        }
+
+        bool isAnswerWrong = failure.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse;
+        if (!isAnswerWrong && failure.InnerException is not IOException)
+        {
+            return failure.Message.TrimEnd('.');
+        }
+
+        // With TLS 1.3, a server checks the certificate after the client has finished its
+        // handshake. It need not say why it closes the connection.
+        string cause = url.Scheme == Uri.UriSchemeHttp ? "if the node uses TLS, write https://; otherwise, "
+            : credentials.Certificate is null ? ""
+            : "the node does that if the client certificate is expired or from another authority; otherwise, ";
+        return $"the connection ended without an answer; {cause}{Question}";
+    }
+}

@@ -1,0 +1,76 @@
+using System.Net.Http.Headers;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Client.Login;
+
+/// <summary>
+/// How a command logs in, and which nodes it trusts. It creates the HTTP client of every command.
+/// </summary>
+internal sealed class ClientCredentials
+{
+    /// <summary>No login. The authorities of the system are trusted.</summary>
+    public static ClientCredentials None { get; } = new();
+
+    /// <summary>The password or the token; null for neither.</summary>
+    public AuthenticationHeaderValue? Authorization { get; init; }
+
+    /// <summary>The client certificate, if there is one.</summary>
+    public SslStreamCertificateContext? Certificate { get; init; }
+
+    /// <summary>The trusted authorities; null for those of the system.</summary>
+    public X509Certificate2Collection? Authorities { get; init; }
+
+    /// <summary>Whether a password or a token may go to other machines in clear text.</summary>
+    public bool AllowsInsecure { get; init; }
+
+    /// <summary>The header for a user with a password (RFC 7617).</summary>
+    public static AuthenticationHeaderValue Basic(string user, string password) =>
+        new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}")));
+
+    /// <summary>The maximum time for a connection. It includes the TLS handshake.</summary>
+    public static TimeSpan ConnectTimeoutOf(Uri url) => TimeSpan.FromSeconds(url.Scheme == Uri.UriSchemeHttps ? 4 : 2);
+
+    /// <summary>Requires that a password or a token may be sent to an address.</summary>
+    /// <exception cref="CommandFailedException">Other machines could read it.</exception>
+    public void RequirePrivate(Uri url)
+    {
+        if (url.Scheme != Uri.UriSchemeHttps && !url.IsLoopback && !AllowsInsecure)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"{url.GetLeftPart(UriPartial.Authority)} is not asked, because a password or a token would cross the network in "
+                + "clear text; write https://, or add --allow-insecure");
+        }
+    }
+
+    /// <summary>
+    /// Creates a client without a timeout for answers. It follows no redirect. If the login or the
+    /// certificate of a node is refused, a request throws a <see cref="CommandFailedException"/>.
+    /// </summary>
+    /// <param name="url">The first node. All other nodes must have the same scheme.</param>
+    public HttpClient CreateClient(Uri url)
+    {
+        var sockets = new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseProxy = false,
+            UseCookies = false,
+            ConnectTimeout = ConnectTimeoutOf(url),
+        };
+        if (url.Scheme == Uri.UriSchemeHttps)
+        {
+            sockets.SslOptions = new SslClientAuthenticationOptions
+            {
+                ClientCertificateContext = Certificate,
+                CertificateChainPolicy = NodeTrust.PolicyOf(Authorities),
+                RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                    NodeTrust.Require(certificate as X509Certificate2, chain, errors),
+            };
+        }
+
+        return new HttpClient(new LoginHandler(this, url.Scheme, sockets)) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+}

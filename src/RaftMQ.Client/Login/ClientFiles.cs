@@ -1,0 +1,78 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Client.Login;
+
+/// <summary>Reads the certificates of a client from PEM files.</summary>
+internal static class ClientFiles
+{
+    /// <summary>All public authorities together need a quarter of this.</summary>
+    private const int MaxCharacters = 1024 * 1024;
+
+    /// <summary>Reads <c>tls.crt</c> and <c>tls.key</c>.</summary>
+    /// <exception cref="CommandFailedException">A file cannot be used.</exception>
+    public static SslStreamCertificateContext ReadCertificate(string folder)
+    {
+        const string Advice = "name a folder with tls.crt and tls.key";
+        (string chainPath, string keyPath) = (Path.Combine(folder, "tls.crt"), Path.Combine(folder, "tls.key"));
+        X509Certificate2Collection chain = ReadAll(chainPath, Advice);
+        try
+        {
+            var own = X509Certificate2.CreateFromPem(chain[0].ExportCertificatePem(), Read(keyPath, Advice));
+            return SslStreamCertificateContext.Create(own, [.. chain.Skip(1)], offline: true);
+        }
+        catch (Exception wrong) when (wrong is CryptographicException or ArgumentException)
+        {
+            throw Unusable($"{keyPath} is not the key of {chainPath}; copy both files again, in PEM format without a passphrase");
+        }
+    }
+
+    /// <summary>Reads <c>ca.crt</c>; null if the folder has no such file.</summary>
+    /// <exception cref="CommandFailedException">The file cannot be used.</exception>
+    public static X509Certificate2Collection? FindAuthorities(string folder) =>
+        Path.Combine(folder, "ca.crt") is var path && File.Exists(path) ? ReadAuthorities(path) : null;
+
+    /// <summary>Reads the certificates of one or more authorities.</summary>
+    /// <exception cref="CommandFailedException">The file cannot be used.</exception>
+    public static X509Certificate2Collection ReadAuthorities(string path) => ReadAll(path, "name the file ca.crt of the cluster");
+
+    private static X509Certificate2Collection ReadAll(string path, string advice)
+    {
+        var certificates = new X509Certificate2Collection();
+        try
+        {
+            certificates.ImportFromPem(Read(path, advice));
+        }
+        catch (CryptographicException)
+        {
+            throw Unusable($"{path} has a damaged certificate; copy the file again");
+        }
+
+        return certificates.Count > 0 ? certificates : throw Unusable($"{path} has no certificate in PEM format; {advice}");
+    }
+
+    private static string Read(string path, string advice)
+    {
+        try
+        {
+            using var reader = new StreamReader(path);
+            char[] text = new char[MaxCharacters + 1];
+            int count = reader.ReadBlock(text);
+            return count <= MaxCharacters ? new string(text, 0, count) : throw Unusable($"{path} is larger than 1 MiB; {advice}");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw Unusable(failure switch
+            {
+                FileNotFoundException or DirectoryNotFoundException => $"there is no file {path}; {advice}",
+                _ when Directory.Exists(path) => $"{path} is a folder; {advice}",
+                UnauthorizedAccessException => $"this user may not read {path}; run the command as the owner of the file",
+                _ => $"{path} cannot be read: {failure.Message.TrimEnd('.')}; {advice}",
+            });
+        }
+    }
+
+    private static CommandFailedException Unusable(string why) => new(ExitCode.Configuration, why);
+}

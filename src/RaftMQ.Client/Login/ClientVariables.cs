@@ -1,0 +1,55 @@
+using System.Net.Http.Headers;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Client.Login;
+
+/// <summary>The environment variables of the commands that talk to a node.</summary>
+internal static class ClientVariables
+{
+    public const string User = "RAFTMQ_USER";
+    public const string Password = "RAFTMQ_PASSWORD";
+    public const string Token = "RAFTMQ_TOKEN";
+    public const string Authorities = "RAFTMQ_CA";
+    public const string Certificate = "RAFTMQ_CERTIFICATE";
+    public const string Passphrase = "RAFTMQ_PASSPHRASE";
+
+    /// <summary>A node has a setting with the same variable.</summary>
+    public const string AllowInsecure = "RAFTMQ_ALLOW_INSECURE";
+
+    public static IReadOnlyList<string> All { get; } =
+        [User, Password, Token, Authorities, Certificate, Passphrase, AllowInsecure];
+
+    /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
+    public static string? Read(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    /// <summary>The login with the user or the token in the environment; null for neither.</summary>
+    /// <exception cref="CommandFailedException">The variables contradict each other, or the password is missing.</exception>
+    public static AuthenticationHeaderValue? ReadAuthorization() => (Read(User), Read(Token)?.Trim()) switch
+    {
+        (not null, not null) => throw Invalid($"{User} and {Token} are both set; unset one"),
+        ({ } user, null) => PasswordLoginOf(user),
+        (null, { } token) => token.Length > 0 && token.All(character => character is > ' ' and <= '~')
+            ? new AuthenticationHeaderValue("Bearer", token)
+            : throw Invalid($"{Token} has characters that no token has; set it to the token alone"),
+        _ => Read(Password) is null ? null : throw Invalid($"{Password} is set, but no user; give --user NAME or set {User}"),
+    };
+
+    /// <summary>The login of a user with a password.</summary>
+    /// <param name="readPassword">By default the password comes from the environment, or else from the terminal.</param>
+    /// <exception cref="CommandFailedException">The name is invalid, or the password is missing.</exception>
+    public static AuthenticationHeaderValue PasswordLoginOf(string user, Func<string>? readPassword = null)
+    {
+        if (user.Contains(':'))
+        {
+            throw Invalid($"the name of a user has no colon; give the name alone, and the password in {Password}");
+        }
+
+        string password = readPassword?.Invoke() ?? Read(Password) ?? PasswordPrompt.Ask($"password of {user}: ")
+            ?? throw Invalid(
+                $"the password of {user} is missing, and standard input is not a terminal; set {Password}, "
+                + "or use --user with --password-file");
+        return ClientCredentials.Basic(user, password);
+    }
+
+    private static CommandFailedException Invalid(string why) => new(ExitCode.Configuration, why);
+}

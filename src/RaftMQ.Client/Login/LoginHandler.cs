@@ -1,0 +1,108 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Client.Login;
+
+/// <summary>
+/// Adds the password or the token to each request. A refused login or certificate becomes a
+/// <see cref="CommandFailedException"/>. Then the request had no effect, and must not be repeated:
+/// a node blocks a client after a few failed logins.
+/// </summary>
+/// <param name="credentials">The login.</param>
+/// <param name="scheme">The scheme of all requests.</param>
+/// <param name="inner">Sends the requests.</param>
+internal sealed class LoginHandler(ClientCredentials credentials, string scheme, HttpMessageHandler inner)
+    : DelegatingHandler(inner)
+{
+    private const int MaxErrorBytes = 1024 * 1024;
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        Uri url = request.RequestUri!;
+        string node = url.GetLeftPart(UriPartial.Authority);
+        if (url.Scheme != scheme)
+        {
+            throw new InvalidOperationException($"A client for {scheme} was used for {node}.");
+        }
+
+        if (credentials.Authorization is not null)
+        {
+            credentials.RequirePrivate(url);
+        }
+
+        request.Headers.Authorization = credentials.Authorization;
+        HttpResponseMessage answer;
+        try
+        {
+            answer = await base.SendAsync(request, cancellationToken);
+        }
+        catch (HttpRequestException failure) when (failure.GetBaseException() is CommandFailedException untrusted)
+        {
+            throw new CommandFailedException(untrusted.ExitCode, $"{node} is not trusted: {untrusted.Message}");
+        }
+
+        if (await AsksForTlsAsync(answer, cancellationToken))
+        {
+            answer.Dispose();
+            throw new CommandFailedException(ExitCode.Configuration, $"{node} uses TLS; write https://{url.Authority}");
+        }
+
+        if (await RefusalOfAsync(answer, node, cancellationToken) is { } refusal)
+        {
+            answer.Dispose();
+            throw new CommandFailedException(ExitCode.AccessRefused, refusal);
+        }
+
+        return answer;
+    }
+
+    /// <summary>A port with TLS answers a request in clear text with one line of advice.</summary>
+    private async Task<bool> AsksForTlsAsync(HttpResponseMessage answer, CancellationToken cancellation)
+    {
+        if (scheme != Uri.UriSchemeHttp || answer.StatusCode != HttpStatusCode.BadRequest
+            || answer.Content.Headers.ContentType?.MediaType != "text/plain")
+        {
+            return false;
+        }
+
+        await answer.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
+        return (await answer.Content.ReadAsByteArrayAsync(cancellation)).AsSpan().IndexOf("https://"u8) >= 0;
+    }
+
+    private async Task<string?> RefusalOfAsync(HttpResponseMessage answer, string node, CancellationToken cancellation)
+    {
+        if (answer.StatusCode == HttpStatusCode.Unauthorized)
+        {
+            return $"{node} {NotAuthenticated()}";
+        }
+
+        if (answer.StatusCode is not (HttpStatusCode.Forbidden or HttpStatusCode.TooManyRequests))
+        {
+            return null;
+        }
+
+        // Other errors have these codes, too. The buffer lets the caller read the body again.
+        await answer.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
+        JsonElement problem = ApiJson.Parse(await answer.Content.ReadAsByteArrayAsync(cancellation));
+        string wait = answer.Headers.RetryAfter?.Delta is { } time ? $"{time.TotalSeconds} s" : "a while";
+        string? code = ErrorText.CodeOf(problem);
+        return code == Reason.NotPermitted.Token ? ErrorText.Of(problem) ?? Reason.NotPermitted.Title
+            : code == Reason.TooManyFailedLogins.Token
+                ? $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}"
+            : null;
+    }
+
+    private string NotAuthenticated() => credentials switch
+    {
+        { Authorization.Scheme: "Basic" } =>
+            "refuses the user or the password; check both, or ask an administrator for a new password",
+        { Authorization: not null } =>
+            "refuses the token in RAFTMQ_TOKEN: it is wrong, expired or revoked; get a new one with raftmq token create",
+        { Certificate.TargetCertificate: { } own } when scheme == Uri.UriSchemeHttps =>
+            $"refuses the client certificate of \"{own.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}\", which is valid "
+            + $"until {TimeText.Of(own.NotAfter)}; use one from the authority of this cluster, for a user that exists",
+        _ => "needs a login; give --user NAME, set RAFTMQ_TOKEN, or give --certificate DIR with an https:// address",
+    };
+}

@@ -1,0 +1,78 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Client.Login;
+
+/// <summary>Which certificates of nodes a command accepts, and why it refuses one.</summary>
+internal static class NodeTrust
+{
+    private const int MaxNamesShown = 8;
+
+    /// <summary>The rules for the chain of a node. Nothing is downloaded.</summary>
+    /// <param name="authorities">The trusted authorities; null for those of the system.</param>
+    public static X509ChainPolicy PolicyOf(X509Certificate2Collection? authorities)
+    {
+        var policy = new X509ChainPolicy { DisableCertificateDownloads = true, RevocationMode = X509RevocationMode.NoCheck };
+        if (authorities is not null)
+        {
+            policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+            policy.CustomTrustStore.AddRange(authorities);
+        }
+
+        return policy;
+    }
+
+    /// <summary>Returns true if the framework has found no error.</summary>
+    /// <exception cref="CommandFailedException">It has found one. A result of false could not say
+    /// which.</exception>
+    public static bool Require(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors) =>
+        errors == SslPolicyErrors.None
+            ? true
+            : throw new CommandFailedException(ExitCode.AccessRefused, ProblemOf(certificate, chain, errors));
+
+    private static string ProblemOf(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (certificate is null || chain is null)
+        {
+            return "it shows no certificate; is it the address for clients?";
+        }
+
+        if (errors == SslPolicyErrors.RemoteCertificateNameMismatch)
+        {
+            return $"its certificate is for {NamesOf(certificate)}, not for this host; use a name from the certificate, or give "
+                + "the node a certificate with this name";
+        }
+
+        X509ChainStatusFlags flags = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
+        return flags switch
+        {
+            X509ChainStatusFlags.NotTimeValid => TimeProblemOf(chain),
+            X509ChainStatusFlags.NotValidForUsage => "its certificate is not for servers; give the node a node certificate",
+            _ when chain.ChainPolicy.TrustMode == X509ChainTrustMode.CustomRootTrust =>
+                "its certificate is not from the given authority; check the address, and name the ca.crt of this cluster "
+                + "with --ca",
+            _ => "its certificate is not from an authority that this machine trusts; name the ca.crt of the cluster with --ca "
+                + "or RAFTMQ_CA",
+        };
+    }
+
+    private static string TimeProblemOf(X509Chain chain)
+    {
+        X509ChainElement element = chain.ChainElements.FirstOrDefault(each => each.ChainElementStatus.Length > 0)
+            ?? chain.ChainElements[0];
+        string whose = element == chain.ChainElements[0] ? "its certificate" : "the certificate of its authority";
+        return element.Certificate.NotBefore > TimeProvider.System.GetUtcNow()
+            ? $"{whose} is not valid before {TimeText.Of(element.Certificate.NotBefore)}; check the clock of this machine"
+            : $"{whose} expired at {TimeText.Of(element.Certificate.NotAfter)}; renew it, or check the clock of this machine";
+    }
+
+    private static string NamesOf(X509Certificate2 certificate)
+    {
+        string[] names = [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(each => each.EnumerateDnsNames().Concat(each.EnumerateIPAddresses().Select(ip => ip.ToString())))
+            .Where(name => !name.Any(char.IsControl))
+            .Take(MaxNamesShown)];
+        return names.Length == 0 ? "no host name" : string.Join(", ", names);
+    }
+}

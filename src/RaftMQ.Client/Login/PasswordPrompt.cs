@@ -1,0 +1,39 @@
+using System.Text;
+
+namespace RaftMQ.Client.Login;
+
+/// <summary>Asks for a password on the terminal, and does not show it.</summary>
+internal static class PasswordPrompt
+{
+    private const int MaxCharacters = 1_024;
+    private const char EndOfInput = '\u0004';
+    private const char EraseLine = '\u0015';
+
+    /// <summary>Returns what a person types; null if standard input is not a terminal.</summary>
+    public static string? Ask(string question)
+    {
+        if (Console.IsInputRedirected)
+        {
+            return null;
+        }
+
+        // The first use of the keyboard turns the echo off. That must happen before the question.
+        _ = Console.KeyAvailable;
+        Console.Error.Write(question);
+        var typed = new StringBuilder();
+        while (Console.ReadKey(intercept: true) is { Key: not ConsoleKey.Enter, KeyChar: not EndOfInput } key)
+        {
+            if (key.Key == ConsoleKey.Backspace || key.KeyChar == EraseLine)
+            {
+                typed.Length = key.KeyChar == EraseLine ? 0 : Math.Max(0, typed.Length - 1);
+            }
+            else if (!char.IsControl(key.KeyChar) && typed.Length < MaxCharacters)
+            {
+                typed.Append(key.KeyChar);
+            }
+        }
+
+        Console.Error.WriteLine();
+        return typed.ToString();
+    }
+}
