@@ -1,0 +1,32 @@
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>The settings of a new exchange.</summary>
+/// <param name="Type">How the exchange chooses bindings.</param>
+/// <param name="AlternateExchange">The exchange that gets the messages that match no binding.</param>
+/// <param name="AutoDelete">Whether the exchange is deleted with its last binding.</param>
+/// <param name="Internal">Whether only other exchanges can send messages to the exchange.</param>
+[Example("""{"type": "topic"}""")]
+public sealed record CreateExchangeRequest(
+    [property: AllowedValues("direct", "fanout", "topic", "headers")] string Type,
+    [property: AcceptsNull] string? AlternateExchange = null, bool AutoDelete = false, bool Internal = false);
+
+/// <summary>The exchange exists with the requested settings.</summary>
+/// <param name="Created">False if the exchange existed before.</param>
+public sealed record CreateExchangeResponse(string Exchange, bool Created);
+
+/// <summary>An exchange with its settings.</summary>
+public sealed record ExchangeResponse(
+    string Exchange, [property: AllowedValues("direct", "fanout", "topic", "headers")] string Type,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? AlternateExchange, bool AutoDelete, bool Internal);
+
+/// <summary>One page of exchanges.</summary>
+/// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>
+public sealed record ExchangeListResponse(
+    IReadOnlyList<ExchangeResponse> Exchanges, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Next);
+
+/// <summary>The exchange is deleted.</summary>
+/// <param name="Bindings">How many bindings were deleted with the exchange.</param>
+public sealed record DeleteExchangeResponse(long Bindings);

@@ -1,0 +1,95 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>A message to publish, with body or bodyBase64.</summary>
+public record NewMessage
+{
+    /// <summary>The payload, if it is text.</summary>
+    public Utf8String? Body { get; init; }
+
+    /// <summary>The payload in Base64, if it is not text.</summary>
+    public Utf8String? BodyBase64 { get; init; }
+
+    /// <summary>The media type of the payload.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? ContentType { get; init; }
+
+    /// <summary>The headers of the message: an object of strings, numbers, true and false.</summary>
+    public JsonElement? Headers { get; init; }
+
+    /// <summary>Your own id of the message.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? MessageId { get; init; }
+
+    /// <summary>Connects a reply with its request.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? CorrelationId { get; init; }
+
+    /// <summary>The queue for a reply.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? ReplyTo { get; init; }
+
+    /// <summary>The kind of message.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? Type { get; init; }
+
+    /// <summary>Messages with a higher priority are received first.</summary>
+    [Range(0, byte.MaxValue), DefaultValue(0)]
+    public int? Priority { get; init; }
+
+    /// <summary>How long nobody can receive the message.</summary>
+    [Range(0d, FieldBounds.MaxDelayMs), DefaultValue(0L)]
+    public long? DelayMs { get; init; }
+
+    /// <summary>The message expires after this time.</summary>
+    [Range(0d, FieldBounds.MaxDelayMs)]
+    public long? TimeToLiveMs { get; init; }
+
+    /// <summary>While the queue remembers this id, it stores no other message with the same id.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? DeduplicationId { get; init; }
+}
+
+/// <summary>A message to publish to an exchange, with body or bodyBase64.</summary>
+public record NewExchangeMessage : NewMessage
+{
+    /// <summary>Decides which queues get the message.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes), DefaultValue(""), JsonPropertyOrder(1)]
+    public string? RoutingKey { get; init; }
+
+    /// <summary>Whether the message is refused if no queue gets it.</summary>
+    [DefaultValue(true), JsonPropertyOrder(1)]
+    public bool? MustRoute { get; init; }
+}
+
+/// <summary>One message for a queue, with body or bodyBase64; or only the field messages.</summary>
+[Example("""{"body": "…"}""")]
+public sealed record QueuePublishRequest : NewMessage
+{
+    /// <summary>Several messages, instead of all other fields.</summary>
+    [Length(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
+    public IReadOnlyList<NewMessage>? Messages { get; init; }
+}
+
+/// <summary>One message for an exchange, with body or bodyBase64; or only the field messages.</summary>
+[Example("""{"body": "…"}""")]
+public sealed record ExchangePublishRequest : NewExchangeMessage
+{
+    /// <summary>Several messages, instead of all other fields.</summary>
+    [Length(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
+    public IReadOnlyList<NewExchangeMessage>? Messages { get; init; }
+}
+
+/// <summary>The result of each published message, in the order of the request.</summary>
+public sealed record PublishResponse(IReadOnlyList<PublishedMessageResponse> Messages);
+
+/// <summary>The id of a published message, or the error that refused it.</summary>
+/// <param name="Id">The id of the message.</param>
+/// <param name="Duplicate">Whether the message was published before.</param>
+/// <param name="Queues">How many queues got the message, if it went to an exchange.</param>
+public sealed record PublishedMessageResponse(
+    string? Id = null, bool? Duplicate = null, long? Queues = null, ProblemResponse? Error = null);

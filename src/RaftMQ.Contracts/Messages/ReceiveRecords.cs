@@ -1,0 +1,102 @@
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>How many messages to receive, and for how long.</summary>
+/// <param name="MaxMessages">The most messages.</param>
+/// <param name="VisibilityTimeoutMs">How long nobody else gets the messages.</param>
+/// <param name="WaitMs">How long to wait if there is no message.</param>
+/// <param name="AutoAccept">Whether the messages are removed at once.</param>
+[Example("""{"maxMessages": 10, "visibilityTimeoutMs": 30000, "waitMs": 20000}""")]
+public sealed record ReceiveMessagesRequest(
+    [property: Range(1, 100)] int MaxMessages = 1,
+    [property: Range(1d, FieldBounds.MaxDelayMs)] long VisibilityTimeoutMs = ReceiveMessagesRequest.DefaultVisibilityTimeoutMs,
+    [property: Range(0, 60_000)] int WaitMs = 0,
+    bool AutoAccept = false)
+{
+    /// <summary>Also the default of the outcome "extend".</summary>
+    public const long DefaultVisibilityTimeoutMs = 30_000;
+}
+
+/// <summary>The received messages; none if the queue is empty.</summary>
+public sealed record ReceiveResponse(IReadOnlyList<ReceivedMessageResponse> Messages);
+
+/// <summary>Messages that stay in their queue: at most 1 MiB, unless a single message is larger.</summary>
+public sealed record PeekResponse(IReadOnlyList<PeekedMessageResponse> Messages);
+
+/// <summary>What received and peeked messages have in common.</summary>
+public abstract record MessageResponse
+{
+    /// <summary>The id that the publisher got.</summary>
+    public required string Id { get; init; }
+
+    /// <summary>When the message was published or its delay ended, in milliseconds since 1970.</summary>
+    public required long PublishedMs { get; init; }
+
+    /// <summary>How often the message has failed.</summary>
+    public required int Failures { get; init; }
+
+    /// <summary>Whether somebody may have received the message before.</summary>
+    public required bool Redelivered { get; init; }
+
+    /// <summary>The exchange that the message came through.</summary>
+    public string? Exchange { get; init; }
+
+    /// <summary>The routing key at that exchange.</summary>
+    public string? RoutingKey { get; init; }
+
+    /// <summary>The media type of the payload.</summary>
+    public string? ContentType { get; init; }
+
+    /// <summary>The headers of the message, as an object.</summary>
+    public JsonElement? Headers { get; init; }
+
+    /// <summary>The publisher's own id of the message.</summary>
+    public string? MessageId { get; init; }
+
+    /// <summary>Connects a reply with its request.</summary>
+    public string? CorrelationId { get; init; }
+
+    /// <summary>The queue for a reply.</summary>
+    public string? ReplyTo { get; init; }
+
+    /// <summary>The kind of message.</summary>
+    public string? Type { get; init; }
+
+    /// <summary>The queues that dead-lettered the message, the latest first.</summary>
+    public IReadOnlyList<DeathResponse>? Deaths { get; init; }
+
+    /// <summary>The payload, if it is text.</summary>
+    public string? Body { get; init; }
+
+    /// <summary>The payload in Base64, if it is not text.</summary>
+    public string? BodyBase64 { get; init; }
+}
+
+/// <summary>A message that the client holds until it settles the message or the visibility timeout ends.</summary>
+public sealed record ReceivedMessageResponse : MessageResponse
+{
+    /// <summary>Settles this delivery, on any node.</summary>
+    public required string Receipt { get; init; }
+}
+
+/// <summary>A message that stays in its queue.</summary>
+public sealed record PeekedMessageResponse : MessageResponse
+{
+    /// <summary>Where in the queue the message is.</summary>
+    [AllowedValues("ready", "held", "delayed", "parked")]
+    public required string State { get; init; }
+
+    /// <summary>When the delay or the visibility timeout ends, in milliseconds since 1970.</summary>
+    public long? UntilMs { get; init; }
+
+    /// <summary>The length of the whole payload, if the response has only its beginning.</summary>
+    public int? BodyBytes { get; init; }
+}
+
+/// <summary>How often a queue has dead-lettered a message for one reason.</summary>
+/// <param name="FirstMs">The first time, in milliseconds since 1970.</param>
+public sealed record DeathResponse(
+    string Queue, [property: AllowedValues("expired", "rejected", "failures", "queue-full")] string Reason, long Count,
+    long FirstMs);

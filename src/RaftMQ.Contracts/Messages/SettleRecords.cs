@@ -1,0 +1,60 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>What became of received messages.</summary>
+[Example("""{"outcome": "accept", "receipts": ["…"]}""")]
+public record SettleMessagesRequest
+{
+    /// <summary>
+    /// accept: done; extend: keep the message longer; release: return it; fail: return it after a delay and count a failure;
+    /// reject: park it.
+    /// </summary>
+    [AllowedValues("accept", "extend", "release", "fail", "reject")]
+    public required string Outcome { get; init; }
+
+    /// <summary>The receipt of each message.</summary>
+    [Length(1, FieldBounds.MaxListLength)]
+    public required IReadOnlyList<string> Receipts { get; init; }
+
+    /// <summary>Only for release and fail: how long nobody can receive the messages.</summary>
+    [Range(0d, FieldBounds.MaxDelayMs)]
+    public long? DelayMs { get; init; }
+
+    /// <summary>Only for extend: how long from now the client keeps the messages.</summary>
+    [Range(1d, FieldBounds.MaxDelayMs), DefaultValue(ReceiveMessagesRequest.DefaultVisibilityTimeoutMs)]
+    public long? VisibilityTimeoutMs { get; init; }
+}
+
+/// <summary>The result of each receipt, in the order of the request.</summary>
+public sealed record SettleResponse([property: AllowedValues("done", "stale", "gone")] IReadOnlyList<string> Results);
+
+/// <summary>Messages to settle and messages to publish, all or none.</summary>
+/// <param name="Settle">Received messages.</param>
+/// <param name="Publish">New messages, each for a queue or for an exchange.</param>
+[Example(
+    """{"settle": [{"queue": "in", "outcome": "accept", "receipts": ["…"]}], "publish": [{"queue": "out", "body": "…"}]}""")]
+public sealed record TransactionRequest(
+    [property: Length(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionSettleRequest>? Settle = null,
+    [property: Length(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionPublishRequest>? Publish = null);
+
+/// <summary>What became of messages that were received from one queue.</summary>
+public sealed record TransactionSettleRequest : SettleMessagesRequest
+{
+    /// <summary>The queue that the messages were received from.</summary>
+    public required string Queue { get; init; }
+}
+
+/// <summary>A message of a transaction, with queue or exchange.</summary>
+public sealed record TransactionPublishRequest : NewExchangeMessage
+{
+    /// <summary>The queue that gets the message.</summary>
+    [JsonPropertyOrder(-1)]
+    public string? Queue { get; init; }
+
+    /// <summary>The exchange that gets the message, instead of a queue.</summary>
+    [JsonPropertyOrder(-1)]
+    public string? Exchange { get; init; }
+}

@@ -1,0 +1,45 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>Settings for all queues whose names match a pattern.</summary>
+[Example("""{"pattern": "orders.*", "settings": {"maxMessages": 100000}}""")]
+public sealed record SetPolicyRequest
+{
+    /// <summary>The names of the queues, with * for any text.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public required string Pattern { get; init; }
+
+    /// <summary>If several policies match a queue, the highest priority applies.</summary>
+    [Range(0, FieldBounds.MaxPolicyPriority), DefaultValue(0)]
+    public int Priority { get; init; }
+
+    /// <summary>The settings that the queues get.</summary>
+    public required QueueSettingValues Settings { get; init; }
+}
+
+/// <summary>The policy is created or replaced.</summary>
+public sealed record SetPolicyResponse(string Policy);
+
+/// <summary>A policy with the settings that it names.</summary>
+public sealed record PolicyResponse
+{
+    /// <summary>The name of the policy.</summary>
+    public required string Policy { get; init; }
+
+    /// <summary>The names of the queues.</summary>
+    public required string Pattern { get; init; }
+
+    /// <summary>True in a policy of the management API, whose pattern is a regular expression; otherwise missing.</summary>
+    public bool? IsRegex { get; init; }
+
+    /// <summary>If several policies match a queue, the highest priority applies.</summary>
+    public required int Priority { get; init; }
+
+    /// <summary>The settings that the queues get.</summary>
+    public required QueueSettingValues Settings { get; init; }
+}
+
+/// <summary>All policies of a virtual host.</summary>
+public sealed record PolicyListResponse(IReadOnlyList<PolicyResponse> Policies);

@@ -1,0 +1,15 @@
+using System.ComponentModel.DataAnnotations;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>An AMQP consumer of a queue.</summary>
+/// <param name="Node">The node that the consumer is connected to.</param>
+/// <param name="Session">The session of the consumer's connection.</param>
+/// <param name="Held">Messages that are delivered and not yet settled.</param>
+public sealed record ConsumerResponse(
+    string Id, uint Node, string Session, [property: AllowedValues("subscribed", "cancelled")] string State,
+    int Held, int Prefetch, int Priority, bool Exclusive);
+
+/// <summary>The consumers of a queue, by priority and age.</summary>
+/// <param name="Total">How many consumers the queue has.</param>
+public sealed record ConsumerListResponse(IReadOnlyList<ConsumerResponse> Consumers, int Total);

@@ -1,0 +1,46 @@
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace RaftMQ.Contracts;
+
+// The names, ranges and defaults are the rows of SettingTable in RaftMQ.Queues.
+
+/// <summary>Settings of a queue by name. A change leaves the settings alone that it does not name.</summary>
+[Example("""{"maxFailures": 5, "retryDelayMs": 1000}""")]
+public sealed class QueueSettingValues : Dictionary<string, JsonNode?>;
+
+/// <summary>A queue with its counts and its effective settings.</summary>
+/// <param name="Queue">The name of the queue.</param>
+/// <param name="Ready">Messages that the next request can receive.</param>
+/// <param name="Held">Messages that are received and not yet settled.</param>
+/// <param name="Delayed">Messages that wait for their delay to end.</param>
+/// <param name="Parked">Messages that failed too often or were rejected, and dead letters that could not leave.</param>
+/// <param name="Bytes">The size of all messages in the queue.</param>
+/// <param name="Consumers">Subscribed consumers.</param>
+/// <param name="Published">Messages published since the queue was created.</param>
+/// <param name="Accepted">Messages accepted since the queue was created.</param>
+/// <param name="Expired">Messages expired since the queue was created.</param>
+/// <param name="Dropped">Messages dropped from the full queue since it was created.</param>
+/// <param name="Moved">Dead letters and redrives to the source since the queue was created.</param>
+/// <param name="Policy">The policy that applies to the queue.</param>
+public sealed record QueueResponse(
+    string Queue, long Ready, long Held, long Delayed, long Parked, long Bytes, int Consumers,
+    long Published, long Accepted, long Expired, long Dropped, long Moved,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Policy, QueueSettingValues Settings);
+
+/// <summary>One page of queues.</summary>
+/// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>
+/// <param name="Total">How many queues match the search.</param>
+public sealed record QueueListResponse(
+    IReadOnlyList<QueueResponse> Queues, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Next, int Total);
+
+/// <summary>The queue exists with the requested settings.</summary>
+/// <param name="Created">False if the queue existed before.</param>
+public sealed record CreateQueueResponse(string Queue, bool Created);
+
+/// <summary>The settings of the queue are changed.</summary>
+public sealed record ChangeQueueResponse(string Queue);
+
+/// <summary>The result of a deletion, a purge or a redrive.</summary>
+/// <param name="Messages">How many messages were removed or moved.</param>
+public sealed record MessageCountResponse(long Messages);

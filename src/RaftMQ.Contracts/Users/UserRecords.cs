@@ -1,0 +1,30 @@
+using System.ComponentModel.DataAnnotations;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>The password and the role of a user. A change leaves alone what it does not name.</summary>
+/// <param name="Password">8 to 256 characters; empty for no password.</param>
+[Example("""{"password": "…", "role": "monitor"}""")]
+public sealed record SetUserRequest(
+    string? Password = null, [property: AllowedValues("none", "monitor", "operator", "admin")] string? Role = null);
+
+/// <summary>What a user may do in a virtual host. Each field is a regular expression for names; empty matches none.</summary>
+/// <param name="Configure">The queues and exchanges that the user may create, change and delete.</param>
+/// <param name="Write">The queues and exchanges that the user may send to.</param>
+/// <param name="Read">The queues and exchanges that the user may receive from.</param>
+[Example("""{"configure": "^orders", "write": "^orders", "read": ".*"}""")]
+public sealed record SetPermissionRequest(string Configure = "", string Write = "", string Read = "");
+
+/// <summary>A user with its permissions.</summary>
+public sealed record UserResponse(
+    string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role, bool HasPassword,
+    IReadOnlyList<PermissionResponse> Permissions);
+
+/// <summary>The patterns of a user in one virtual host.</summary>
+public sealed record PermissionResponse(string Vhost, string Configure, string Write, string Read);
+
+/// <summary>All stored users.</summary>
+public sealed record UserListResponse(IReadOnlyList<UserResponse> Users);
+
+/// <summary>The user that has sent the request.</summary>
+public sealed record WhoAmIResponse(string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role);

@@ -1,0 +1,16 @@
+namespace RaftMQ.Contracts;
+
+/// <summary>A virtual host.</summary>
+/// <param name="Queues">How many queues the virtual host has.</param>
+public sealed record VirtualHostResponse(string Vhost, int Queues);
+
+/// <summary>The virtual hosts that the user may see, the default one first.</summary>
+public sealed record VirtualHostListResponse(IReadOnlyList<VirtualHostResponse> Vhosts);
+
+/// <summary>The virtual host exists.</summary>
+/// <param name="Created">False if the virtual host existed before.</param>
+public sealed record CreateVirtualHostResponse(string Vhost, bool Created);
+
+/// <summary>The virtual host is deleted.</summary>
+/// <param name="Queues">How many queues the virtual host had.</param>
+public sealed record DeleteVirtualHostResponse(long Queues);
