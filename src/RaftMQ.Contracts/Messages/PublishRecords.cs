@@ -6,7 +6,7 @@ using System.Text.Json.Serialization;
 namespace RaftMQ.Contracts;
 
 /// <summary>A message to publish, with body or bodyBase64.</summary>
-public record NewMessage
+public record MessageRequest
 {
     /// <summary>The payload, if it is text.</summary>
     public Utf8String? Body { get; init; }
@@ -55,7 +55,7 @@ public record NewMessage
 }
 
 /// <summary>A message to publish to an exchange, with body or bodyBase64.</summary>
-public record NewExchangeMessage : NewMessage
+public record ExchangeMessageRequest : MessageRequest
 {
     /// <summary>Decides which queues get the message.</summary>
     [MaxLength(FieldBounds.MaxTextBytes), DefaultValue(""), JsonPropertyOrder(1)]
@@ -68,20 +68,20 @@ public record NewExchangeMessage : NewMessage
 
 /// <summary>One message for a queue, with body or bodyBase64; or only the field messages.</summary>
 [Example("""{"body": "…"}""")]
-public sealed record QueuePublishRequest : NewMessage
+public sealed record QueuePublishRequest : MessageRequest
 {
     /// <summary>Several messages, instead of all other fields.</summary>
     [Length(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
-    public IReadOnlyList<NewMessage>? Messages { get; init; }
+    public IReadOnlyList<MessageRequest>? Messages { get; init; }
 }
 
 /// <summary>One message for an exchange, with body or bodyBase64; or only the field messages.</summary>
 [Example("""{"body": "…"}""")]
-public sealed record ExchangePublishRequest : NewExchangeMessage
+public sealed record ExchangePublishRequest : ExchangeMessageRequest
 {
     /// <summary>Several messages, instead of all other fields.</summary>
     [Length(1, FieldBounds.MaxListLength), JsonPropertyOrder(2)]
-    public IReadOnlyList<NewExchangeMessage>? Messages { get; init; }
+    public IReadOnlyList<ExchangeMessageRequest>? Messages { get; init; }
 }
 
 /// <summary>The result of each published message, in the order of the request.</summary>

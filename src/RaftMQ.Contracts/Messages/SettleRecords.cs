@@ -48,7 +48,7 @@ public sealed record TransactionSettleRequest : SettleMessagesRequest
 }
 
 /// <summary>A message of a transaction, with queue or exchange.</summary>
-public sealed record TransactionPublishRequest : NewExchangeMessage
+public sealed record TransactionPublishRequest : ExchangeMessageRequest
 {
     /// <summary>The queue that gets the message.</summary>
     [JsonPropertyOrder(-1)]
