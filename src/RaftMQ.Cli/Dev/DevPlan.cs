@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Serialization;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
@@ -11,7 +12,7 @@ namespace RaftMQ.Cli.Dev;
 /// <param name="FirstClientPort">The client port of node 1. Node n uses the port n - 1 above
 /// it.</param>
 /// <param name="Nodes">The nodes, in ascending order.</param>
-internal sealed record DevPlan(int FirstClientPort, IReadOnlyList<DevNode> Nodes)
+internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int FirstClientPort, IReadOnlyList<DevNode> Nodes)
 {
     public const int LargestPort = 65_535;
 
@@ -179,7 +180,8 @@ internal sealed record DevPlan(int FirstClientPort, IReadOnlyList<DevNode> Nodes
 /// <param name="Number">Its number, 1 or more.</param>
 /// <param name="PeerPort">Its peer port; 0 if it is not chosen yet.</param>
 /// <param name="Joins">Whether it joined an existing cluster.</param>
-internal sealed record DevNode(int Number, int PeerPort, bool Joins)
+internal sealed record DevNode(
+    [property: JsonPropertyName("node")] int Number, int PeerPort, [property: JsonPropertyOrder(1)] bool Joins)
 {
     /// <summary>Its port for AMQP clients; 0 if it is not chosen yet.</summary>
     public int AmqpPort { get; init; }
@@ -187,9 +189,12 @@ internal sealed record DevNode(int Number, int PeerPort, bool Joins)
     /// <summary>Its port for clients of the management API; 0 if it is not chosen yet.</summary>
     public int ManagementPort { get; init; }
 
+    [JsonIgnore]
     public string PeerAddress => $"127.0.0.1:{PeerPort}";
 
+    [JsonIgnore]
     public string AmqpAddress => $"127.0.0.1:{AmqpPort}";
 
+    [JsonIgnore]
     public string ManagementAddress => $"127.0.0.1:{ManagementPort}";
 }

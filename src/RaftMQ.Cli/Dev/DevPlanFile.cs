@@ -1,4 +1,6 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
@@ -15,24 +17,15 @@ internal static class DevPlanFile
     {
         try
         {
-            using JsonDocument json = JsonDocument.Parse(File.ReadAllBytes(path));
-            var plan = new DevPlan(
-                json.RootElement.GetProperty("clientPort").GetInt32(),
-                [.. json.RootElement.GetProperty("nodes").EnumerateArray().Select(node => new DevNode(
-                    node.GetProperty("node").GetInt32(), node.GetProperty("peerPort").GetInt32(),
-                        node.GetProperty("joins").GetBoolean())
-                {
-                    AmqpPort = PortOf(node, "amqpPort"),
-                    ManagementPort = PortOf(node, "managementPort"),
-                })]);
+            DevPlan plan = JsonSerializer.Deserialize(File.ReadAllBytes(path), DevJson.Default.DevPlan)
+                ?? throw new JsonException("it has no plan");
             return Validate(plan) is { } problem ? throw new JsonException(problem) : plan;
         }
         catch (FileNotFoundException)
         {
             return null;
         }
-        catch (Exception wrong) when (
-            wrong is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (JsonException wrong)
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
@@ -41,55 +34,22 @@ internal static class DevPlanFile
         }
     }
 
-    public static void Write(string path, DevPlan plan) => WriteJson(path, json =>
+    public static void Write(string path, DevPlan plan) => Replace(path, plan, DevJson.Default.DevPlan);
+
+    /// <summary>Writes the configuration file of a node.</summary>
+    public static void WriteConfiguration(string path, string dataFolder, DevNode self, DevPlan plan)
     {
-        json.WriteNumber("clientPort", plan.FirstClientPort);
-        json.WriteStartArray("nodes");
-        foreach (DevNode node in plan.Nodes)
-        {
-            json.WriteStartObject();
-            json.WriteNumber("node", node.Number);
-            json.WriteNumber("peerPort", node.PeerPort);
-            json.WriteNumber("amqpPort", node.AmqpPort);
-            json.WriteNumber("managementPort", node.ManagementPort);
-            json.WriteBoolean("joins", node.Joins);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    });
-
-    /// <summary>Writes the configuration of a node.</summary>
-    public static void WriteConfiguration(string path, string dataFolder, DevNode self, DevPlan plan) => WriteJson(path, json =>
-    {
-        json.WriteNumber("nodeId", self.Number);
-        json.WriteString("dataFolder", dataFolder);
-        json.WriteString("amqpListen", self.AmqpAddress);
-        json.WriteString("managementListen", self.ManagementAddress);
-        if (self.Joins && plan.Nodes.FirstOrDefault(node => node != self) is { } other)
-        {
-            json.WriteString("join", plan.ClientUrl(other.Number).ToString());
-        }
-
-        json.WriteStartArray("members");
-        foreach (DevNode member in plan.Nodes)
-        {
-            json.WriteStartObject();
-            json.WriteNumber("node", member.Number);
-            json.WriteString("client", plan.ClientAddress(member.Number));
-            json.WriteString("peer", member.PeerAddress);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    });
-
-    private static int PortOf(JsonElement node, string name) =>
-        node.TryGetProperty(name, out JsonElement port) ? port.GetInt32() : 0;
+        DevNode? contact = self.Joins ? plan.Nodes.FirstOrDefault(node => node != self) : null;
+        var configuration = new NodeFile(
+            self.Number, dataFolder, self.AmqpAddress, self.ManagementAddress,
+            contact is null ? null : plan.ClientUrl(contact.Number).ToString(),
+            [.. plan.Nodes.Select(node => new NodeFileMember(node.Number, plan.ClientAddress(node.Number), node.PeerAddress))]);
+        Replace(path, configuration, DevJson.Default.NodeFile);
+    }
 
     private static string? Validate(DevPlan plan)
     {
-        int[] numbers = [.. plan.Nodes.Select(node => node.Number)];
+        int[] numbers = [.. plan.Nodes.Select(node => node?.Number ?? 0)];
         bool areNumbers = numbers.Length >= 1 && numbers[0] >= 1
             && numbers.Zip(numbers.Skip(1)).All(pair => pair.First < pair.Second);
         bool arePorts = plan.FirstClientPort >= 1 && areNumbers && plan.FirstClientPort <= DevPlan.LargestPort - numbers[^1] + 1
@@ -97,18 +57,24 @@ internal static class DevPlanFile
         return arePorts ? null : "its nodes are not numbers in ascending order with a port each";
     }
 
-    private static void WriteJson(string path, Action<Utf8JsonWriter> write)
+    /// <summary>Writes under another name first, so that a reader always sees a complete file.</summary>
+    private static void Replace<T>(string path, T value, JsonTypeInfo<T> type)
     {
-        // Written under another name first, so that the file is always complete.
         string temporary = path + ".tmp";
-        using (FileStream file = File.Create(temporary))
-        {
-            using var json = new Utf8JsonWriter(file, new JsonWriterOptions { Indented = true });
-            json.WriteStartObject();
-            write(json);
-            json.WriteEndObject();
-        }
-
+        File.WriteAllBytes(temporary, JsonSerializer.SerializeToUtf8Bytes(value, type));
         File.Move(temporary, path, overwrite: true);
     }
 }
+
+/// <summary>The keys of the configuration of <c>raftmq serve</c> that a <c>dev</c> node needs.</summary>
+internal sealed record NodeFile(
+    int NodeId, string DataFolder, string AmqpListen, string ManagementListen, string? Join, NodeFileMember[] Members);
+
+internal sealed record NodeFileMember(int Node, string Client, string Peer);
+
+[JsonSerializable(typeof(DevPlan))]
+[JsonSerializable(typeof(NodeFile))]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+internal sealed partial class DevJson : JsonSerializerContext;

@@ -112,7 +112,7 @@ internal static class ClassroomCommand
                 MemoryBudgetBytes = budgets.MemoryBytesHere,
                 Heap = MemoryShares.Heap,
             },
-            Clients = clients,
+            Listeners = [new Listener(ListenerKind.Client, clients)],
             Peers = new PeerNetworkOptions
             {
                 Listen = self.InternalPort is { } port ? new IPEndPoint(clients.Address, port) : null,

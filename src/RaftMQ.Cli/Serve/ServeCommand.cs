@@ -83,8 +83,7 @@ internal static partial class ServeCommand
         {
             AllowInsecure = configuration.AllowInsecure || allowInsecure,
             Http = OpenFileLimit.LimitConnections(
-                configuration.Http, OpenFileLimit.OfProcess(), logger,
-                (configuration.AmqpListen ?? configuration.PlainAmqpListen) is null ? 1 : 2),
+                configuration.Http, OpenFileLimit.OfProcess(), logger, configuration.ProtocolCount),
         };
         await using NodeCertificates? certificates =
             configuration.TlsFolder is { } folder ? new NodeCertificates(folder, configuration.TlsPublicFolder, logger) : null;
@@ -120,11 +119,7 @@ internal static partial class ServeCommand
         {
             Node = NodeOptionsOf(configuration),
             Http = configuration.Http,
-            Clients = listen.Clients,
-            Amqp = listen.Amqp,
-            Management = listen.Management,
-            PlainClients = listen.PlainClients,
-            PlainAmqp = listen.PlainAmqp,
+            Listeners = listen.Listeners,
             MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
 
             // A proxy on the same machine would make every client a guest.

@@ -58,8 +58,10 @@ internal static class ConfigurationRules
         bool hasTls = configuration.TlsFolder is not null;
         const string Needs = "it needs tls.folder; set that, or remove this key";
         Require(hasTls || configuration.TlsPublicFolder is null, "tls.publicFolder", Needs);
-        Require(hasTls || configuration.PlainClientListen is null, "plainClientListen", Needs);
-        Require(hasTls || configuration.PlainAmqpListen is null, "plainAmqpListen", Needs);
+        foreach (ListenerKind kind in ListenerKind.Optional.Where(kind => kind.IsPlain))
+        {
+            Require(hasTls || !configuration.Listeners.ContainsKey(kind), kind.Key, Needs);
+        }
     }
 
     private static void CheckTimeouts(Timeouts timeouts)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
@@ -34,28 +35,19 @@ internal sealed record ServeConfiguration
     /// <summary>The data folder. No other node may use it.</summary>
     public string DataFolder { get; init; } = "";
 
-    /// <summary>
-    /// The address to listen on for clients, if it is not the member's client address.
-    /// </summary>
-    public HostPort? ClientListen { get; init; }
+    /// <summary>The configured addresses to listen on for clients.</summary>
+    public ImmutableDictionary<ListenerKind, HostPort> Listeners { get; init; } = [];
+
+    /// <summary>The address to listen on for HTTP clients: <c>clientListen</c>, or else the member's client address.</summary>
+    public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
+
+    /// <summary>The number of different protocols on the ports for clients.</summary>
+    public int ProtocolCount => Listeners.Keys.Select(kind => kind.Protocol).Append(Protocol.Http).Distinct().Count();
 
     /// <summary>
     /// The address to listen on for the other nodes, if it is not the member's peer address.
     /// </summary>
     public HostPort? PeerListen { get; init; }
-
-    /// <summary>The address to listen on for AMQP clients; null for none.</summary>
-    public HostPort? AmqpListen { get; init; }
-
-    /// <summary>Another address to listen on for HTTP clients, where those of RabbitMQ's management
-    /// API look for it; null for none.</summary>
-    public HostPort? ManagementListen { get; init; }
-
-    /// <summary>An address for HTTP without TLS, beside those with it; null for none.</summary>
-    public HostPort? PlainClientListen { get; init; }
-
-    /// <summary>An address for AMQP without TLS, beside the one with it; null for none.</summary>
-    public HostPort? PlainAmqpListen { get; init; }
 
     /// <summary>The folder with the node certificate; null if all ports use clear text.</summary>
     public string? TlsFolder { get; init; }
@@ -115,6 +107,10 @@ internal sealed record ServeConfiguration
 
     /// <summary>This node's own entry in <see cref="Members"/>.</summary>
     public MemberAddresses Self => Members.First(member => member.Id == NodeId);
+
+    /// <summary>Returns this configuration with the address of a listener.</summary>
+    public ServeConfiguration With(ListenerKind kind, HostPort address) =>
+        this with { Listeners = Listeners.SetItem(kind, address) };
 }
 
 /// <summary>A node and its addresses.</summary>

@@ -20,8 +20,6 @@ internal static class Settings
 
     private const int ExampleClientPort = 8080;
     private const int ExamplePeerPort = 7001;
-    private const int ExampleAmqpPort = 5672;
-    private const int ExampleManagementPort = 15672;
 
     /// <summary>The key of the list of members.</summary>
     public const string Members = "members";
@@ -35,10 +33,9 @@ internal static class Settings
         new NumberSetting("nodeId", 1, uint.MaxValue, c => c.NodeId, (c, v) => c with { NodeId = v }),
         new TextSetting(DataFolder, (c, v) => c with { DataFolder = NotEmpty(v) }),
         new TextSetting("join", (c, v) => c with { Join = Url(v) }),
-        new TextSetting("clientListen", (c, v) => c with { ClientListen = HostPort.Parse(v, ExampleClientPort) }),
+        Listener(ListenerKind.Client),
         new TextSetting("peerListen", (c, v) => c with { PeerListen = HostPort.Parse(v, ExamplePeerPort) }),
-        new TextSetting("amqpListen", (c, v) => c with { AmqpListen = HostPort.Parse(v, ExampleAmqpPort) }),
-        new TextSetting("managementListen", (c, v) => c with { ManagementListen = HostPort.Parse(v, ExampleManagementPort) }),
+        .. ListenerKind.Optional.Where(kind => !kind.IsPlain).Select(Listener),
         new SwitchSetting("allowInsecure", (c, v) => c with { AllowInsecure = v }),
         .. TlsSettings(),
         .. LoginSettings.All,
@@ -82,8 +79,7 @@ internal static class Settings
     [
         new TextSetting("tls.folder", (c, v) => c with { TlsFolder = NotEmpty(v) }),
         new TextSetting("tls.publicFolder", (c, v) => c with { TlsPublicFolder = NotEmpty(v) }),
-        new TextSetting("plainClientListen", (c, v) => c with { PlainClientListen = HostPort.Parse(v, ExampleClientPort) }),
-        new TextSetting("plainAmqpListen", (c, v) => c with { PlainAmqpListen = HostPort.Parse(v, ExampleAmqpPort) }),
+        .. ListenerKind.Optional.Where(kind => kind.IsPlain).Select(Listener),
         new NumberSetting(
             "security.maxConnectionsPerAddress", 1, 1_000_000, c => c.MaxConnectionsPerAddress,
             (c, v) => c with { MaxConnectionsPerAddress = (int)v }),
@@ -134,6 +130,9 @@ internal static class Settings
         new NumberSetting(
             "wal.snapshotAfterBytes", Megabyte, Terabyte, c => c.SnapshotAfterBytes, (c, v) => c with { SnapshotAfterBytes = v }),
     ];
+
+    private static TextSetting Listener(ListenerKind kind) =>
+        new(kind.Key, (c, v) => c.With(kind, HostPort.Parse(v, kind.ExamplePort)));
 
     private static NumberSetting Budget(
         string name, long min, long max, Func<Budgets, long> get, Func<Budgets, long, Budgets> put) =>

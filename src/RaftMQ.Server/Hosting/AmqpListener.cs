@@ -1,11 +1,12 @@
-using System.Net;
-using System.Net.Sockets;
+using System.IO.Pipelines;
+using System.Net.Security;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Amqp;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Security;
 
 namespace RaftMQ.Server.Hosting;
 
@@ -17,58 +18,34 @@ internal sealed class AmqpListener : IAsyncDisposable
 
     private AmqpListener(WebApplication? app, AmqpHandler? handler) => (_app, _handler) = (app, handler);
 
-    /// <summary>Starts to listen.</summary>
-    /// <param name="plan">Has the addresses, if there are any.</param>
-    /// <param name="handler">Serves the connections.</param>
-    /// <param name="security">TLS and the limit for each remote address.</param>
-    /// <param name="logs">The logs. They stay open when the listener ends.</param>
-    /// <exception cref="CommandFailedException">The address cannot be used.</exception>
+    /// <summary>Starts to listen on the AMQP ports of a plan, if the plan has any.</summary>
+    /// <param name="logs">Stays open when the listener stops.</param>
+    /// <exception cref="CommandFailedException">An address cannot be used.</exception>
     public static async Task<AmqpListener> StartAsync(
         NodePlan plan, AmqpHandler handler, PortSecurity security, ILoggerFactory logs)
     {
-        IPEndPoint[] addresses = [.. new[] { plan.Amqp, plan.PlainAmqp }.OfType<IPEndPoint>()];
-        if (addresses.Length == 0)
+        Listener[] listeners = plan.ListenersOf(Protocol.Amqp);
+        if (listeners.Length == 0)
         {
             return new AmqpListener(null, null);
         }
 
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddSingleton(logs);
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-
-        // As in ClientListener.
-        builder.Services.Configure<SocketTransportOptions>(transport =>
-        {
-            transport.UnsafePreferInlineScheduling = true;
-            transport.MaxReadBufferSize = MemoryShares.BufferBytes;
-            transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
-        });
-        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new BoundedTransport(
-            handler.ListenWhileServing(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services)),
-            plan.Http.MaxConnections + HttpLimits.MaxClosingConnections));
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => Array.ForEach(
-            addresses, address => ListenAddress.Listen(kestrel, address, listen =>
+        int maxSockets = plan.Http.MaxConnections + HttpLimits.MaxClosingConnections;
+        WebApplication app = KestrelHost.CreateBuilder(
+            listeners, logs, sockets => new BoundedTransport(handler.ListenWhileServing(sockets), maxSockets),
+            (listener, listen) =>
             {
                 listen.Use(security.LimitPerAddress);
                 listen.Use(handler.LimitHandshakes);
-                if (security.Tls is { } tls && ReferenceEquals(address, plan.Amqp))
+                if (listener.UsesTls)
                 {
-                    AmqpsOutput.Use(listen, tls);
+                    AmqpsOutput.Use(listen, security.Tls!);
                 }
 
                 listen.Run(handler.OnConnectedAsync);
-            })));
-        WebApplication app = builder.Build();
-        try
-        {
-            await app.StartAsync();
-            return new AmqpListener(app, handler);
-        }
-        catch (Exception failure) when (failure is IOException or SocketException)
-        {
-            await app.DisposeAsync();
-            throw ListenAddress.CannotListen(addresses, failure);
-        }
+            }).Build();
+        await KestrelHost.StartAsync(app, listeners);
+        return new AmqpListener(app, handler);
     }
 
     /// <summary>
@@ -87,4 +64,52 @@ internal sealed class AmqpListener : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _app?.DisposeAsync() ?? ValueTask.CompletedTask;
+}
+
+/// <summary>
+/// The output of an AMQP connection with TLS. A flush reports whether the socket has ended, so that
+/// no more messages are taken for that client. The writer of TLS alone never reports that.
+/// </summary>
+/// <param name="tls">The output above TLS.</param>
+/// <param name="socket">The output below it.</param>
+internal sealed class AmqpsOutput(PipeWriter tls, PipeWriter socket) : PipeWriter
+{
+    /// <summary>Adds TLS to a port for AMQP.</summary>
+    public static void Use(ListenOptions listen, ClientTls tls)
+    {
+        listen.Use(next => connection =>
+        {
+            connection.Features.Set(new Pipes(connection.Transport.Input, connection.Transport.Output));
+            return next(connection);
+        });
+        tls.Use(listen, new SslApplicationProtocol("amqp"));
+        listen.Use(next => connection =>
+        {
+            var output = new AmqpsOutput(connection.Transport.Output, connection.Features.Get<Pipes>()!.Output);
+            connection.Transport = new Pipes(connection.Transport.Input, output);
+            return next(connection);
+        });
+    }
+
+    public override async ValueTask<FlushResult> WriteAsync(
+        ReadOnlyMemory<byte> source, CancellationToken cancellationToken = default)
+    {
+        await tls.WriteAsync(source, cancellationToken);
+        return await socket.FlushAsync(cancellationToken);
+    }
+
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default) =>
+        WriteAsync(default, cancellationToken);
+
+    public override Memory<byte> GetMemory(int sizeHint = 0) => tls.GetMemory(sizeHint);
+
+    public override Span<byte> GetSpan(int sizeHint = 0) => tls.GetSpan(sizeHint);
+
+    public override void Advance(int bytes) => tls.Advance(bytes);
+
+    public override void CancelPendingFlush() => tls.CancelPendingFlush();
+
+    public override void Complete(Exception? exception = null) => tls.Complete(exception);
+
+    private sealed record Pipes(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

@@ -18,20 +18,11 @@ internal sealed record NodePlan
     /// <summary>The limits for clients.</summary>
     public HttpOptions Http { get; init; } = MemoryShares.Http;
 
-    /// <summary>The address to listen on for clients.</summary>
-    public required IPEndPoint Clients { get; init; }
+    /// <summary>The ports for clients; <see cref="ListenerKind.Client"/> is first.</summary>
+    public required IReadOnlyList<Listener> Listeners { get; init; }
 
-    /// <summary>The address to listen on for AMQP clients; null for none.</summary>
-    public IPEndPoint? Amqp { get; init; }
-
-    /// <summary>A second address to listen on for clients; null for none.</summary>
-    public IPEndPoint? Management { get; init; }
-
-    /// <summary>An address for HTTP without TLS, beside those with it; null for none.</summary>
-    public IPEndPoint? PlainClients { get; init; }
-
-    /// <summary>An address for AMQP without TLS, beside the one with it; null for none.</summary>
-    public IPEndPoint? PlainAmqp { get; init; }
+    /// <summary>The address of the HTTP port that every node has.</summary>
+    public IPEndPoint Clients => Listeners[0].Address;
 
     /// <summary>The most connections of clients from one remote address.</summary>
     public int MaxConnectionsPerAddress { get; init; } = ServeConfiguration.DefaultConnectionsPerAddress;
@@ -93,15 +84,13 @@ internal sealed record NodePlan
         : this with { Certificates = certificates, Peers = Peers with { Certificates = certificates.ForPeers } };
 
     /// <summary>Returns this plan with the listen addresses of a newer one.</summary>
-    public NodePlan ListeningAs(NodePlan newer) =>
-        this with
-        {
-            Clients = newer.Clients,
-            Amqp = newer.Amqp,
-            Management = newer.Management,
-            PlainClients = newer.PlainClients,
-            PlainAmqp = newer.PlainAmqp,
-            ListenWarning = newer.ListenWarning,
-            Peers = Peers with { Listen = newer.Peers.Listen },
-        };
+    public NodePlan ListeningAs(NodePlan newer) => this with
+    {
+        Listeners = newer.Listeners,
+        ListenWarning = newer.ListenWarning,
+        Peers = Peers with { Listen = newer.Peers.Listen },
+    };
+
+    /// <summary>The ports of one protocol.</summary>
+    public Listener[] ListenersOf(Protocol protocol) => [.. Listeners.Where(listener => listener.Kind.Protocol == protocol)];
 }

@@ -73,9 +73,8 @@ internal static partial class NodeProcess
         var ports = new PortSecurity(plan, logger);
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(
-            plan.Clients, connections, UseApi, logs, shared is null ? null : shared.Route, plan.Management, ports,
-            plan.PlainClients);
-        ListenLog.Http(logger, plan);
+            plan.ListenersOf(Protocol.Http), connections, UseApi, logs, shared is null ? null : shared.Route, ports);
+        ListenLog.Write(logger, plan, plan.Listeners[0]);
 
         var amqp = new AmqpHandler(
             node,
@@ -93,7 +92,10 @@ internal static partial class NodeProcess
             },
             logs.CreateLogger("RaftMQ.Amqp"));
         await using AmqpListener amqpListener = await AmqpListener.StartAsync(plan, amqp, ports, logs);
-        ListenLog.Amqp(logger, plan);
+        foreach (Listener optional in plan.Listeners.Skip(1))
+        {
+            ListenLog.Write(logger, plan, optional);
+        }
 
         IFileSystem files = OpenFolder(plan);
         OwnerOnly.WarnIfShared(plan.DataFolder, logger);

@@ -5,24 +5,12 @@ using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 
-/// <summary>The listen addresses of a node.</summary>
-/// <param name="Clients">For clients.</param>
-/// <param name="Peers">For the other nodes.</param>
-/// <param name="Warning">A warning about them, or null.</param>
-internal sealed record ServeAddresses(IPEndPoint Clients, IPEndPoint Peers, string? Warning)
+/// <summary>The listen addresses of a node of <c>raftmq serve</c>.</summary>
+/// <param name="Listeners">The ports for clients; <see cref="ListenerKind.Client"/> is first.</param>
+/// <param name="Peers">The address for the other nodes.</param>
+/// <param name="Warning">A warning about these addresses, or null.</param>
+internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPoint Peers, string? Warning)
 {
-    /// <summary>For AMQP clients; null for none.</summary>
-    public IPEndPoint? Amqp { get; private init; }
-
-    /// <summary>The second address for HTTP clients; null for none.</summary>
-    public IPEndPoint? Management { get; private init; }
-
-    /// <summary>For HTTP without TLS, beside those with it; null for none.</summary>
-    public IPEndPoint? PlainClients { get; private init; }
-
-    /// <summary>For AMQP without TLS, beside the one with it; null for none.</summary>
-    public IPEndPoint? PlainAmqp { get; private init; }
-
     /// <summary>Finds the addresses that a configuration names.</summary>
     /// <param name="configuration">The configuration of this node.</param>
     /// <param name="lookup">Looks up names; the system's name service unless a test says
@@ -31,17 +19,19 @@ internal sealed record ServeAddresses(IPEndPoint Clients, IPEndPoint Peers, stri
     /// reach it.</exception>
     public static async Task<ServeAddresses> FindAsync(ServeConfiguration configuration, NameLookup? lookup = null)
     {
-        HostPort clientListen = configuration.ClientListen ?? configuration.Self.Client;
+        HostPort clientListen = configuration.ClientListen;
         HostPort peerListen = configuration.PeerListen ?? configuration.Self.Peer;
-        IPEndPoint clients = (await ResolveAsync(clientListen, "the client address"))!;
-        IPEndPoint peers = (await ResolveAsync(peerListen, "the peer address"))!;
-        var found = new ServeAddresses(clients, peers, null)
+        bool hasTls = configuration.TlsFolder is not null;
+        IPEndPoint clients = await ResolveAsync(clientListen, "the client address");
+        IPEndPoint peers = await ResolveAsync(peerListen, "the peer address");
+        List<Listener> listeners = [new(ListenerKind.Client, clients, hasTls)];
+        foreach (ListenerKind kind in ListenerKind.Optional.Where(configuration.Listeners.ContainsKey))
         {
-            Amqp = await ResolveAsync(configuration.AmqpListen, "amqpListen"),
-            Management = await ResolveAsync(configuration.ManagementListen, "managementListen"),
-            PlainClients = await ResolveAsync(configuration.PlainClientListen, "plainClientListen", isPlain: true),
-            PlainAmqp = await ResolveAsync(configuration.PlainAmqpListen, "plainAmqpListen", isPlain: true),
-        };
+            IPEndPoint address = await ResolveAsync(configuration.Listeners[kind], kind.Key, kind.IsPlain);
+            listeners.Add(new Listener(kind, address, hasTls && !kind.IsPlain));
+        }
+
+        var found = new ServeAddresses(listeners, peers, null);
         HostPort? widened = IsWidened(peerListen, peers) ? peerListen : IsWidened(clientListen, clients) ? clientListen : null;
         if (widened is not null)
         {
@@ -66,12 +56,9 @@ internal sealed record ServeAddresses(IPEndPoint Clients, IPEndPoint Peers, stri
             : null;
         return found with { Warning = warning };
 
-        async Task<IPEndPoint?> ResolveAsync(HostPort? address, string place, bool isPlain = false)
-        {
-            bool mayBePublic = configuration.AllowInsecure || (configuration.TlsFolder is not null && !isPlain);
-            string? advice = isPlain ? null : ListenAddress.ServeAdvice;
-            return address is null ? null : await ListenAddress.ResolveAsync(address, place, mayBePublic, lookup, advice);
-        }
+        Task<IPEndPoint> ResolveAsync(HostPort address, string place, bool isPlain = false) => ListenAddress.ResolveAsync(
+            address, place, mayBePublic: configuration.AllowInsecure || (hasTls && !isPlain), lookup,
+            advice: isPlain ? null : ListenAddress.ServeAdvice);
     }
 
     private static bool IsWidened(HostPort configured, IPEndPoint listen) =>

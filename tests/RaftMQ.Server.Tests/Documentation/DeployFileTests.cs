@@ -88,7 +88,7 @@ public sealed class DeployFileTests
         loaded.Warnings.ShouldBeEmpty();
         ServeConfiguration node = loaded.Configuration;
         node.AllowInsecure.ShouldBeFalse();
-        (node.ClientListen ?? node.Self.Client).Port.ShouldBe(node.Self.Client.Port);
+        node.ClientListen.Port.ShouldBe(node.Self.Client.Port);
         (node.PeerListen ?? node.Self.Peer).Port.ShouldBe(node.Self.Peer.Port);
         return node;
     }
@@ -100,7 +100,8 @@ public sealed class DeployFileTests
         return command;
     }
 
-    private static string[] ClientPorts(ServeConfiguration node) => [$"{node.ClientListen?.Port}", $"{node.AmqpListen?.Port}"];
+    private static string[] ClientPorts(ServeConfiguration node) =>
+        [$"{node.Listeners[ListenerKind.Client].Port}", $"{node.Listeners[ListenerKind.Amqp].Port}"];
 
     private static string[] Texts(JsonNode? list, string? key = null) =>
         [.. list!.AsArray().Select(item => $"{(key is null ? item : item![key])}")];

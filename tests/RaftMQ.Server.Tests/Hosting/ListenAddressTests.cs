@@ -28,7 +28,7 @@ public sealed class ListenAddressTests
         ServeAddresses listen = await FindAsync(self, "far2", allowInsecure: true);
 
         listen.Peers.Address.ShouldBeOneOf(IPAddress.IPv6Any, IPAddress.Any);
-        listen.Clients.Address.ShouldBe(listen.Peers.Address);
+        listen.Listeners[0].Address.Address.ShouldBe(listen.Peers.Address);
         listen.Warning.ShouldNotBeNull().ShouldContain(self);
         listen.Warning.ShouldContain("peerListen");
     }
@@ -38,7 +38,8 @@ public sealed class ListenAddressTests
     {
         ServeAddresses listen = await FindAsync("both1", "far2", allowInsecure: true);
 
-        listen.ShouldBe(new ServeAddresses(IPEndPoint.Parse("10.0.0.1:8080"), IPEndPoint.Parse("10.0.0.1:7000"), null));
+        listen.Listeners.ShouldBe([new Listener(ListenerKind.Client, IPEndPoint.Parse("10.0.0.1:8080"))]);
+        (listen.Peers, listen.Warning).ShouldBe((IPEndPoint.Parse("10.0.0.1:7000"), null));
     }
 
     [Theory]
@@ -62,7 +63,8 @@ public sealed class ListenAddressTests
     {
         ServeAddresses listen = await FindAsync(self, other, allowInsecure: false);
 
-        listen.ShouldBe(new ServeAddresses(IPEndPoint.Parse("127.0.0.1:8080"), IPEndPoint.Parse("127.0.0.1:7000"), null));
+        listen.Listeners.ShouldBe([new Listener(ListenerKind.Client, IPEndPoint.Parse("127.0.0.1:8080"))]);
+        (listen.Peers, listen.Warning).ShouldBe((IPEndPoint.Parse("127.0.0.1:7000"), null));
     }
 
     [Fact]
@@ -77,19 +79,22 @@ public sealed class ListenAddressTests
     [Fact]
     public async Task With_TLS_only_clear_text_is_limited_to_loopback()
     {
-        var secure = new ServeConfiguration
+        ServeConfiguration secure = new ServeConfiguration
         {
             NodeId = 1,
             Members = [new MemberAddresses(1, new HostPort("10.0.0.1", 8080), new HostPort("10.0.0.1", 7000))],
             TlsFolder = "tls",
-            PlainClientListen = new HostPort("localhost", 8081),
-        };
-        ServeConfiguration open = secure with { PlainAmqpListen = new HostPort("10.0.0.1", 5672) };
+        }.With(ListenerKind.PlainClient, new HostPort("localhost", 8081));
+        ServeConfiguration open = secure.With(ListenerKind.PlainAmqp, new HostPort("10.0.0.1", 5672));
 
-        (await ServeAddresses.FindAsync(secure)).PlainClients.ShouldBe(IPEndPoint.Parse("127.0.0.1:8081"));
+        (await ServeAddresses.FindAsync(secure)).Listeners.ShouldBe(
+        [
+            new Listener(ListenerKind.Client, IPEndPoint.Parse("10.0.0.1:8080"), UsesTls: true),
+            new Listener(ListenerKind.PlainClient, IPEndPoint.Parse("127.0.0.1:8081")),
+        ]);
         (await Should.ThrowAsync<CommandFailedException>(() => ServeAddresses.FindAsync(open))).Message
             .ShouldStartWith("plainAmqpListen: other machines can reach 10.0.0.1:5672");
-        (await ServeAddresses.FindAsync(open with { AllowInsecure = true })).PlainAmqp.ShouldNotBeNull();
+        (await ServeAddresses.FindAsync(open with { AllowInsecure = true })).Listeners[^1].Kind.ShouldBe(ListenerKind.PlainAmqp);
     }
 
     private static Task<ServeAddresses> FindAsync(string self, string other, bool allowInsecure) => ServeAddresses.FindAsync(

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Http.Connections;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Tests.Http;
 
@@ -23,7 +24,7 @@ public sealed class LoopbackClientTests
         }
 
         await using ClientListener listener = await ClientListener.StartAsync(
-            new IPEndPoint(IPAddress.Loopback, port),
+            [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, port))],
             new ClientConnections(new HttpOptions()),
             app => app.Run(_ => Task.CompletedTask),
             NullLoggerFactory.Instance);

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Http.Connections;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Hosting;
@@ -45,7 +46,7 @@ public sealed class PlaygroundPageTests
     private static async Task<(HttpStatusCode Status, string? Type, string Text)> GetAsync(string path, Func<Stream?> archive)
     {
         await using ClientListener listener = await ClientListener.StartAsync(
-            new IPEndPoint(IPAddress.Loopback, 0),
+            [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
             new ClientConnections(new HttpOptions()),
             app =>
             {

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Http.Connections;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Hosting;
@@ -16,7 +17,7 @@ public sealed partial class ReferencePageTests
     public async Task The_page_and_its_scripts_come_from_the_node()
     {
         await using ClientListener listener = await ClientListener.StartAsync(
-            new IPEndPoint(IPAddress.Loopback, 0),
+            [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
             new ClientConnections(new HttpOptions()),
             app =>
             {

@@ -8,6 +8,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Tests.Http;
 using RaftMQ.Transport;
@@ -34,7 +35,7 @@ public sealed class SharedPortTests : IAsyncLifetime
         var service = new HttpService(new FakeNode(options.Limits), options, connections, "0.0.0");
         var port = new SharedPort(connections, AnswerPeerAsync, NullLogger.Instance);
         _listener = await ClientListener.StartAsync(
-            new IPEndPoint(IPAddress.Loopback, 0), connections,
+            [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))], connections,
             app => HttpApi.Use(app, service, NullLogger.Instance), NullLoggerFactory.Instance, port.Route);
     }
 

@@ -8,6 +8,7 @@ using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Http;
@@ -56,7 +57,8 @@ internal sealed class Service : IAsyncDisposable
         var connections = new ClientConnections(http ?? new HttpOptions());
         var api = new HttpService(node, options, connections, "0.0.0") { Access = access(node) };
         ClientListener listener = await ClientListener.StartAsync(
-            new IPEndPoint(IPAddress.Loopback, 0), connections, app => HttpApi.Use(app, api, NullLogger.Instance),
+            [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
+            connections, app => HttpApi.Use(app, api, NullLogger.Instance),
             NullLoggerFactory.Instance);
         return new Service(node, connections, listener, api.StartMetrics()) { Api = api };
     }

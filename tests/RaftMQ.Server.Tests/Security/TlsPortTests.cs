@@ -11,6 +11,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Security;
 using RaftMQ.Transport;
@@ -25,7 +26,7 @@ public sealed class TlsPortTests : IAsyncDisposable
     private static readonly NodePlan Plan = new()
     {
         Node = new NodeOptions { Node = new NodeId(1), Members = [] },
-        Clients = AnyPort,
+        Listeners = [new Listener(ListenerKind.Client, AnyPort)],
         Peers = new PeerNetworkOptions { Peers = new Dictionary<NodeId, string>() },
         DataFolder = "",
     };
@@ -131,7 +132,8 @@ public sealed class TlsPortTests : IAsyncDisposable
         _certificates = new NodeCertificates(folder, publicFolder, NullLogger.Instance);
         var connections = new ClientConnections(new HttpOptions { MaxConnections = maxConnections });
         _listener = await ClientListener.StartAsync(
-            AnyPort, connections, app => app.Run(AnswerAsync), NullLoggerFactory.Instance,
+            [new Listener(ListenerKind.Client, AnyPort, UsesTls: true)],
+            connections, app => app.Run(AnswerAsync), NullLoggerFactory.Instance,
             security: new PortSecurity(Plan.SecuredBy(_certificates), NullLogger.Instance));
         return connections;
 

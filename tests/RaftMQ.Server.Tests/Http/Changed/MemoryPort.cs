@@ -18,6 +18,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Http.Routing;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Http.Changed;
@@ -56,7 +57,8 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
             Access = new AccessControl(port.Node, access, port),
         };
         port._listener = await ClientListener.StartAsync(
-            new IPEndPoint(IPAddress.Loopback, 0), port.Connections, UseApi, port, port.KeepPipeline);
+            [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
+            port.Connections, UseApi, port, port.KeepPipeline);
         using var real = new TcpClient("127.0.0.1", port._listener.Address.Port);
         await port._kestrelFeatures.Task;
         return port;

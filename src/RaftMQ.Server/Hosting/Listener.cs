@@ -1,41 +1,39 @@
 using System.Net;
+using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
+
+/// <summary>A port for clients: its protocol, its address, and whether it uses TLS.</summary>
+internal sealed record Listener(ListenerKind Kind, IPEndPoint Address, bool UsesTls = false)
+{
+    /// <summary>The scheme of the port's URL, for example <c>amqps</c>.</summary>
+    public string Scheme => Kind.Protocol.ToString().ToLowerInvariant() + (UsesTls ? "s" : "");
+}
 
 /// <summary>The log lines that say where clients find a node.</summary>
 internal static partial class ListenLog
 {
-    /// <summary>Logs the addresses for HTTP clients.</summary>
-    public static void Http(ILogger logger, NodePlan plan)
+    public static void Write(ILogger logger, NodePlan plan, Listener listener)
     {
-        LogListening(logger, ProgramVersion.Number, plan.Node.Node.Value, plan.Scheme, plan.ClientUrl);
-        if (plan.PlainClients is not null)
+        if (listener.Kind == ListenerKind.Client)
         {
-            LogPlain(logger, "http", plan.PlainClients);
+            LogListening(logger, ProgramVersion.Number, plan.Node.Node.Value, listener.Scheme, plan.ClientUrl);
+            if (plan.ListenWarning is { } warning)
+            {
+                LogListenWarning(logger, warning);
+            }
         }
-
-        if (plan.ListenWarning is { } warning)
+        else if (listener.Kind == ListenerKind.Amqp)
         {
-            LogListenWarning(logger, warning);
+            LogAmqp(logger, listener.Scheme, listener.Address);
         }
-    }
-
-    /// <summary>Logs the addresses for the clients of RabbitMQ.</summary>
-    public static void Amqp(ILogger logger, NodePlan plan)
-    {
-        if (plan.Amqp is not null)
+        else if (listener.Kind == ListenerKind.Management)
         {
-            LogAmqp(logger, plan.Certificates is null ? "amqp" : "amqps", plan.Amqp);
+            LogManagement(logger, listener.Scheme, listener.Address);
         }
-
-        if (plan.PlainAmqp is not null)
+        else if (listener.Kind.IsPlain)
         {
-            LogPlain(logger, "amqp", plan.PlainAmqp);
-        }
-
-        if (plan.Management is not null)
-        {
-            LogManagement(logger, plan.Scheme, plan.Management);
+            LogPlain(logger, listener.Scheme, listener.Address);
         }
     }
 

@@ -1,0 +1,32 @@
+namespace RaftMQ.Server.Configuration;
+
+/// <summary>A protocol for clients. Each protocol has its own Kestrel server and its own limit of connections.</summary>
+internal enum Protocol
+{
+    Http,
+    Amqp,
+}
+
+/// <summary>
+/// A key of the configuration that opens a port for clients. The settings, their rules, the lookup of addresses and the log
+/// all follow <see cref="Optional"/>.
+/// </summary>
+/// <param name="ExamplePort">The port in the advice for an invalid address.</param>
+/// <param name="IsPlain">Whether the port uses clear text although the node has certificates.</param>
+internal sealed record ListenerKind(string Key, Protocol Protocol, int ExamplePort, bool IsPlain = false)
+{
+    /// <summary>The HTTP port that every node has. Its default is the client address of the member.</summary>
+    public static ListenerKind Client { get; } = new("clientListen", Protocol.Http, 8080);
+
+    public static ListenerKind Amqp { get; } = new("amqpListen", Protocol.Amqp, 5672);
+
+    /// <summary>A second HTTP port, where clients of RabbitMQ's management API expect that API.</summary>
+    public static ListenerKind Management { get; } = new("managementListen", Protocol.Http, 15672);
+
+    public static ListenerKind PlainClient { get; } = new("plainClientListen", Protocol.Http, 8080, IsPlain: true);
+
+    public static ListenerKind PlainAmqp { get; } = new("plainAmqpListen", Protocol.Amqp, 5672, IsPlain: true);
+
+    /// <summary>All kinds except <see cref="Client"/>. A node opens these ports only if they are configured.</summary>
+    public static IReadOnlyList<ListenerKind> Optional { get; } = [Amqp, Management, PlainClient, PlainAmqp];
+}

@@ -1,0 +1,68 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Configuration;
+
+namespace RaftMQ.Server.Hosting;
+
+/// <summary>Builds and starts the Kestrel server of one protocol, without the unused parts of the framework.</summary>
+internal static class KestrelHost
+{
+    /// <summary>Returns a builder for a server on some ports.</summary>
+    /// <param name="logs">Stays open when the server stops.</param>
+    /// <param name="wrapSockets">Wraps the socket transport, at least in a <see cref="BoundedTransport"/>.</param>
+    /// <param name="configure">Sets up the connection middleware of a port.</param>
+    public static WebApplicationBuilder CreateBuilder(
+        IEnumerable<Listener> listeners, ILoggerFactory logs, Func<SocketTransportFactory, BoundedTransport> wrapSockets,
+        Action<Listener, ListenOptions> configure)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.Services.AddSingleton(logs);
+        builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
+        builder.Services.Configure<SocketTransportOptions>(transport =>
+        {
+            // These two limit the memory of a connection. Kestrel's own options for that purpose do not.
+            transport.MaxReadBufferSize = MemoryShares.BufferBytes;
+            transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
+
+            // Saves two thread switches for each request. Inline scheduling is safe, because sockets still complete on the
+            // thread pool, and the replica's thread never writes to a client.
+            transport.UnsafePreferInlineScheduling = true;
+        });
+        builder.Services.AddSingleton<IConnectionListenerFactory>(
+            services => wrapSockets(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services)));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            foreach (Listener listener in listeners)
+            {
+                ListenAddress.Listen(kestrel, listener.Address, listen => configure(listener, listen));
+            }
+        });
+        return builder;
+    }
+
+    /// <summary>Opens the ports.</summary>
+    /// <exception cref="CommandFailedException">An address cannot be used. Then <paramref name="app"/> is disposed.</exception>
+    public static async Task StartAsync(WebApplication app, IEnumerable<Listener> listeners)
+    {
+        try
+        {
+            await app.StartAsync();
+        }
+        catch (Exception failure) when (failure is IOException or SocketException)
+        {
+            await app.DisposeAsync();
+            throw ListenAddress.CannotListen([.. listeners.Select(listener => listener.Address)], failure);
+        }
+    }
+
+    /// <summary>The framework's lifetime would stop a listener too early. <see cref="StopSignal"/> handles signals.</summary>
+    private sealed class NoLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}
