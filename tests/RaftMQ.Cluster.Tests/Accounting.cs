@@ -18,19 +18,19 @@ namespace RaftMQ.Cluster.Tests;
 /// <param name="requestRate">The request rate, or null for as fast as possible. With a rate, each
 /// client stays with one node while that node serves it.</param>
 internal sealed class Accounting(
-    ServeCluster cluster, string topic, int messageBytes = 0, bool keyedPops = true, IReadOnlyList<Node>? nodes = null,
+    ServeCluster cluster, string topic, int messageBytes = 0, bool keyedPops = true, IReadOnlyList<NodeClient>? nodes = null,
     RequestRate? requestRate = null)
 {
     private const string Acked = "acknowledged";
     private const string Unknown = "unknown";
     private const string NotDone = "refused";
 
-    private readonly IReadOnlyList<Node> _nodes = nodes ?? cluster.Nodes;
+    private readonly IReadOnlyList<NodeClient> _nodes = nodes ?? cluster.Nodes;
     private readonly ConcurrentDictionary<string, string> _outcomes = [];
     private readonly ConcurrentBag<List<string>> _consumed = [];
     private readonly List<string> _handedOut = [];
     private readonly ConcurrentDictionary<string, bool> _unanswered = [];
-    private readonly ConcurrentDictionary<Node, bool> _excluded = [];
+    private readonly ConcurrentDictionary<NodeClient, bool> _excluded = [];
     private int _producers;
     private int _consumers;
     private int _acknowledged;
@@ -56,14 +56,14 @@ internal sealed class Accounting(
     /// <summary>
     /// Stops clients from using this node, because it is not a member yet or will be removed.
     /// </summary>
-    public async Task ExcludeAsync(Node node)
+    public async Task ExcludeAsync(NodeClient node)
     {
         _excluded[node] = true;
         await Failures.UntilAnsweredAsync(node);
     }
 
     /// <summary>Lets clients use the node again.</summary>
-    public void Include(Node node) => _excluded.TryRemove(node, out _);
+    public void Include(NodeClient node) => _excluded.TryRemove(node, out _);
 
     /// <summary>Publishes until cancelled.</summary>
     public Task RunAsync(int clients, CancellationToken stop) =>
@@ -118,7 +118,7 @@ internal sealed class Accounting(
     /// <summary>
     /// Pops a message at this node, or at another node if this one cannot return it.
     /// </summary>
-    public async Task PopAtAsync(Node node) =>
+    public async Task PopAtAsync(NodeClient node) =>
         _handedOut.Add(
             await PopWithRetryAsync($"at-{_handedOut.Count}", node) ?? throw new InvalidOperationException("the topic is empty"));
 
@@ -266,7 +266,7 @@ internal sealed class Accounting(
 
     /// <summary>Pops at any running node and retries while nodes fail.</summary>
     /// <returns>The message, or null if the topic is empty.</returns>
-    private async Task<string?> PopWithRetryAsync(string? key, Node? first = null)
+    private async Task<string?> PopWithRetryAsync(string? key, NodeClient? first = null)
     {
         Answer? answer = null;
         int attempt = 0;
@@ -275,7 +275,7 @@ internal sealed class Accounting(
             {
                 try
                 {
-                    Node[] running = [.. cluster.Running];
+                    NodeClient[] running = [.. cluster.Running];
                     answer = await (first ?? running[attempt++ % running.Length]).PopAsync(topic, key);
                     return answer.IsServed;
                 }

@@ -15,7 +15,7 @@ public sealed class BackupTests : IDisposable
     {
         using var cluster = new ServeCluster(
             3, wal: new { snapshotAfterBytes = 1024 * 1024 }, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         string mixed = await MixedState.CreateAsync(leader);
         await leader.CreateAsync("orders");
         await leader.CreateAsync("load");
@@ -39,7 +39,7 @@ public sealed class BackupTests : IDisposable
                 }
             },
             TestContext.Current.CancellationToken);
-        Node follower = cluster.Nodes.First(node => node != leader);
+        NodeClient follower = cluster.Nodes.First(node => node != leader);
         await cluster.UntilAppliedAsync(follower, (await leader.ReportAsync())!.AppliedIndex);
         (await RunAsync("backup", "--url", follower.Url.ToString(), BackupPath)).ShouldBe(0);
         await stop.CancelAsync();
@@ -48,7 +48,7 @@ public sealed class BackupTests : IDisposable
         using var restored = new ServeCluster(2, initialMembers: 1);
         (await RunAsync(["restore", BackupPath, "--data", restored.DataOf(1), .. restored.AddressesOf(1)])).ShouldBe(0);
         restored.Start(1);
-        Node node = await restored.LeaderAsync();
+        NodeClient node = await restored.LeaderAsync();
         (await node.ReportAsync())!.Cluster.ShouldNotBe((await leader.ReportAsync())!.Cluster);
         (await MixedState.DescribeAsync(node)).ShouldBe(mixed);
         for (int i = 30; i < 100; i++)
@@ -77,7 +77,7 @@ public sealed class BackupTests : IDisposable
     public async Task An_incomplete_backup_is_refused_and_leaves_no_files()
     {
         using var cluster = new ServeCluster(1);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         await node.CreateAsync("orders");
         (await node.PublishAsync("orders", MessageOf(1))).IsDone.ShouldBeTrue();
         (await RunAsync("backup", "--url", node.Url.ToString(), BackupPath)).ShouldBe(0);
@@ -103,7 +103,7 @@ public sealed class BackupTests : IDisposable
     public async Task A_restore_to_a_full_disk_fails_and_leaves_no_files()
     {
         using var cluster = new ServeCluster(1);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         await node.CreateAsync("orders");
         for (int i = 0; i < 100; i++)
         {

@@ -26,8 +26,8 @@ public sealed class BudgetTests
     public async Task An_exhausted_disk_budget_refuses_publishes_until_messages_are_consumed(int nodes)
     {
         using var cluster = new ServeCluster(nodes, wal: FrequentSnapshots, budgets: new { diskBytes = DiskBudget });
-        Node leader = await cluster.StartAllAsync();
-        Node asked = cluster.Nodes.FirstOrDefault(node => node != leader) ?? leader;
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient asked = cluster.Nodes.FirstOrDefault(node => node != leader) ?? leader;
         (await asked.CreateAsync("orders")).IsDone.ShouldBeTrue();
 
         // The second round proves that the consumed space is available again.
@@ -55,7 +55,7 @@ public sealed class BudgetTests
     public async Task A_folder_above_a_lowered_disk_budget_starts_and_shrinks_with_consumption()
     {
         using var unbounded = new ServeCluster(1, wal: FrequentSnapshots);
-        Node node = await unbounded.StartAllAsync();
+        NodeClient node = await unbounded.StartAllAsync();
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
         for (int i = 0; i < 300; i++)
         {
@@ -86,7 +86,7 @@ public sealed class BudgetTests
         const int MemoryBudget = 4 * 1024 * 1024;
         const int Topics = 4_000;
         using var cluster = new ServeCluster(1, budgets: new { memoryBytes = MemoryBudget });
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         var refused = new List<Answer>();
         await Parallel.ForEachAsync(
             Enumerable.Range(0, Topics), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (i, _) =>
@@ -113,10 +113,10 @@ public sealed class BudgetTests
     /// A follower that has used its reserve also refuses pops, without effect. Then another node is
     /// asked.
     /// </summary>
-    private static async Task<Answer> PopAsync(ServeCluster cluster, Node asked)
+    private static async Task<Answer> PopAsync(ServeCluster cluster, NodeClient asked)
     {
         Answer answer = await asked.PopAsync("orders");
-        foreach (Node other in cluster.Nodes.Where(node => node != asked))
+        foreach (NodeClient other in cluster.Nodes.Where(node => node != asked))
         {
             answer = answer.Reason == "disk-full" ? await other.PopAsync("orders") : answer;
         }
@@ -128,7 +128,7 @@ public sealed class BudgetTests
     private static async Task<long> MinFreeBytesAsync(ServeCluster cluster)
     {
         long min = long.MaxValue;
-        foreach (Node node in cluster.Nodes)
+        foreach (NodeClient node in cluster.Nodes)
         {
             min = Math.Min(min, await node.ReportAsync() is { } report ? report.DiskFreeBytes : 0);
         }
@@ -136,7 +136,7 @@ public sealed class BudgetTests
         return min;
     }
 
-    private static async Task<int> FillAsync(ServeCluster cluster, Node node)
+    private static async Task<int> FillAsync(ServeCluster cluster, NodeClient node)
     {
         // The leader learns the free space of a follower with the next answer of that follower.
         await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", MessageOf(0))).IsDone, cluster.Outputs);
@@ -150,7 +150,7 @@ public sealed class BudgetTests
         answer.Status.ShouldBe(HttpStatusCode.InsufficientStorage, answer.Body);
         answer.Reason.ShouldBeOneOf("disk-full", "nodes-full");
         answer.Body.ShouldContain("budgets.diskBytes");
-        foreach (Node each in cluster.Nodes)
+        foreach (NodeClient each in cluster.Nodes)
         {
             ServeCluster.FolderBytesOf(cluster.DataOf(each.Id)).ShouldBeLessThanOrEqualTo(DiskBudget);
             await Eventually.TrueAsync(

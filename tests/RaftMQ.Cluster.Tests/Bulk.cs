@@ -17,7 +17,7 @@ internal sealed class Bulk(ServeCluster cluster, int keptBytes)
 
     public long AcknowledgedBytes => Interlocked.Read(ref _acknowledgedBytes);
 
-    public async Task CreateAsync(Node node)
+    public async Task CreateAsync(NodeClient node)
     {
         using var content = System.Net.Http.Json.JsonContent.Create(new
         {

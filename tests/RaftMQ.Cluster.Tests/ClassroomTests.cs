@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -14,7 +13,7 @@ public sealed class ClassroomTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-classroom-").FullName;
     private readonly List<RaftMqProcess?> _processes = [];
-    private Node[] _nodes = [];
+    private NodeClient[] _nodes = [];
 
     [Theory(Explicit = true)]
     [InlineData(2, false)]
@@ -52,7 +51,7 @@ public sealed class ClassroomTests : IDisposable
         await StartAllAsync(3);
         (await AskTheLeaderAsync(node => node.CreateAsync("orders"))).Answer.Status.ShouldBe(HttpStatusCode.Created);
 
-        (Node leader, Answer[] answers) = await AskAFollowerAsync(async follower =>
+        (NodeClient leader, Answer[] answers) = await AskAFollowerAsync(async follower =>
         [
             await follower.StatusAsync(), await follower.CreateAsync("t"), await follower.PublishAsync("orders", "m"),
             await follower.PopAsync("orders"), await follower.TopicsAsync(),
@@ -144,7 +143,7 @@ public sealed class ClassroomTests : IDisposable
     private void Configure(int count, bool ownPeerPorts)
     {
         int[] ports = FreePorts.Take(2 * count);
-        _nodes = [.. Enumerable.Range(0, count).Select(i => new Node(i, ports[i]))];
+        _nodes = [.. Enumerable.Range(0, count).Select(i => new NodeClient(i, ports[i]))];
         object[] addresses = [.. Enumerable.Range(0, count).Select(i => ownPeerPorts
             ? (object)new
             {
@@ -168,13 +167,13 @@ public sealed class ClassroomTests : IDisposable
     /// On a busy machine the leader may change while processes still start. The old leader then
     /// refuses the request without effect, and the next leader is asked.
     /// </summary>
-    private async Task<(Node Leader, Answer Answer)> AskTheLeaderAsync(Func<Node, Task<Answer>> ask)
+    private async Task<(NodeClient Leader, Answer Answer)> AskTheLeaderAsync(Func<NodeClient, Task<Answer>> ask)
     {
-        (Node Leader, Answer Answer)? answered = null;
+        (NodeClient Leader, Answer Answer)? answered = null;
         await Eventually.TrueAsync(
             async () =>
             {
-                Node leader = await LeaderAsync();
+                NodeClient leader = await LeaderAsync();
                 answered = (leader, await ask(leader));
                 return answered.Value.Answer.Status != HttpStatusCode.ServiceUnavailable;
             },
@@ -183,14 +182,14 @@ public sealed class ClassroomTests : IDisposable
     }
 
     /// <summary>Asks again if there was an election meanwhile, as on a busy machine.</summary>
-    private async Task<(Node Leader, Answer[] Answers)> AskAFollowerAsync(Func<Node, Task<Answer[]>> ask)
+    private async Task<(NodeClient Leader, Answer[] Answers)> AskAFollowerAsync(Func<NodeClient, Task<Answer[]>> ask)
     {
-        (Node Leader, Answer[] Answers) answered = default;
+        (NodeClient Leader, Answer[] Answers) answered = default;
         await Eventually.TrueAsync(
             async () =>
             {
-                Node leader = await LeaderAsync();
-                Node follower = _nodes.First(node => node != leader);
+                NodeClient leader = await LeaderAsync();
+                NodeClient follower = _nodes.First(node => node != leader);
                 Report?[] before = [await leader.ReportAsync(), await follower.ReportAsync()];
                 answered = (leader, await ask(follower));
                 return before is [{ Role: "leader", Term: var term }, { Role: "follower", CaughtUp: true } known]
@@ -200,9 +199,9 @@ public sealed class ClassroomTests : IDisposable
         return answered;
     }
 
-    private async Task<Node> LeaderAsync()
+    private async Task<NodeClient> LeaderAsync()
     {
-        Node? leader = null;
+        NodeClient? leader = null;
         await Eventually.TrueAsync(
             async () =>
             {

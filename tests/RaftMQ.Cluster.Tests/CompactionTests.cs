@@ -16,9 +16,9 @@ public sealed class CompactionTests
     public async Task A_node_behind_the_compacted_log_receives_a_snapshot_with_message_bodies()
     {
         using var cluster = new ServeCluster(3, wal: FrequentSnapshots);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
-        Node away = cluster.Nodes.First(node => node != leader);
+        NodeClient away = cluster.Nodes.First(node => node != leader);
         await PublishAsync(leader, 0, 20);
         await cluster.UntilEqualAsync();
         cluster.Kill(away.Id);
@@ -54,10 +54,10 @@ public sealed class CompactionTests
     public async Task A_node_that_lost_its_disk_receives_a_snapshot_and_is_promoted()
     {
         using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         await PublishAsync(leader, 0, 150);
-        Node wiped = cluster.Nodes.First(node => node != leader);
+        NodeClient wiped = cluster.Nodes.First(node => node != leader);
         cluster.Kill(wiped.Id);
         cluster.Wipe(wiped.Id);
 
@@ -78,7 +78,7 @@ public sealed class CompactionTests
     public async Task A_queue_that_is_consumed_as_fast_as_it_fills_uses_few_segments()
     {
         using var cluster = new ServeCluster(1, wal: FrequentSnapshots);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         await node.CreateAsync("orders");
         await node.CreateAsync("kept");
         (await node.PublishAsync("kept", "an old message")).IsDone.ShouldBeTrue();
@@ -99,7 +99,7 @@ public sealed class CompactionTests
         (await node.PopAsync("orders")).Reason.ShouldBe("empty");
     }
 
-    private static async Task PublishAsync(Node node, int first, int count)
+    private static async Task PublishAsync(NodeClient node, int first, int count)
     {
         for (int i = first; i < first + count; i++)
         {

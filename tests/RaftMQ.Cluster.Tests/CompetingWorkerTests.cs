@@ -20,8 +20,8 @@ public sealed class CompetingWorkerTests
     public async Task A_message_whose_consumer_dies_goes_to_another()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
-        Node follower = cluster.Nodes.First(node => node != leader);
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient follower = cluster.Nodes.First(node => node != leader);
         await AskAsync(leader, HttpMethod.Put, "", new { retryDelayMs = 0 });
         await AskAsync(leader, HttpMethod.Post, "/messages", new { body = "one" });
 
@@ -38,8 +38,8 @@ public sealed class CompetingWorkerTests
     public async Task A_waiting_receive_outlives_its_leader()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
-        Node[] others = [.. cluster.Nodes.Where(node => node != leader)];
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient[] others = [.. cluster.Nodes.Where(node => node != leader)];
         await AskAsync(leader, HttpMethod.Put, "", new { });
         Task<IReadOnlyList<Received>> waiting = ReceiveAsync(others[0], visibilityTimeoutMs: 30_000);
         await Eventually.TrueAsync(
@@ -108,7 +108,7 @@ public sealed class CompetingWorkerTests
         {
             bool isServed = await TryAsync(async () =>
             {
-                Node node = cluster.Nodes[turn % 3];
+                NodeClient node = cluster.Nodes[turn % 3];
                 HashSet<string> doneBefore = [.. done.Keys];
                 foreach (Received job in await ReceiveAsync(node, visibilityTimeoutMs: 2_000, waitMs: 500))
                 {
@@ -156,13 +156,13 @@ public sealed class CompetingWorkerTests
         }
     }
 
-    private static async Task<IReadOnlyList<Received>> ReceiveAsync(Node node, int visibilityTimeoutMs, int waitMs = 20_000)
+    private static async Task<IReadOnlyList<Received>> ReceiveAsync(NodeClient node, int visibilityTimeoutMs, int waitMs = 20_000)
     {
         JsonElement answer = await AskAsync(node, HttpMethod.Post, "/receive", new { visibilityTimeoutMs, waitMs });
         return answer.GetProperty("messages").Deserialize<Received[]>(JsonSerializerOptions.Web)!;
     }
 
-    private static async Task<string[]> SettleAsync(Node node, string receipt)
+    private static async Task<string[]> SettleAsync(NodeClient node, string receipt)
     {
         JsonElement answer =
             await AskAsync(node, HttpMethod.Post, "/settle", new { outcome = "accept", receipts = new[] { receipt } });
@@ -170,7 +170,8 @@ public sealed class CompetingWorkerTests
     }
 
     /// <summary>A settle whose message somebody else has is answered, with its results.</summary>
-    private static async Task<JsonElement> AskAsync(Node node, HttpMethod method, string path, object body, string? key = null)
+    private static async Task<JsonElement> AskAsync(
+        NodeClient node, HttpMethod method, string path, object body, string? key = null)
     {
         using var content = JsonContent.Create(body);
         Answer answer = await node.SendAsync(method, $"/v1/queues/{Queue}{path}", content, key);

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using RaftMQ.Server.Tests.Http;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -14,10 +13,10 @@ public sealed class CourseContractTests
     public async Task Every_node_fulfils_the_course_contract()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
-        Node follower = cluster.Nodes.First(node => node != leader);
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient follower = cluster.Nodes.First(node => node != leader);
 
-        foreach (Node node in new[] { leader, follower })
+        foreach (NodeClient node in new[] { leader, follower })
         {
             string topic = $"orders {node.Id} ☃";
             Is(await node.CreateAsync(topic), HttpStatusCode.Created, """{"success":true}""");
@@ -46,7 +45,7 @@ public sealed class CourseContractTests
     public async Task Messages_keep_their_order_and_invalid_requests_change_nothing()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         for (int i = 0; i < 30; i++)
         {
@@ -69,8 +68,8 @@ public sealed class CourseContractTests
     {
         using var cluster = new ServeCluster(
             3, limits: new { maxMessageBytes = BadRequestTable.MaxMessageBytes }, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
-        Node follower = cluster.Nodes.First(node => node != leader);
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient follower = cluster.Nodes.First(node => node != leader);
         await cluster.UntilEqualAsync();
         Report before = (await leader.ReportAsync())!;
         BadRequestTable.All.Count().ShouldBeGreaterThanOrEqualTo(60);
@@ -91,14 +90,14 @@ public sealed class CourseContractTests
     public async Task A_retry_with_a_key_returns_the_first_result_after_a_leader_change()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         await leader.PublishAsync("orders", "first", "publish-1");
         await leader.PublishAsync("orders", "second");
         Answer popped = await leader.PopAsync("orders", "pop-1");
 
         cluster.Kill(leader.Id);
-        Node other = await cluster.LeaderAsync();
+        NodeClient other = await cluster.LeaderAsync();
 
         (await other.PublishAsync("orders", "first", "publish-1")).IsDone.ShouldBeTrue();
         (await other.PublishAsync("orders", "another", "publish-1")).Status.ShouldBe(HttpStatusCode.UnprocessableEntity);
@@ -109,7 +108,7 @@ public sealed class CourseContractTests
         (await other.PopAsync("orders")).Reason.ShouldBe("empty");
     }
 
-    private static async Task AskAsync(Node node, BadRequestCase wrong) =>
+    private static async Task AskAsync(NodeClient node, BadRequestCase wrong) =>
         wrong.ShouldBeAnsweredBy(await RawRequest.SendAsync(node.Address, wrong.Request));
 
     private static void Is(Answer answer, HttpStatusCode status, string body, string? reason = null)

@@ -36,7 +36,7 @@ public sealed class DamagedMinorityTests
     public async Task Damaged_files_on_a_minority_are_repaired_without_message_loss()
     {
         using var cluster = new ServeCluster(Nodes, wal: FrequentSnapshots);
-        Node first = await cluster.StartAllAsync();
+        NodeClient first = await cluster.StartAllAsync();
         await first.CreateAsync("orders");
         var bulk = new Bulk(cluster, BulkBytes);
         await bulk.CreateAsync(first);

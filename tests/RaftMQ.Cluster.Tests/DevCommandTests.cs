@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -24,7 +23,7 @@ public sealed class DevCommandTests : IDisposable
         dev.Output.ShouldContain("""  curl --json '{"body": "hello"}' http://127.0.0.1:""");
         dev.Output.ShouldContain($"http://127.0.0.1:{_run.Port + 2}");
         dev.Output.ShouldNotContain('\u001b');
-        Node second = _run[2];
+        NodeClient second = _run[2];
         (await second.CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -21,7 +20,7 @@ internal sealed class DevRun : IDisposable
     public int Port { get; } = FreePorts.TakeInARow(5);
 
     /// <summary>A node, as its clients see it.</summary>
-    public Node this[int node] => new(node, Port + node - 1);
+    public NodeClient this[int node] => new(node, Port + node - 1);
 
     /// <summary>
     /// Starts a process of the program. A new cluster gets free AMQP ports, so that clusters of

@@ -17,7 +17,7 @@ public sealed partial class FailedEntryTests
         using var program = new BuggyProgram();
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         Array.ForEach([1, 2, 3], id => cluster.Install(id, program.Assembly));
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         string digits = await PrepareAsync(leader);
 
         // The request goes through a follower, so the leader can know the user only from the log.
@@ -60,7 +60,7 @@ public sealed partial class FailedEntryTests
     {
         using var program = new BuggyProgram(runsOutOfMemory: true);
         using var cluster = new ServeCluster(1);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         string digits = await PrepareAsync(node);
         await PurgeAsAliceAsync(node);
         await node.PublishAsync("orders", "between");
@@ -95,7 +95,7 @@ public sealed partial class FailedEntryTests
 
     /// <summary>Creates the user and a queue with one message.</summary>
     /// <returns>The digits that confirm a recovery.</returns>
-    private static async Task<string> PrepareAsync(Node node)
+    private static async Task<string> PrepareAsync(NodeClient node)
     {
         using var user = JsonContent.Create(new { password = "a long secret", role = "admin" });
         (await node.SendAsync(HttpMethod.Put, "/v1/users/alice", user, null)).IsDone.ShouldBeTrue();
@@ -104,7 +104,7 @@ public sealed partial class FailedEntryTests
         return (await node.ReportAsync())!.Cluster[..8];
     }
 
-    private static async Task PurgeAsAliceAsync(Node node)
+    private static async Task PurgeAsAliceAsync(NodeClient node)
     {
         using var http = new HttpClient();
         http.DefaultRequestHeaders.Authorization =
@@ -136,7 +136,7 @@ public sealed partial class FailedEntryTests
 
     private static async Task<List<string>> MessagesOfAsync(ServeCluster cluster)
     {
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         var messages = new List<string>();
         while ((await node.PopAsync("orders")).Message is { } message)
         {

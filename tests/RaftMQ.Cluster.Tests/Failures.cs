@@ -16,7 +16,7 @@ internal sealed record Failure(int Node, string Reason, bool IsUnknown);
 internal sealed class Failures
 {
     private readonly ConcurrentQueue<Failure> _all = [];
-    private readonly ConcurrentDictionary<TaskCompletionSource, Node> _underWay = [];
+    private readonly ConcurrentDictionary<TaskCompletionSource, NodeClient> _underWay = [];
 
     /// <summary>The failures so far, in the order of their answers.</summary>
     public IReadOnlyList<Failure> All => [.. _all];
@@ -25,7 +25,7 @@ internal sealed class Failures
     public int For(string reason) => _all.Count(failure => failure.Reason == reason);
 
     /// <summary>Sends a request to a node and records a failure.</summary>
-    public async Task<Answer> AskAsync(Node node, Func<Node, Task<Answer>> request)
+    public async Task<Answer> AskAsync(NodeClient node, Func<NodeClient, Task<Answer>> request)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _underWay[ended] = node;
@@ -59,6 +59,6 @@ internal sealed class Failures
 
     /// <summary>Waits until all requests that are in progress now have ended.</summary>
     /// <param name="at">The node, or null for all.</param>
-    public Task UntilAnsweredAsync(Node? at = null) =>
+    public Task UntilAnsweredAsync(NodeClient? at = null) =>
         Task.WhenAll(_underWay.Where(request => at is null || request.Value == at).Select(request => request.Key.Task));
 }

@@ -19,7 +19,7 @@ public sealed class FormationTests
         (refused.Status, refused.Reason).ShouldBe((HttpStatusCode.ServiceUnavailable, "no-leader"));
 
         cluster.Start(3);
-        Node leader = await cluster.LeaderAsync(allMembers: true);
+        NodeClient leader = await cluster.LeaderAsync(allMembers: true);
 
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
     }
@@ -49,7 +49,7 @@ public sealed class FormationTests
     public async Task A_majority_with_erased_disks_creates_no_second_cluster()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
         await cluster.UntilEqualAsync();
         string? old = (await leader.ReportAsync())!.Cluster;
@@ -77,7 +77,7 @@ public sealed class FormationTests
     public async Task A_node_with_an_erased_disk_votes_only_after_its_promotion()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         await leader.PublishAsync("orders", "kept");
         await cluster.UntilEqualAsync();
@@ -150,7 +150,7 @@ public sealed class FormationTests
     public async Task Damage_in_the_middle_of_the_log_prevents_a_start_and_is_located()
     {
         using var cluster = new ServeCluster(1);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         await node.CreateAsync("orders");
         for (int i = 0; i < 20; i++)
         {

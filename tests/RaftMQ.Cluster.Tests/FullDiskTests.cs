@@ -20,7 +20,7 @@ public sealed class FullDiskTests : IDisposable
     {
         using var cluster = new ServeCluster(1);
         cluster.WriteConfiguration(1, 1, Path.Combine(_disk.Path, "data"));
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await node.PublishAsync("orders", "first")).IsDone.ShouldBeTrue();
 
@@ -64,7 +64,7 @@ public sealed class FullDiskTests : IDisposable
         const int Publishers = 64;
         using var cluster = new ServeCluster(1);
         cluster.WriteConfiguration(1, 1, Path.Combine(_disk.Path, "data"));
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
         await File.WriteAllBytesAsync(Filler, new byte[FillerBytes], TestContext.Current.CancellationToken);
         string large = new('x', 900_000);

@@ -16,18 +16,18 @@ public sealed class LargeMessageTests
     public async Task A_message_of_16_MiB_survives_a_new_leader_and_a_restart_from_a_snapshot()
     {
         using var cluster = new ServeCluster(3, wal: new { snapshotAfterBytes = 1024 * 1024 });
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await Eventually.TrueAsync(
             async () => (await leader.SendAsync(HttpMethod.Put, Queue, null, null)).IsDone, cluster.Outputs);
         byte[][] films = [FilmOf(1), FilmOf(2)];
-        Node follower = cluster.Nodes.First(node => node != leader);
+        NodeClient follower = cluster.Nodes.First(node => node != leader);
         await Eventually.TrueAsync(async () => (await PublishAsync(leader, films[0], "first")).IsDone, cluster.Outputs);
         await Eventually.TrueAsync(async () => (await PublishAsync(follower, films[1], "second")).IsDone, cluster.Outputs);
         Answer refused = await PublishAsync(follower, [.. films[0], 0], "third");
         (refused.Status, refused.Reason).ShouldBe((HttpStatusCode.RequestEntityTooLarge, "body-too-large"));
 
         cluster.Kill(leader.Id);
-        Node next = await cluster.LeaderAsync();
+        NodeClient next = await cluster.LeaderAsync();
         await ShouldReceiveAsync(next, films[0], cluster);
         cluster.Start(leader.Id);
         await cluster.UntilCaughtUpAsync(leader.Id);
@@ -47,7 +47,7 @@ public sealed class LargeMessageTests
         return film;
     }
 
-    private static async Task<Answer> PublishAsync(Node node, byte[] film, string key)
+    private static async Task<Answer> PublishAsync(NodeClient node, byte[] film, string key)
     {
         using var content = new ByteArrayContent(film);
         content.Headers.ContentType = new("video/mp4");
@@ -55,7 +55,7 @@ public sealed class LargeMessageTests
     }
 
     /// <summary>Receives and accepts the next message.</summary>
-    private static async Task ShouldReceiveAsync(Node node, byte[] film, ServeCluster cluster)
+    private static async Task ShouldReceiveAsync(NodeClient node, byte[] film, ServeCluster cluster)
     {
         string receipt = "";
         await Eventually.TrueAsync(

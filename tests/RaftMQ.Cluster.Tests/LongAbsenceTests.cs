@@ -22,9 +22,9 @@ public sealed class LongAbsenceTests
     public async Task The_leader_stays_fast_while_a_follower_receives_a_snapshot()
     {
         using var cluster = new ServeCluster(3, SpaceForAll, FrequentSnapshots);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
-        Node away = cluster.Nodes.First(node => node != leader);
+        NodeClient away = cluster.Nodes.First(node => node != leader);
 
         // A node that receives a snapshot does not answer. So the clients use only the other nodes.
         var accounting = new Accounting(

@@ -57,7 +57,7 @@ public sealed class MaintenanceKillTests
     public async Task Kills_during_snapshots_and_compaction_lose_no_message()
     {
         using ServeCluster cluster = _cluster;
-        Node first = await cluster.StartAllAsync();
+        NodeClient first = await cluster.StartAllAsync();
         (await first.CreateAsync("orders")).IsDone.ShouldBeTrue();
         await _bulk.CreateAsync(first);
         using var stop = new CancellationTokenSource();
@@ -153,7 +153,7 @@ public sealed class MaintenanceKillTests
     /// <summary>Kills the leader while it sends a snapshot, and restarts it.</summary>
     private async Task<bool> KillSenderAsync(int receiver)
     {
-        Node leader = await _cluster.LeaderAsync();
+        NodeClient leader = await _cluster.LeaderAsync();
         TimeSpan wait = TimeSpan.FromMicroseconds(_random.Next(MaxMicrosecondsInInstall));
         Process process = _cluster.Process(leader.Id).Process;
         bool wasSeen = leader.Id != receiver && await WatchAsync(receiver, Install, () => KillAfter(wait, process));
@@ -198,7 +198,7 @@ public sealed class MaintenanceKillTests
     private async Task RequireEqualAfterARestartAsync()
     {
         await _cluster.UntilEqualAsync();
-        foreach (Node node in _cluster.Nodes)
+        foreach (NodeClient node in _cluster.Nodes)
         {
             _cluster.Kill(node.Id);
         }

@@ -12,7 +12,7 @@ public sealed class MajorityLostTests
     {
         using var cluster = new ServeCluster(
             3, wal: new { snapshotAfterBytes = 1024 * 1024 }, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         string mixed = await MixedState.CreateAsync(leader);
         await leader.CreateAsync("orders");
         for (int i = 0; i < 200; i++)
@@ -48,7 +48,7 @@ public sealed class MajorityLostTests
         FilesOf(cluster.DataOf(1)).ShouldBe(before, "the old folder is only read");
 
         recovered.Start(1);
-        Node node = await recovered.LeaderAsync();
+        NodeClient node = await recovered.LeaderAsync();
         (await node.ReportAsync())!.Cluster.ShouldNotBe(old);
         (await MixedState.DescribeAsync(node)).ShouldBe(mixed);
 
@@ -85,7 +85,7 @@ public sealed class MajorityLostTests
     public async Task Recovery_recognises_replaced_and_incomplete_folders_and_does_not_change_them()
     {
         using var cluster = new ServeCluster(1);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await node.PublishAsync("orders", "kept")).IsDone.ShouldBeTrue();
         string digits = (await node.ReportAsync())!.Cluster[..8];

@@ -1,5 +1,3 @@
-using RaftMQ.Server.Tests.Commands;
-
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
@@ -97,7 +95,7 @@ public sealed class MembershipChangeTests
             .Replace(before[3], $"127.0.0.1:{ports[1]}", StringComparison.Ordinal);
         await File.WriteAllTextAsync(cluster.ConfigurationOf(4), configuration, TestContext.Current.CancellationToken);
         cluster.Start(4);
-        var moved = new Node(4, ports[0]);
+        var moved = new NodeClient(4, ports[0]);
         await Eventually.TrueAsync(async () => await moved.ReportAsync() is { Phase: "member", CaughtUp: true }, cluster.Outputs);
         (await moved.PopAsync("orders")).Message.ShouldBe("kept");
         cluster.Outputs().ShouldNotContain("node 4 connects to this node");

@@ -17,7 +17,7 @@ internal static class MixedState
     ];
 
     /// <summary>Creates it, and returns what <see cref="DescribeAsync"/> says.</summary>
-    public static async Task<string> CreateAsync(Node node)
+    public static async Task<string> CreateAsync(NodeClient node)
     {
         (await node.SendAsync(HttpMethod.Put, "/v1/vhosts/mixed", null, null)).IsDone.ShouldBeTrue();
         await SendAsync(node, HttpMethod.Put, "policies/p?", new { pattern = "j*", settings = new { deadLetterQueue = "dead" } });
@@ -39,27 +39,27 @@ internal static class MixedState
     /// <summary>
     /// Repeats the publish, which changes nothing if its key is known, and reads everything.
     /// </summary>
-    public static async Task<string> DescribeAsync(Node node)
+    public static async Task<string> DescribeAsync(NodeClient node)
     {
         await PublishAsync(node);
         return string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))));
     }
 
-    private static Task<string> PublishAsync(Node node)
+    private static Task<string> PublishAsync(NodeClient node)
     {
         object[] messages =
             [new { body = "parked" }, new { body = "dead" }, new { body = "held" }, new { body = "delayed", delayMs = HourMs }];
         return SendAsync(node, HttpMethod.Post, "exchanges/x/messages?", new { messages }, key: "mixed");
     }
 
-    private static async Task<string?> ReceiveAsync(Node node, string queue)
+    private static async Task<string?> ReceiveAsync(NodeClient node, string queue)
     {
         string answer = await SendAsync(node, HttpMethod.Post, $"queues/{queue}/receive?", new { visibilityTimeoutMs = HourMs });
         return JsonElement.Parse(answer).GetProperty("messages")[0].GetProperty("receipt").GetString();
     }
 
     private static async Task<string> SendAsync(
-        Node node, HttpMethod method, string path, object? body = null, string? key = null)
+        NodeClient node, HttpMethod method, string path, object? body = null, string? key = null)
     {
         using JsonContent? content = body is null ? null : JsonContent.Create(body);
         Answer answer = await node.SendAsync(method, $"/v1/{path}vhost=mixed", content, key);

@@ -14,7 +14,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <param name="mayAsk">Whether a node may be used. This must be true for at least one
 /// node.</param>
 internal sealed class NodeChoice(
-    IReadOnlyList<Node> nodes, int own, RequestRate? requestRate, Failures failures, Func<Node, bool> mayAsk)
+    IReadOnlyList<NodeClient> nodes, int own, RequestRate? requestRate, Failures failures, Func<NodeClient, bool> mayAsk)
 {
     /// <summary>
     /// The number of requests at another node before the client returns to its own.
@@ -24,7 +24,7 @@ internal sealed class NodeChoice(
     private int _passed;
     private int _servedAway;
 
-    public async Task<Answer> AskAsync(Func<Node, Task<Answer>> request)
+    public async Task<Answer> AskAsync(Func<NodeClient, Task<Answer>> request)
     {
         if (requestRate is null)
         {
@@ -46,6 +46,6 @@ internal sealed class NodeChoice(
         }
     }
 
-    private Node Next(int passed) =>
+    private NodeClient Next(int passed) =>
         Enumerable.Range(own + passed, nodes.Count).Select(place => nodes[place % nodes.Count]).First(mayAsk);
 }

@@ -20,7 +20,7 @@ public sealed class OpenFileTests
     public async Task A_node_with_a_low_file_limit_works_while_idle_clients_use_all_connections()
     {
         using var cluster = new ServeCluster(1, machines: [Machine.OnLoopback(1)[0] with { OpenFiles = LowFileLimit }]);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
         using var idle = new IdleConnections(node, IdleClients);
 
@@ -53,7 +53,7 @@ public sealed class OpenFileTests
     }
 
     /// <summary>Connections that send nothing.</summary>
-    private sealed class IdleConnections(Node node, int count) : IDisposable
+    private sealed class IdleConnections(NodeClient node, int count) : IDisposable
     {
         private readonly Socket[] _sockets = [.. Enumerable.Range(0, count).Select(_ => Dial(node))];
         private readonly CancellationTokenSource _stopped = new();
@@ -83,7 +83,7 @@ public sealed class OpenFileTests
             Array.ForEach(_sockets, socket => socket.Dispose());
         }
 
-        private static Socket Dial(Node node)
+        private static Socket Dial(NodeClient node)
         {
             var socket = new Socket(node.Address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { Blocking = false };
             try

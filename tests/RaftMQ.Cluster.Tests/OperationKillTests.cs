@@ -239,7 +239,7 @@ public sealed class OperationKillTests
         }
 
         /// <summary>Returns null if the request may have to be repeated.</summary>
-        private static async Task<Answer?> TryAsync(Node node, HttpMethod method, string path, object? body, string key)
+        private static async Task<Answer?> TryAsync(NodeClient node, HttpMethod method, string path, object? body, string key)
         {
             try
             {

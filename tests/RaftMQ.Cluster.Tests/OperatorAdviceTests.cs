@@ -1,5 +1,3 @@
-using RaftMQ.Server.Tests.Commands;
-
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
@@ -12,8 +10,8 @@ public sealed class OperatorAdviceTests
     public async Task A_suspended_member_is_reported_as_not_answering()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
-        Node silent = cluster.Nodes.First(node => node != leader);
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient silent = cluster.Nodes.First(node => node != leader);
         Signals.Pause(cluster.Process(silent.Id).Process);
 
         await Eventually.TrueAsync(

@@ -15,7 +15,7 @@ public sealed class ProcessKillTests
     public async Task Fifty_kills_under_load_lose_no_message()
     {
         using var cluster = new ServeCluster(3);
-        Node first = await cluster.StartAllAsync();
+        NodeClient first = await cluster.StartAllAsync();
         await first.CreateAsync("orders");
         var accounting = new Accounting(cluster, "orders");
         using var stop = new CancellationTokenSource();
@@ -26,7 +26,7 @@ public sealed class ProcessKillTests
             await Eventually.TrueAsync(
                 () => accounting.Acknowledged > before + 10, () =>
                     $"no publish is acknowledged after kill {kill}\n" + cluster.Outputs());
-            Node leader = await cluster.LeaderAsync();
+            NodeClient leader = await cluster.LeaderAsync();
             bool killsLeader = kill % 2 == 0;
             int target = killsLeader ? leader.Id : cluster.Nodes.First(node => node != leader).Id;
             cluster.Kill(target);
@@ -48,19 +48,19 @@ public sealed class ProcessKillTests
     public async Task A_kill_of_all_nodes_loses_no_message()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         var accounting = new Accounting(cluster, "orders");
         using var stop = new CancellationTokenSource();
         Task load = accounting.RunAsync(clients: 4, stop.Token);
         await Eventually.TrueAsync(() => accounting.Acknowledged > 100, () => "no load");
-        foreach (Node node in cluster.Nodes)
+        foreach (NodeClient node in cluster.Nodes)
         {
             cluster.Kill(node.Id);
         }
 
         await stop.CancelAsync();
-        foreach (Node node in cluster.Nodes)
+        foreach (NodeClient node in cluster.Nodes)
         {
             cluster.Start(node.Id);
         }
@@ -75,15 +75,15 @@ public sealed class ProcessKillTests
     public async Task A_resumed_leader_serves_no_stale_topic_list()
     {
         using var cluster = new ServeCluster(3);
-        Node paused = await cluster.StartAllAsync();
+        NodeClient paused = await cluster.StartAllAsync();
         await paused.CreateAsync("before");
         Signals.Pause(cluster.Process(paused.Id).Process);
-        Node[] others = [.. cluster.Nodes.Where(node => node != paused)];
-        Node? next = null;
+        NodeClient[] others = [.. cluster.Nodes.Where(node => node != paused)];
+        NodeClient? next = null;
         await Eventually.TrueAsync(
             async () =>
             {
-                foreach (Node other in others)
+                foreach (NodeClient other in others)
                 {
                     next = (await other.ReportAsync())?.Role == "leader" ? other : next;
                 }
@@ -126,8 +126,8 @@ public sealed class ProcessKillTests
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
         await (await cluster.StartAllAsync()).CreateAsync("orders");
         await Task.WhenAll(cluster.Nodes.Select(node => node.PublishAsync("orders", "first")));
-        Node leader = await cluster.LeaderAsync();
-        Node[] others = [.. cluster.Nodes.Where(node => node != leader)];
+        NodeClient leader = await cluster.LeaderAsync();
+        NodeClient[] others = [.. cluster.Nodes.Where(node => node != leader)];
         var answers = new ConcurrentQueue<Answer>();
         using var stop = new CancellationTokenSource();
         Task load = Task.WhenAll(Enumerable.Range(0, 8).Select(client => PublishUntilAsync(others[client % 2], stop.Token)));
@@ -141,7 +141,7 @@ public sealed class ProcessKillTests
         answers.Where(answer => !answer.IsDone).Select(answer => answer.Reason).ShouldBeEmpty();
         cluster.Process(leader.Id).Output.ShouldContain("transferring leadership");
 
-        async Task PublishUntilAsync(Node client, CancellationToken stopped)
+        async Task PublishUntilAsync(NodeClient client, CancellationToken stopped)
         {
             for (int i = 0; !stopped.IsCancellationRequested; i++)
             {

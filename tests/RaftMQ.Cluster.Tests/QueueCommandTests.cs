@@ -10,7 +10,7 @@ public sealed class QueueCommandTests
     public async Task Messages_can_be_handled_with_commands_only()
     {
         using var cluster = new ServeCluster(1);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         string file = cluster.ConfigurationOf(1) + ".txt";
         await File.WriteAllLinesAsync(
             file, Enumerable.Range(1, 2_500).Select(i => $"m{i}"), TestContext.Current.CancellationToken);
@@ -36,7 +36,7 @@ public sealed class QueueCommandTests
     public async Task A_receiver_that_is_stopped_loses_no_message()
     {
         using var cluster = new ServeCluster(1);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         await RunAsync(node, "queue", "create", "jobs");
         using RaftMqProcess receiver = RaftMqProcess.Start("receive", "jobs", "--follow", "--url", node.Url.ToString());
         await RunAsync(node, "publish", "jobs", "one");
@@ -50,7 +50,7 @@ public sealed class QueueCommandTests
         (await RunAsync(node, "receive", "jobs")).Output.ShouldBe("two\n");
     }
 
-    private static async Task<(int Code, string Output)> RunAsync(Node node, params string[] arguments)
+    private static async Task<(int Code, string Output)> RunAsync(NodeClient node, params string[] arguments)
     {
         using RaftMqProcess process = RaftMqProcess.Start([.. arguments, "--url", node.Url.ToString()]);
         int code = await process.ExitAsync();

@@ -11,8 +11,8 @@ public sealed class QueueSettingsTests
     public async Task Settings_apply_on_every_node_and_survive_a_restart()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
-        Node follower = cluster.Nodes.First(node => node != leader);
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient follower = cluster.Nodes.First(node => node != leader);
         (await SendAsync(follower, HttpMethod.Put, """{"maxMessages":4,"overflow":"drop-oldest"}""")).Status
             .ShouldBe(HttpStatusCode.Created);
         foreach (int i in Enumerable.Range(1, 5))
@@ -32,7 +32,7 @@ public sealed class QueueSettingsTests
 
     private static async Task ShouldHaveTwoOfFiveAsync(ServeCluster cluster)
     {
-        foreach (Node node in cluster.Nodes)
+        foreach (NodeClient node in cluster.Nodes)
         {
             string queue = (await node.SendAsync(HttpMethod.Get, "/v1/queues/clicks", null, null)).Body;
             queue.ShouldStartWith("""{"queue":"clicks","ready":2,""");
@@ -42,7 +42,7 @@ public sealed class QueueSettingsTests
         }
     }
 
-    private static async Task<Answer> SendAsync(Node node, HttpMethod method, string json)
+    private static async Task<Answer> SendAsync(NodeClient node, HttpMethod method, string json)
     {
         using var body = new StringContent(json, Encoding.UTF8, "application/json");
         return await node.SendAsync(method, "/v1/queues/clicks", body, null);

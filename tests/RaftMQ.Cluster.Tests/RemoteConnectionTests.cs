@@ -3,7 +3,6 @@ using System.Text.Json;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -22,9 +21,9 @@ public sealed class RemoteConnectionTests
             Environment = new Dictionary<string, string> { ["RAFTMQ_AMQP_LISTEN"] = At(own[2]).ToString() },
         })];
         using var cluster = new ServeCluster(3, machines: machines, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
-        Node[] followers = [.. cluster.Nodes.Where(node => node.Id != leader.Id)];
-        (Node asked, Node other) = (followers[0], followers[1]);
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient[] followers = [.. cluster.Nodes.Where(node => node.Id != leader.Id)];
+        (NodeClient asked, NodeClient other) = (followers[0], followers[1]);
 
         await UntilAsync([asked], overview => overview.Problems.Count == 0 && overview.Nodes.All(node => node.DiskBytes > 0));
         await CloseConnectionAsync(asked, other.Id, amqpPort: ports[(3 * other.Id) - 1]);
@@ -38,10 +37,10 @@ public sealed class RemoteConnectionTests
         (alone.Stale, alone.Totals!.Ready, alone.Totals.Delivered).ShouldBe((true, 1, 2));
 
         static IPEndPoint At(int port) => new(IPAddress.Loopback, port);
-        static StringContent To(Node node) => new($$"""{"node":{{node.Id}}}""", null, "application/json");
+        static StringContent To(NodeClient node) => new($$"""{"node":{{node.Id}}}""", null, "application/json");
     }
 
-    private static async Task CloseConnectionAsync(Node asked, int node, int amqpPort)
+    private static async Task CloseConnectionAsync(NodeClient asked, int node, int amqpPort)
     {
         var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = amqpPort, AutomaticRecoveryEnabled = false };
         await using IConnection connection = await factory.CreateConnectionAsync("billing", Cancellation);
@@ -90,7 +89,7 @@ public sealed class RemoteConnectionTests
     /// <summary>The cells of a list, without its titles.</summary>
     private static string[] CellsOf(string list) => list[(list.IndexOf('\n') + 1)..].TrimEnd().Split('\t');
 
-    private static async Task CloseChannelAsync(Node asked, IConnection connection, string id)
+    private static async Task CloseChannelAsync(NodeClient asked, IConnection connection, string id)
     {
         IChannel second = await connection.CreateChannelAsync(cancellationToken: Cancellation);
 
@@ -103,7 +102,7 @@ public sealed class RemoteConnectionTests
             .ShouldContain("no channel 9");
     }
 
-    private static async Task<Overview> UntilAsync(Node[] nodes, Func<Overview, bool> fits)
+    private static async Task<Overview> UntilAsync(NodeClient[] nodes, Func<Overview, bool> fits)
     {
         string json = "";
         await Eventually.TrueAsync(

@@ -26,9 +26,9 @@ public sealed class RepairTests
     public async Task A_follower_with_a_damaged_folder_is_restored_by_the_others(string pattern)
     {
         using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await FillAsync(leader);
-        Node damaged = cluster.Nodes.First(node => node != leader);
+        NodeClient damaged = cluster.Nodes.First(node => node != leader);
         string before = (await damaged.ReportAsync())!.Incarnation;
         await cluster.UntilEqualAsync();
         await Eventually.TrueAsync(
@@ -55,11 +55,11 @@ public sealed class RepairTests
             cluster.Start(id);
         }
 
-        Node leader = await cluster.LeaderAsync();
+        NodeClient leader = await cluster.LeaderAsync();
         cluster.Start(4);
         (await cluster.OperateAsync(leader.Id, ["add", "4", .. cluster.AddressesOf(4)])).ExitCode.ShouldBe(0, cluster.Outputs());
         await FillAsync(await cluster.LeaderAsync());
-        Node joined = cluster[4];
+        NodeClient joined = cluster[4];
         string before = (await joined.ReportAsync())!.Incarnation;
         await cluster.UntilEqualAsync();
         cluster.Kill(4);
@@ -75,9 +75,9 @@ public sealed class RepairTests
     public async Task A_damaged_message_body_of_a_follower_is_found_by_the_scrub()
     {
         using var cluster = new ServeCluster(3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await FillAsync(leader);
-        Node damaged = cluster.Nodes.First(node => node != leader);
+        NodeClient damaged = cluster.Nodes.First(node => node != leader);
         string before = (await damaged.ReportAsync())!.Incarnation;
         await Eventually.TrueAsync(
             () => FilesOf(cluster, damaged.Id, "*.bodies").Length > 0, () => "no file of bodies\n" + cluster.Outputs());
@@ -95,7 +95,7 @@ public sealed class RepairTests
     {
         using var cluster = new ServeCluster(
             3, wal: FrequentSnapshots, repair: new { scrubPauseMs = 0 }, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await FillAsync(leader);
         string before = (await leader.ReportAsync())!.Incarnation;
         await leader.CreateAsync("traffic");
@@ -121,14 +121,14 @@ public sealed class RepairTests
     public async Task A_damaged_folder_is_unchanged_when_automatic_repair_is_off()
     {
         using var cluster = new ServeCluster(3, repair: new { automatic = false });
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         await leader.CreateAsync("orders");
         for (int i = 0; i < 20; i++)
         {
             await leader.PublishAsync("orders", $"m{i}");
         }
 
-        Node damaged = cluster.Nodes.First(node => node != leader);
+        NodeClient damaged = cluster.Nodes.First(node => node != leader);
         await cluster.UntilEqualAsync();
         cluster.Kill(damaged.Id);
         string segment = FilesOf(cluster, damaged.Id, "*.wal").Single();
@@ -143,7 +143,7 @@ public sealed class RepairTests
         FilesOf(cluster, damaged.Id, "aside.*").ShouldBeEmpty();
     }
 
-    private static async Task FillAsync(Node leader)
+    private static async Task FillAsync(NodeClient leader)
     {
         await leader.CreateAsync("orders");
         for (int i = 0; i < Messages; i++)
@@ -152,7 +152,7 @@ public sealed class RepairTests
         }
     }
 
-    private static async Task RequireHealedAsync(ServeCluster cluster, Node damaged, string before)
+    private static async Task RequireHealedAsync(ServeCluster cluster, NodeClient damaged, string before)
     {
         await Eventually.TrueAsync(
             async () =>
@@ -164,7 +164,7 @@ public sealed class RepairTests
         cluster.Process(damaged.Id).Output.ShouldContain("The damaged files are set aside");
     }
 
-    private static async Task RequireAllThereAsync(Node node)
+    private static async Task RequireAllThereAsync(NodeClient node)
     {
         for (int i = 0; i < Messages; i++)
         {

@@ -19,11 +19,11 @@ public sealed class RollingRestartTests
     public async Task A_rolling_restart_fails_no_request()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
         using var stop = new CancellationTokenSource();
         Task load = LoadAsync([.. cluster.Nodes], stop.Token);
-        foreach (Node node in cluster.Nodes)
+        foreach (NodeClient node in cluster.Nodes)
         {
             await UntilMoreAsync(cluster);
             await cluster.StopAsync(node.Id);
@@ -46,9 +46,9 @@ public sealed class RollingRestartTests
     public async Task A_restarted_node_becomes_ready_when_it_has_caught_up()
     {
         using var cluster = new ServeCluster(3);
-        Node leader = await cluster.StartAllAsync();
-        Node[] followers = [.. cluster.Nodes.Where(node => node != leader)];
-        (Node away, Node next) = (followers[0], followers[1]);
+        NodeClient leader = await cluster.StartAllAsync();
+        NodeClient[] followers = [.. cluster.Nodes.Where(node => node != leader)];
+        (NodeClient away, NodeClient next) = (followers[0], followers[1]);
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await leader.CreateAsync("large")).IsDone.ShouldBeTrue();
         await cluster.StopAsync(away.Id);
@@ -71,7 +71,7 @@ public sealed class RollingRestartTests
 
     /// <summary>Publishes large messages, some in parallel.</summary>
     /// <returns>The index of the last message.</returns>
-    private static async Task<ulong> PublishLargeAsync(Node node)
+    private static async Task<ulong> PublishLargeAsync(NodeClient node)
     {
         string text = new('l', LargeBytes);
         ulong last = 0;
@@ -88,7 +88,7 @@ public sealed class RollingRestartTests
     /// <summary>
     /// Clients that publish, pop and list topics. Each one starts with a different node.
     /// </summary>
-    private Task LoadAsync(Node[] nodes, CancellationToken stop) =>
+    private Task LoadAsync(NodeClient[] nodes, CancellationToken stop) =>
         Task.WhenAll(Enumerable.Range(0, nodes.Length).SelectMany(client => new[]
     {
         AskAsync(nodes, client, (node, number) => node.PublishAsync("orders", $"{client}-{number}"), stop),
@@ -102,11 +102,11 @@ public sealed class RollingRestartTests
     /// connection may be in the queue of the listener when the listener closes, and then the
     /// outcome of its request is unknown.
     /// </summary>
-    private async Task AskAsync(Node[] nodes, int client, Func<Node, int, Task<Answer>> ask, CancellationToken stop)
+    private async Task AskAsync(NodeClient[] nodes, int client, Func<NodeClient, int, Task<Answer>> ask, CancellationToken stop)
     {
         for (int at = client, number = 0; !stop.IsCancellationRequested; number++)
         {
-            Node node = nodes[at % nodes.Length];
+            NodeClient node = nodes[at % nodes.Length];
             try
             {
                 Answer answer = await ask(node, number);

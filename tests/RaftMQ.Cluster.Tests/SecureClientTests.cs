@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
-using RaftMQ.Server.Tests.Security;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -16,20 +15,18 @@ public sealed class SecureClientTests
     [CiFact]
     public async Task Users_log_in_with_a_password_a_token_or_a_certificate_also_after_all_nodes_were_killed()
     {
-        using SecureCluster secure = await SecureCluster.StartAsync();
-        ServeCluster cluster = secure.Serve;
+        using ServeCluster cluster = await ServeCluster.StartWithTlsAsync();
         await SendAsync(HttpMethod.Put, "/v1/users/shop", $$"""{"password": "{{Password}}"}""");
         await SendAsync(HttpMethod.Put, "/v1/users/shop/permissions/%2F", """{"configure": ".*", "write": ".*", "read": ".*"}""");
         string token = (string)(await SendAsync(HttpMethod.Post, "/v1/tokens", """{"user": "shop"}"""))["token"]!;
-        var authority = new TestAuthority(
-            X509Certificate2.CreateFromPemFile(secure.AuthorityFile, Path.ChangeExtension(secure.AuthorityFile, "key")));
+        var authority = cluster.Certificates.LoadAuthority();
         cluster.Nodes.ToList().ForEach(node => cluster.Kill(node.Id));
         cluster.Nodes.ToList().ForEach(node => cluster.Start(node.Id));
         await cluster.LeaderAsync(allMembers: true);
 
         (await EchoAsync(1, "shop", Password)).ShouldBe("echo");
         (await EchoAsync(2, "", token)).ShouldBe("echo");
-        (await EchoAsync(3, "admin", secure.AdminPassword)).ShouldBe("echo");
+        (await EchoAsync(3, "admin", cluster.Certificates.AdminPassword)).ShouldBe("echo");
         (await EchoAsync(3, certificate: authority.Client("shop"))).ShouldBe("echo");
         (await EchoAsync(1, "shop", "wrong")).ShouldBeNull();
         (await EchoAsync(1, "guest", "guest")).ShouldBeNull();
@@ -37,7 +34,8 @@ public sealed class SecureClientTests
         (await EchoAsync(1, certificate: authority.Client("shop", days: -1))).ShouldBeNull();
         (await EchoAsync(1, certificate: new TestAuthority().Client("shop"))).ShouldBeNull();
         (await EchoAsync(1)).ShouldBeNull();
-        new[] { Password, token, secure.AdminPassword, "pbkdf2" }.ShouldAllBe(secret => !cluster.Outputs().Contains(secret));
+        new[] { Password, token, cluster.Certificates.AdminPassword, "pbkdf2" }
+            .ShouldAllBe(secret => !cluster.Outputs().Contains(secret));
 
         async Task<JsonNode> SendAsync(HttpMethod method, string path, string body)
         {
@@ -53,7 +51,7 @@ public sealed class SecureClientTests
             var factory = new ConnectionFactory
             {
                 HostName = "127.0.0.1",
-                Port = secure.AmqpsOf(node).Port,
+                Port = cluster.MachineOf(node).Amqp!.Port,
                 UserName = user ?? "",
                 Password = password,
                 AuthMechanisms = [user is null ? new ExternalMechanismFactory() : new PlainMechanismFactory()],

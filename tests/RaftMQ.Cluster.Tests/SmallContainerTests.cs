@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using RaftMQ.Server.Tests.Http;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -26,7 +25,7 @@ public sealed class SmallContainerTests
     {
         Machine[] machines = [.. Machine.OnLoopback(Nodes).Select(machine => machine with { Environment = SmallMemory })];
         using var cluster = new ServeCluster(Nodes, machines: machines);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         (await leader.CreateAsync("orders")).IsDone.ShouldBeTrue();
 
         var together = new StartBarrier(Messages);
@@ -44,7 +43,7 @@ public sealed class SmallContainerTests
     {
         const int Clients = 40;
         using var cluster = new ServeCluster(1, machines: [Machine.OnLoopback(1)[0] with { Environment = SmallMemory }]);
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
 
         // JSON writes each byte as six. Only a part of it fits into the buffers of the operating
@@ -90,7 +89,7 @@ public sealed class SmallContainerTests
     /// <summary>
     /// Keeps all clients connected until each has received the start of its answer.
     /// </summary>
-    private static async Task<int[]> AskAndReadOnlyTheStatusAsync(Node node, int count, byte[] request)
+    private static async Task<int[]> AskAndReadOnlyTheStatusAsync(NodeClient node, int count, byte[] request)
     {
         TcpClient[] clients = [.. Enumerable.Range(0, count).Select(_ => new TcpClient { ReceiveBufferSize = 4_096 })];
         try
@@ -115,7 +114,7 @@ public sealed class SmallContainerTests
     /// Sends a message without its last byte, and sends this byte when all other clients have done
     /// the same. So the load on the memory does not depend on the speed of the machine.
     /// </summary>
-    private static async Task<int> PublishAsync(Node node, StartBarrier together)
+    private static async Task<int> PublishAsync(NodeClient node, StartBarrier together)
     {
         string body = $$"""{"topic":"orders","message":"{{new string('m', MessageBytes)}}"}""";
         byte[] request = RawRequest.Bytes("PUT /message", Encoding.ASCII.GetBytes(body), "Content-Type: application/json");

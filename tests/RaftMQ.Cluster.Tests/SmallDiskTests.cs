@@ -34,7 +34,7 @@ public sealed class SmallDiskTests : IDisposable
     public async Task If_all_disks_are_full_publishes_are_refused_until_messages_are_consumed()
     {
         using ServeCluster cluster = Cluster(0, 1, 2, 3);
-        Node leader = await cluster.StartAllAsync();
+        NodeClient leader = await cluster.StartAllAsync();
         using var stop = new CancellationTokenSource();
         (Accounting accounting, Task load) = await LoadAsync(cluster, leader, stop.Token);
         for (int filling = 0; filling < TestLength.Fillings; filling++)
@@ -120,7 +120,7 @@ public sealed class SmallDiskTests : IDisposable
     }
 
     private static async Task<(Accounting Accounting, Task Load)> LoadAsync(
-        ServeCluster cluster, Node leader, CancellationToken stop)
+        ServeCluster cluster, NodeClient leader, CancellationToken stop)
     {
         await leader.CreateAsync("orders");
         var accounting = new Accounting(cluster, "orders", MessageBytes, keyedPops: false);

@@ -4,7 +4,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
-using RaftMQ.Server.Tests.Security;
 
 namespace RaftMQ.Cluster.Tests;
 
@@ -17,49 +16,47 @@ public sealed class TlsClusterTests
     [CiFact]
     public async Task Clients_connect_with_a_valid_certificate_or_none_and_a_third_node_joins_over_https()
     {
-        using SecureCluster secure = await SecureCluster.StartAsync(3, initialMembers: 2);
-        ServeCluster cluster = secure.Serve;
+        using ServeCluster cluster = await ServeCluster.StartWithTlsAsync(3, initialMembers: 2);
         cluster.Start(3);
         (int code, string output) = await cluster.OperateAsync(1, ["add", "3", .. cluster.AddressesOf(3)]);
         code.ShouldBe(0, output + cluster.Outputs());
-        Node leader = await cluster.LeaderAsync(allMembers: true);
+        NodeClient leader = await cluster.LeaderAsync(allMembers: true);
 
-        await CheckCertificatesAsync(secure);
-        await CheckAmqpAsync(secure);
-        Node follower = cluster.Nodes.First(node => node != leader);
+        await CheckCertificatesAsync(cluster);
+        await CheckAmqpAsync(cluster);
+        NodeClient follower = cluster.Nodes.First(node => node != leader);
         string large = new('m', 900_000);
         (await follower.CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await follower.PublishAsync("orders", large)).IsDone.ShouldBeTrue();
         (await leader.PopAsync("orders")).Message.ShouldBe(large);
         Answer report = await leader.SendAsync(HttpMethod.Get, "/v1/node", null, null);
         ((int)JsonNode.Parse(report.Body)!["certificateDaysLeft"]!).ShouldBe(729);
-        (await CurlAsync($"http://{secure.PlainHttpOf(1)}/healthz/live")).ShouldBe("200");
+        (await CurlAsync($"http://{cluster.MachineOf(1).PlainClient}/healthz/live")).ShouldBe("200");
         (await CurlAsync($"http://{cluster[1].Address}/healthz/live")).ShouldBe("400");
         cluster.Outputs().ShouldContain($"clients at https://{cluster[1].Address}");
-        cluster.Outputs().ShouldContain($"AMQP clients at amqps://{secure.AmqpsOf(1)}");
-        cluster.Outputs().ShouldNotContain(secure.AdminPassword);
+        cluster.Outputs().ShouldContain($"AMQP clients at amqps://{cluster.MachineOf(1).Amqp}");
+        cluster.Outputs().ShouldNotContain(cluster.Certificates.AdminPassword);
     }
 
     [CiFact]
     public async Task Certificates_are_renewed_and_the_authority_is_replaced_without_a_failed_request()
     {
-        using SecureCluster secure = await SecureCluster.StartAsync();
-        ServeCluster cluster = secure.Serve;
+        using ServeCluster cluster = await ServeCluster.StartWithTlsAsync();
         (await cluster[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
-        string old = Path.Combine(secure.Secrets, "..", "old");
-        await secure.SecureAsync("client", "shop");
-        Directory.Move(Path.Combine(secure.Secrets, "clients", "shop"), old);
+        string old = Path.Combine(cluster.Certificates.Secrets, "..", "old");
+        await cluster.Certificates.RunAsync("client", "shop");
+        Directory.Move(Path.Combine(cluster.Certificates.Secrets, "clients", "shop"), old);
         using var stop = new CancellationTokenSource();
         Task<int[]> load = Task.WhenAll(cluster.Nodes.Select(node => Task.Run(() => PublishAsync(node, stop.Token))));
 
-        await RenewAllAsync(secure);
-        await secure.SecureAsync("authority", "add");
-        await CopyToAllAsync(secure);
-        await RenewAllAsync(secure);
-        (await CurlAsync(secure, old)).ShouldBe("200");
-        await secure.SecureAsync("authority", "remove-old");
-        await CopyToAllAsync(secure);
-        (await CurlAsync(secure, old)).ShouldBe("000");
+        await RenewAllAsync(cluster);
+        await cluster.Certificates.RunAsync("authority", "add");
+        await CopyToAllAsync(cluster);
+        await RenewAllAsync(cluster);
+        (await CurlAsync(cluster, old)).ShouldBe("200");
+        await cluster.Certificates.RunAsync("authority", "remove-old");
+        await CopyToAllAsync(cluster);
+        (await CurlAsync(cluster, old)).ShouldBe("000");
 
         await stop.CancelAsync();
         (await load).ShouldAllBe(published => published > 10);
@@ -74,7 +71,7 @@ public sealed class TlsClusterTests
         await cluster.UntilEqualAsync();
     }
 
-    private static async Task<int> PublishAsync(Node node, CancellationToken stop)
+    private static async Task<int> PublishAsync(NodeClient node, CancellationToken stop)
     {
         int published = 0;
         for (; !stop.IsCancellationRequested; published++)
@@ -86,34 +83,33 @@ public sealed class TlsClusterTests
         return published;
     }
 
-    private static async Task RenewAllAsync(SecureCluster secure)
+    private static async Task RenewAllAsync(ServeCluster cluster)
     {
-        await Task.WhenAll(secure.Serve.Nodes.Select(node => secure.SecureAsync("node", $"n{node.Id}")));
-        await CopyToAllAsync(secure);
-        foreach (Node node in secure.Serve.Nodes)
+        await Task.WhenAll(cluster.Nodes.Select(node => cluster.Certificates.RunAsync("node", $"n{node.Id}")));
+        await CopyToAllAsync(cluster);
+        foreach (NodeClient node in cluster.Nodes)
         {
-            (await secure.Certificates.IsInUseAsync(node.Id, node.Address)).ShouldBeTrue();
+            (await cluster.Certificates.IsInUseAsync(node.Id, node.Address)).ShouldBeTrue();
         }
     }
 
     /// <summary>Gives the new files to one node after the other, and then to the client.</summary>
-    private static async Task CopyToAllAsync(SecureCluster secure)
+    private static async Task CopyToAllAsync(ServeCluster cluster)
     {
-        foreach (Node node in secure.Serve.Nodes)
+        foreach (NodeClient node in cluster.Nodes)
         {
-            int Renewals() => secure.Serve.Process(node.Id).Output.AsSpan().Count("use the new certificates");
+            int Renewals() => cluster.Process(node.Id).Output.AsSpan().Count("use the new certificates");
             int before = Renewals();
-            secure.CopyCertificates(node.Id);
-            await Eventually.TrueAsync(() => Renewals() > before, secure.Serve.Outputs);
+            cluster.Certificates.CopyToNode(node.Id);
+            await Eventually.TrueAsync(() => Renewals() > before, cluster.Outputs);
         }
 
-        secure.ReloadClient();
+        cluster.Certificates.ReloadClient();
     }
 
-    private static async Task CheckCertificatesAsync(SecureCluster secure)
+    private static async Task CheckCertificatesAsync(ServeCluster cluster)
     {
-        var authority = new TestAuthority(
-            X509Certificate2.CreateFromPemFile(secure.AuthorityFile, Path.ChangeExtension(secure.AuthorityFile, "key")));
+        var authority = cluster.Certificates.LoadAuthority();
         (X509Certificate2? Own, bool IsServed)[] clients =
         [
             (authority.Client("shop"), true), (null, true), (authority.Client("shop", days: -1), false),
@@ -121,21 +117,23 @@ public sealed class TlsClusterTests
         ];
         foreach ((X509Certificate2? own, bool isServed) in clients)
         {
-            string? folder = own is null ? null : authority.WriteFolder(Path.Combine(secure.Secrets, "..", "client"), own);
-            (await CurlAsync(secure, folder)).ShouldBe(isServed ? "200" : "000");
+            string? folder = own is null ? null
+                : authority.WriteFolder(Path.Combine(cluster.Certificates.Secrets, "..", "client"), own);
+            (await CurlAsync(cluster, folder)).ShouldBe(isServed ? "200" : "000");
 
             using var http = new HttpClient(new SocketsHttpHandler { SslOptions = authority.ClientOptions(own) });
             Exception? refusal = await Record.ExceptionAsync(
-                () => http.GetStringAsync(new Uri(secure.Serve[1].Url, "/healthz/live")));
+                () => http.GetStringAsync(new Uri(cluster[1].Url, "/healthz/live")));
             (refusal?.GetType()).ShouldBe(isServed ? null : typeof(HttpRequestException));
         }
     }
 
-    private static async Task CheckAmqpAsync(SecureCluster secure)
+    private static async Task CheckAmqpAsync(ServeCluster cluster)
     {
-        await using SslStream without = await secure.OpenAsync(secure.AmqpsOf(1));
-        await using SslStream with = await secure.OpenAsync(secure.AmqpsOf(1), new SslApplicationProtocol("amqp"));
-        using var plain = new TcpClient("127.0.0.1", secure.PlainAmqpOf(1).Port);
+        await using SslStream without = await cluster.Certificates.OpenAsync(cluster.MachineOf(1).Amqp!);
+        await using SslStream with =
+            await cluster.Certificates.OpenAsync(cluster.MachineOf(1).Amqp!, new SslApplicationProtocol("amqp"));
+        using var plain = new TcpClient("127.0.0.1", cluster.MachineOf(1).PlainAmqp!.Port);
         with.NegotiatedApplicationProtocol.ToString().ShouldBe("amqp");
         foreach (Stream stream in new Stream[] { without, with, plain.GetStream() })
         {
@@ -146,9 +144,9 @@ public sealed class TlsClusterTests
         }
     }
 
-    private static Task<string> CurlAsync(SecureCluster secure, string? folder) => CurlAsync(
+    private static Task<string> CurlAsync(ServeCluster cluster, string? folder) => CurlAsync(
     [
-        $"{secure.Serve[1].Url}healthz/live", "--cacert", secure.AuthorityFile,
+        $"{cluster[1].Url}healthz/live", "--cacert", cluster.Certificates.AuthorityFile,
         .. folder is null ? Array.Empty<string>() : ["--cert", $"{folder}/tls.crt", "--key", $"{folder}/tls.key"],
     ]);
 

@@ -46,7 +46,7 @@ public sealed class UpgradeTests
                 }
             }
 
-            foreach (Node node in cluster.Nodes.Take(3))
+            foreach (NodeClient node in cluster.Nodes.Take(3))
             {
                 await Eventually.TrueAsync(
                     async () => (await node.ReportAsync())?.ClusterVersion == New, () => $"node {node.Id} is not raised");

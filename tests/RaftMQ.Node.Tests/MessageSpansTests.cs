@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Consensus;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
@@ -137,10 +138,10 @@ public sealed class MessageSpansTests : IDisposable
     [Fact]
     public void Only_some_messages_of_each_second_get_spans()
     {
-        var clock = new Seconds();
+        var clock = new FakeTimeProvider();
         var budget = new SpanBudget(clock);
 
-        for (; clock.Now < 2; clock.Now++)
+        for (int second = 0; second < 2; second++, clock.Advance(TimeSpan.FromSeconds(1)))
         {
             budget.HasMore.ShouldBeTrue();
             Enumerable.Range(0, 1_000).Count(_ => budget.TryTake()).ShouldBe(SpanBudget.MessagesPerSecond);
@@ -171,13 +172,4 @@ public sealed class MessageSpansTests : IDisposable
     }
 
     private Activity Span(string name) => _spans.Single(span => span.OperationName == name);
-
-    private sealed class Seconds : TimeProvider
-    {
-        public long Now { get; set; }
-
-        public override long TimestampFrequency => 1;
-
-        public override long GetTimestamp() => Now;
-    }
 }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Consensus;
 using RaftMQ.Storage.Wal;
 
@@ -6,7 +7,7 @@ namespace RaftMQ.Node.Tests;
 /// <summary>The log lines about a long start.</summary>
 public sealed class StartProgressTests
 {
-    private readonly SteppedTime _time = new();
+    private readonly FakeTimeProvider _time = new();
     private readonly List<string> _said = [];
     private readonly StartProgress _progress;
 
@@ -17,7 +18,7 @@ public sealed class StartProgressTests
     {
         for (int megabytes = 0; megabytes <= 1_024; megabytes += 4)
         {
-            _time.Milliseconds = megabytes * 10L / 4;
+            _time.AdvanceTo(TimeSpan.FromMilliseconds(megabytes * 10L / 4));
             _progress.OnRead(new RecoveryProgress((long)megabytes << 20, 1L << 30));
         }
 
@@ -31,11 +32,11 @@ public sealed class StartProgressTests
     [Fact]
     public void A_short_start_is_not_reported()
     {
-        _time.Milliseconds = 990;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(990));
         _progress.OnRead(new RecoveryProgress(48 << 20, 48 << 20));
         _progress.OnRecovered(new LogIndex(10), new LogIndex(5_000));
         Applies(2_000);
-        _time.Milliseconds = 1_500;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(1_500));
         Applies(4_000);
         Applies(5_000);
 
@@ -47,15 +48,15 @@ public sealed class StartProgressTests
     {
         _progress.OnRecovered(new LogIndex(1_000), new LogIndex(1_001_000));
         Applies(1_000);
-        _time.Milliseconds = 60_000;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(60_000));
         Applies(1_000);
         Applies(2_000);
         _said.ShouldBeEmpty();
-        _time.Milliseconds = 61_000;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(61_000));
         Applies(252_000);
-        _time.Milliseconds = 61_500;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(61_500));
         Applies(300_000);
-        _time.Milliseconds = 62_000;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(62_000));
         Applies(502_000);
 
         _said.ShouldBe(
@@ -71,9 +72,9 @@ public sealed class StartProgressTests
     {
         _progress.OnRecovered(new LogIndex(10), new LogIndex(20));
         Applies(15);
-        _time.Milliseconds = 2_000;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(2_000));
         Applies(20);
-        _time.Milliseconds = 4_000;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(4_000));
         Applies(30);
 
         _said.ShouldBeEmpty();
@@ -85,9 +86,9 @@ public sealed class StartProgressTests
     {
         _progress.OnRecovered(new LogIndex(10), new LogIndex(20));
         _progress.OnApplied(new LogIndex(15), new LogIndex(18));
-        _time.Milliseconds = 2_000;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(2_000));
         _progress.OnApplied(new LogIndex(18), new LogIndex(18));
-        _time.Milliseconds = 4_000;
+        _time.AdvanceTo(TimeSpan.FromMilliseconds(4_000));
         _progress.OnApplied(new LogIndex(19), new LogIndex(19));
 
         _said.ShouldBeEmpty();
@@ -95,13 +96,4 @@ public sealed class StartProgressTests
     }
 
     private void Applies(ulong index) => _progress.OnApplied(new LogIndex(index), new LogIndex(2_000_000));
-
-    private sealed class SteppedTime : TimeProvider
-    {
-        public long Milliseconds { get; set; }
-
-        public override long TimestampFrequency => 1_000;
-
-        public override long GetTimestamp() => Milliseconds;
-    }
 }

@@ -1,6 +1,3 @@
-using RaftMQ.Cluster.Tests;
-using RaftMQ.Server.Tests.Commands;
-
 namespace RaftMQ.Browser.Tests.Playground;
 
 /// <summary>The playground that is built into the program.</summary>

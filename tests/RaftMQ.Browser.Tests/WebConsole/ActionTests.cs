@@ -1,6 +1,5 @@
 using System.Text.Json;
 using RabbitMQ.Client;
-using RaftMQ.Cluster.Tests;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -166,7 +165,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         IDownload backup = await tab.Page.RunAndWaitForDownloadAsync(() => tab.ActAsync("Download backup", "Downloaded"));
 
         using RaftMqProcess restore = RaftMqProcess.Start(
-            "restore", await backup.PathAsync(), "--data", Path.Combine(cluster.Folder, "restored"), "--node", "1",
+            "restore", await backup.PathAsync(), "--data", Path.Combine(cluster.Serve.Folder, "restored"), "--node", "1",
             "--client", cluster.Client(5), "--peer", cluster.Peer(5));
         (await restore.ExitAsync()).ShouldBe(0, restore.Output);
     }

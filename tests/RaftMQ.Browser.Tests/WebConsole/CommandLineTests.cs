@@ -2,8 +2,6 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using RabbitMQ.Client;
-using RaftMQ.Cluster.Tests;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 

@@ -1,8 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using RabbitMQ.Client;
-using RaftMQ.Cluster.Tests;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -14,62 +12,38 @@ public sealed class ConsoleCluster : IDisposable
 {
     public const string Password = "correct horse";
 
+    private const int InitialMembers = 3;
     private const int MaxNodes = 5;
 
     private readonly HttpClient _http = new();
-    private readonly int[] _ports = FreePorts.Take(3 * MaxNodes);
-    private readonly Dictionary<int, RaftMqProcess> _processes = [];
 
-    /// <summary>A temporary folder.</summary>
-    public string Folder { get; } = Directory.CreateTempSubdirectory("raftmq-console-").FullName;
+    public ConsoleCluster()
+    {
+        Machine[] machines = [.. Machine.OnLoopback(MaxNodes).Select((machine, i) => machine with
+        {
+            Amqp = FreePorts.TakeAddress(),
+            Environment = new Dictionary<string, string> { ["RAFTMQ_SECURITY_GUEST"] = i == 0 ? "loopback" : "off" },
+        })];
 
-    /// <summary>How long requests wait for a leader, from the next start on.</summary>
-    public int LeaderWaitMs { get; set; } = 10_000;
+        // A browser on a busy machine must not cause an election.
+        Serve = new ServeCluster(
+            MaxNodes, new { maxQueues = 20_000 }, initialMembers: InitialMembers, machines: machines,
+            timeouts: ServeCluster.LongTimeouts);
+    }
 
-    public string Client(int node) => $"127.0.0.1:{_ports[node - 1]}";
+    public ServeCluster Serve { get; }
 
-    public string Peer(int node) => $"127.0.0.1:{_ports[MaxNodes + node - 1]}";
+    public string Client(int node) => Serve.MachineOf(node).Client.ToString();
+
+    public string Peer(int node) => Serve.MachineOf(node).Peer.ToString();
 
     public string Url(int node) => $"http://{Client(node)}";
 
-    public async Task StartAsync()
+    public Task StartAsync() => Task.WhenAll(Enumerable.Range(1, InitialMembers).Select(node =>
     {
-        int[] nodes = [1, 2, 3];
-        Array.ForEach(nodes, Start);
-        await Task.WhenAll(nodes.Select(UntilReadyAsync));
-    }
-
-    public void Start(int node)
-    {
-        int[] members = node <= 3 ? [1, 2, 3] : [node];
-        var configuration = new Dictionary<string, object>
-        {
-            ["nodeId"] = node,
-            ["dataFolder"] = Path.Combine(Folder, $"data{node}"),
-            ["members"] = members.Select(id => new { node = id, client = Client(id), peer = Peer(id) }),
-            ["amqpListen"] = $"127.0.0.1:{AmqpPort(node)}",
-            ["limits"] = new { maxQueues = 20_000 },
-            ["security"] = new { guest = node == 1 ? "loopback" : "off" },
-
-            // A browser on a busy machine must not cause an election.
-            ["timeouts"] = new { electionMs = 2_500, leaderWaitMs = LeaderWaitMs, requestMs = 15_000 },
-        };
-        if (node > 3)
-        {
-            configuration["join"] = Url(1);
-        }
-
-        string file = Path.Combine(Folder, $"node{node}.json");
-        File.WriteAllText(file, JsonSerializer.Serialize(configuration));
-        _processes.GetValueOrDefault(node)?.Dispose();
-        _processes[node] = RaftMqProcess.Start("serve", "--config", file);
-    }
-
-    public void Kill(int node) => _processes[node].Kill();
-
-    public void Pause(int node) => Signals.Pause(_processes[node].Process);
-
-    public void Resume(int node) => Signals.Resume(_processes[node].Process);
+        Serve.Start(node);
+        return UntilReadyAsync(node);
+    }));
 
     /// <summary>Sends a request to node 1 as the guest. It must succeed.</summary>
     /// <param name="request">The method and the path.</param>
@@ -106,7 +80,7 @@ public sealed class ConsoleCluster : IDisposable
     public Task<IConnection> ConnectAsync(string name, int node = 1, string? user = null) => new ConnectionFactory
     {
         HostName = "127.0.0.1",
-        Port = AmqpPort(node),
+        Port = Serve.MachineOf(node).Amqp!.Port,
         UserName = user ?? "guest",
         Password = user is null ? "guest" : Password,
         AutomaticRecoveryEnabled = false,
@@ -114,12 +88,9 @@ public sealed class ConsoleCluster : IDisposable
 
     public void Dispose()
     {
-        _processes.Values.ToList().ForEach(process => process.Dispose());
+        Serve.Dispose();
         _http.Dispose();
-        Directory.Delete(Folder, recursive: true);
     }
-
-    private int AmqpPort(int node) => _ports[(2 * MaxNodes) + node - 1];
 
     private Task UntilReadyAsync(int node) => Eventually.TrueAsync(
         async () =>
@@ -134,5 +105,5 @@ public sealed class ConsoleCluster : IDisposable
                 return false;
             }
         },
-        () => _processes[node].Output);
+        Serve.Outputs);
 }

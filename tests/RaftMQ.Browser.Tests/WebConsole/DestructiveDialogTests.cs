@@ -1,5 +1,3 @@
-using RaftMQ.Cluster.Tests;
-
 namespace RaftMQ.Browser.Tests.WebConsole;
 
 /// <summary>A dialog says what will be lost and where, and nothing else is lost.</summary>

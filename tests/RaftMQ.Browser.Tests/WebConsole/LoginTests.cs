@@ -1,6 +1,5 @@
 using System.Text.Json;
 using RabbitMQ.Client;
-using RaftMQ.Cluster.Tests;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using RaftMQ.Cluster.Tests;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 
@@ -19,7 +18,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         await tab.LogInAsync("anna");
         await Expect(tab.Row("Node 3").First).ToContainTextAsync("leader");
 
-        _cluster.Kill(3);
+        _cluster.Serve.Kill(3);
         await Expect(tab.Page.Locator(".problems")).ToContainTextAsync("node 3");
         await Expect(tab.Row("unreachable")).ToHaveTextAsync([new Regex("Node 3")]);
         await Expect(tab.Page.Locator("tbody .badge", new() { HasText = "leader" })).ToHaveCountAsync(1);
@@ -27,19 +26,19 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         await tab.GoAsync("queues/jobs");
         await tab.ActAsync("Publish", "Published", ("Body", "after the failure"));
 
-        _cluster.Kill(2);
+        _cluster.Serve.Kill(2);
         await Expect(tab.Banner()).ToContainTextAsync(new Regex("Node 2 does not answer. What you see is from .* node 1"));
         await tab.ShouldLookRightAsync("offline-queue");
-        _cluster.Start(2);
-        _cluster.Start(3);
+        _cluster.Serve.Start(2);
+        _cluster.Serve.Start(3);
         await Expect(tab.Banner()).ToBeEmptyAsync();
         await _cluster.PublishAsync("jobs", "after the restart");
         await Expect(tab.Figure("Ready")).ToHaveTextAsync("2");
 
         // A node that hangs does not close its connections.
-        _cluster.Pause(2);
+        Signals.Pause(_cluster.Serve.Process(2).Process);
         await Expect(tab.Banner()).ToContainTextAsync("Node 2 does not answer");
-        _cluster.Resume(2);
+        Signals.Resume(_cluster.Serve.Process(2).Process);
         await Expect(tab.Banner()).ToBeEmptyAsync();
     }
 
@@ -47,7 +46,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
     public async Task Every_page_explains_an_empty_cluster_and_one_without_a_majority_and_a_login_still_works()
     {
         // Each page waits this long for its refusal.
-        _cluster.LeaderWaitMs = 1_000;
+        _cluster.Serve.SetEnvironment("RAFTMQ_TIMEOUTS_LEADER_WAIT_MS", "1000");
         await _cluster.StartAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1));
         await Expect(tab.Page.Locator(".health")).ToContainTextAsync(new Regex("All is well.*no queues yet"));
@@ -55,8 +54,8 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         await _cluster.AddUserAsync("anna", "admin");
         await tab.Button("Log out").ClickAsync();
 
-        _cluster.Kill(2);
-        _cluster.Kill(3);
+        _cluster.Serve.Kill(2);
+        _cluster.Serve.Kill(3);
         await Eventually.TrueAsync(
             async () => (await _cluster.SendAsync("GET /status")).GetProperty("role").GetString() == "Candidate",
             () => "node 1 has not noticed that it has no leader");
@@ -76,7 +75,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         }
 
         // With a leader, the page exchanges the password for a token.
-        _cluster.Start(2);
+        _cluster.Serve.Start(2);
         await Eventually.TrueAsync(() => tab.Page.EvaluateAsync<bool>("sessionStorage.length > 0"), () => "there is no token");
     }
 
@@ -94,7 +93,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         await Expect(tab.Row("learner")).ToContainTextAsync("Node 5");
         await tab.ActAsync("Remove node 5", "being removed", ("Type node 5 to confirm", "node 5"));
         await Expect(members).ToHaveCountAsync(3);
-        _cluster.Start(4);
+        _cluster.Serve.Start(4);
         await tab.ActAsync("Replace node 3", "will replace", [.. NewNode(4), ("Type node 3 to confirm", "node 3")]);
 
         await Expect(members).ToHaveTextAsync([new Regex("^Node 1"), new Regex("^Node 2"), new Regex("^Node 4")]);

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using RaftMQ.Cluster.Tests;
 
 namespace RaftMQ.Browser.Tests.WebConsole;
 

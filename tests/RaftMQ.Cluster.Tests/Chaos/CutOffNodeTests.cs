@@ -108,6 +108,6 @@ public sealed class CutOffNodeTests
         return () => ways.ForEach(way => network.Mend(way.From, way.To));
     }
 
-    private static async Task<bool> IsReadyAsync(Node node) =>
+    private static async Task<bool> IsReadyAsync(NodeClient node) =>
         (await node.SendAsync(HttpMethod.Get, "/healthz/ready", null, null)).Status == HttpStatusCode.OK;
 }

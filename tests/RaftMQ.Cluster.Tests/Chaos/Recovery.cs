@@ -20,7 +20,7 @@ internal sealed record Recovery(int Leader, ulong Term, TimeSpan ElectionTimeout
     /// <summary>Waits until the cluster is stable.</summary>
     public static async Task<Recovery> AwaitAsync(TestBed testBed, long from)
     {
-        Node[] nodes = [.. testBed.Cluster.Nodes.Take(testBed.InitialMembers)];
+        NodeClient[] nodes = [.. testBed.Cluster.Nodes.Take(testBed.InitialMembers)];
         Recovery? well = null;
         ulong goal = ulong.MaxValue;
         Report?[] reports = [];

@@ -129,7 +129,7 @@ internal sealed class TestBed : IDisposable
             Cluster.Start(id);
         }
 
-        Node leader = await Cluster.LeaderAsync();
+        NodeClient leader = await Cluster.LeaderAsync();
         for (int id = 1; id <= InitialMembers; id++)
         {
             await Cluster.UntilPhaseAsync(id, "member");

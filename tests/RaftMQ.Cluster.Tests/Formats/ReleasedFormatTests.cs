@@ -33,7 +33,7 @@ public sealed class ReleasedFormatTests
         await ZipFile.ExtractToDirectoryAsync(
             Path.Combine(Here(), folder), cluster.DataOf(1), TestContext.Current.CancellationToken);
 
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
 
         (await node.TopicsAsync()).Body.ShouldBe("""{"success":true,"topics":["orders","bulk","clicks"]}""");
         string clicks = (await node.SendAsync(HttpMethod.Get, "/v1/queues/clicks", null, null)).Body;
@@ -77,7 +77,7 @@ public sealed class ReleasedFormatTests
 
     private static async Task FillAsync(ServeCluster cluster)
     {
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
         foreach (string topic in new[] { "orders", "bulk" })
         {
             (await node.CreateAsync(topic)).IsDone.ShouldBeTrue();

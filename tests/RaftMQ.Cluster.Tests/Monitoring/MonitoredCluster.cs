@@ -12,24 +12,24 @@ public sealed class MonitoredCluster : IAsyncLifetime
 
     internal OtlpReceiver Collector { get; } = new();
 
-    internal SecureCluster Secure { get; private set; } = null!;
+    internal ServeCluster Serve { get; private set; } = null!;
 
     public async ValueTask InitializeAsync()
     {
         await Collector.StartAsync();
-        Secure = await SecureCluster.StartAsync(
+        Serve = await ServeCluster.StartWithTlsAsync(
             3, null, ("OTEL_EXPORTER_OTLP_ENDPOINT", Collector.Address), ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf"),
             ("OTEL_METRIC_EXPORT_INTERVAL", "1000"), ("OTEL_BSP_SCHEDULE_DELAY", "200"), ("OTEL_SERVICE_NAME", "shop-mq"),
             ("RAFTMQ_WAL_SNAPSHOT_AFTER_BYTES", "1048576"));
         _http.DefaultRequestHeaders.Authorization =
-            new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"admin:{Secure.AdminPassword}")));
-        await Task.WhenAll(Secure.Serve.Nodes.Select(node => SendAsync(node.Id, HttpMethod.Get, "/v1/queues")));
+            new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"admin:{Serve.Certificates.AdminPassword}")));
+        await Task.WhenAll(Serve.Nodes.Select(node => SendAsync(node.Id, HttpMethod.Get, "/v1/queues")));
     }
 
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
-        Secure.Dispose();
+        Serve.Dispose();
         await Collector.DisposeAsync();
     }
 
@@ -44,7 +44,7 @@ public sealed class MonitoredCluster : IAsyncLifetime
     internal async Task<string> SendAsync(
         int node, HttpMethod method, string path, string? json = null, params (string Name, string Value)[] headers)
     {
-        using var request = new HttpRequestMessage(method, $"http://{Secure.PlainHttpOf(node)}{path}");
+        using var request = new HttpRequestMessage(method, $"http://{Serve.MachineOf(node).PlainClient}{path}");
         request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
         Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
         using HttpResponseMessage response = await _http.SendAsync(request);
@@ -54,9 +54,9 @@ public sealed class MonitoredCluster : IAsyncLifetime
     internal Task<IConnection> ConnectAsync(int node, string? password = null) => new ConnectionFactory
     {
         HostName = IPAddress.Loopback.ToString(),
-        Port = Secure.PlainAmqpOf(node).Port,
+        Port = Serve.MachineOf(node).PlainAmqp!.Port,
         UserName = "admin",
-        Password = password ?? Secure.AdminPassword,
+        Password = password ?? Serve.Certificates.AdminPassword,
         AutomaticRecoveryEnabled = false,
     }.CreateConnectionAsync();
 }

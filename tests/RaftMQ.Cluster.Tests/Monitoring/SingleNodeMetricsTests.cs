@@ -1,5 +1,4 @@
 using System.Net;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
@@ -53,7 +52,7 @@ public sealed class SingleNodeMetricsTests
     public async Task The_metrics_can_be_turned_off()
     {
         using ServeCluster cluster = OneNode(("RAFTMQ_METRICS_ENABLED", "false"));
-        Node node = await cluster.StartAllAsync();
+        NodeClient node = await cluster.StartAllAsync();
 
         Answer metrics = await node.SendAsync(HttpMethod.Get, "/metrics", null, null);
 

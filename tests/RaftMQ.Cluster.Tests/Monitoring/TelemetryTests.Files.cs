@@ -96,7 +96,7 @@ public sealed partial class TelemetryTests
     {
         int leader = await PublishOnLeaderAsync("jobs");
         await cluster.SendAsync(leader, HttpMethod.Post, "/v1/queues/jobs/purge");
-        IEnumerable<Task<string[]>> totals = cluster.Secure.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id));
+        IEnumerable<Task<string[]>> totals = cluster.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id));
         return [.. (await Task.WhenAll(totals)).SelectMany(lines => lines), .. await cluster.ScrapeAsync(leader, "?queue=*")];
     }
 

@@ -119,7 +119,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
 
     private async Task<int> PublishOnLeaderAsync(string queue, string body = "m", int times = 1)
     {
-        int leader = (await cluster.Secure.Serve.LeaderAsync()).Id;
+        int leader = (await cluster.Serve.LeaderAsync()).Id;
         await cluster.SendAsync(leader, HttpMethod.Put, $"/v1/queues/{queue}");
         for (int i = 0; i < times; i++)
         {
@@ -133,7 +133,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
     private async Task<ReceivedSpan> SpanAsync(string trace, string name)
     {
         bool IsIt(ReceivedSpan span) => span.Trace == trace && span.Name == name;
-        await Eventually.TrueAsync(() => cluster.Collector.Spans.Any(IsIt), () => $"no {name}\n{cluster.Secure.Serve.Outputs()}");
+        await Eventually.TrueAsync(() => cluster.Collector.Spans.Any(IsIt), () => $"no {name}\n{cluster.Serve.Outputs()}");
         return cluster.Collector.Spans.Single(IsIt);
     }
 }

@@ -36,7 +36,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
 
     public int TemporaryQueues { get; private set; }
 
-    public async Task StartAsync(Node node)
+    public async Task StartAsync(NodeClient node)
     {
         (await node.CreateAsync(Queue)).IsDone.ShouldBeTrue();
         _publishing = Task.WhenAll(
@@ -57,7 +57,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
     /// <summary>
     /// Stops the clients. The queue must become empty, and no temporary queue may remain.
     /// </summary>
-    public async Task VerifyAsync(Node node)
+    public async Task VerifyAsync(NodeClient node)
     {
         await _stopPublishing.CancelAsync();
         await _publishing.WaitAsync(Eventually.Patience);

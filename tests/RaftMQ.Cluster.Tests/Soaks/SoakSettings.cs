@@ -1,5 +1,4 @@
 using System.Globalization;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests.Soaks;
 

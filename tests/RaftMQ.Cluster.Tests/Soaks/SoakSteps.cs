@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using RaftMQ.Cluster.Tests.Chaos;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Cluster.Tests.Soaks;
 
@@ -28,7 +27,7 @@ internal sealed class SoakSteps(TestBed testBed, Certificates certificates, Amqp
 
     public async Task<string> RenewCertificatesAsync()
     {
-        foreach (Node node in testBed.Cluster.Nodes)
+        foreach (NodeClient node in testBed.Cluster.Nodes)
         {
             await certificates.RunAsync("node", $"n{node.Id}");
             certificates.CopyToNode(node.Id);

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Cli.Inspect;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Consensus;
@@ -91,19 +92,19 @@ public sealed class InspectionTextTests
     [Fact]
     public void Progress_appears_after_a_second_and_is_erased_at_the_end()
     {
-        var time = new SteppedTime();
+        var time = new FakeTimeProvider();
         var terminal = new StringWriter();
         var line = new ProgressLine(terminal, time);
         var half = new RecoveryProgress(512L << 20, 1024L << 20);
 
-        time.Milliseconds = 900;
+        time.AdvanceTo(TimeSpan.FromMilliseconds(900));
         line.Report(half);
         line.Dispose();
         terminal.ToString().ShouldBe("");
 
-        time.Milliseconds = 2_000;
+        time.AdvanceTo(TimeSpan.FromMilliseconds(2_000));
         line.Report(half);
-        time.Milliseconds = 2_100;
+        time.AdvanceTo(TimeSpan.FromMilliseconds(2_100));
         line.Report(half);
         line.Dispose();
         terminal.ToString().ShouldBe("\r\u001b[K50 % of 1,024 MiB read, 256 MiB/s\r\u001b[K");
@@ -111,13 +112,4 @@ public sealed class InspectionTextTests
 
     private static LogEntry Entry(EntryKind kind, byte[] payload) =>
         new(new LogIndex(1), new Term(1), kind, new LogTime(0), payload);
-
-    private sealed class SteppedTime : TimeProvider
-    {
-        public long Milliseconds { get; set; }
-
-        public override long TimestampFrequency => 1_000;
-
-        public override long GetTimestamp() => Milliseconds;
-    }
 }

@@ -11,10 +11,10 @@ public sealed class BrowserLoginTests
         await using SecuredService node = await StartAsync();
         string token = await LogInAsync(node, "anna");
 
-        node.Clock.Passed = TimeSpan.FromHours(11.9);
+        node.Clock.AdvanceTo(TimeSpan.FromHours(11.9));
         (await node.With(token).Get("/v1/whoami")).Body.ShouldBe("""{"user":"anna","role":"monitor"}""");
         (await node.With(token).Get("/v1/users")).Status.ShouldBe(403);
-        node.Clock.Passed = TimeSpan.FromHours(12.1);
+        node.Clock.AdvanceTo(TimeSpan.FromHours(12.1));
         (await StatusAsync(node, token)).ShouldBe(401);
         string.Concat(node.Audit).ShouldNotContain(token[^20..]);
     }
@@ -62,7 +62,7 @@ public sealed class BrowserLoginTests
 
         for (int i = 1; i <= 11; i++)
         {
-            node.Clock.Passed = TimeSpan.FromMinutes(i);
+            node.Clock.AdvanceTo(TimeSpan.FromMinutes(i));
             tokens.Add(await LogInAsync(node, "anna"));
         }
 
@@ -81,14 +81,14 @@ public sealed class BrowserLoginTests
             await LogInAsync(node, "anna");
         }
 
-        node.Clock.Passed = TimeSpan.FromSeconds(45);
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(45));
         (string tokens, int lines) = ((await node.As("admin").Get("/v1/tokens")).Body, node.Audit.Count);
         Reply refused = await node.As("anna").Post("/v1/login");
 
         (refused.Status, refused.Reason, refused.Header("Retry-After")).ShouldBe((429, "overloaded", "15"));
         ((await node.As("admin").Get("/v1/tokens")).Body, node.Audit.Count).ShouldBe((tokens, lines));
         (await node.As("admin").Post("/v1/login")).Status.ShouldBe(200);
-        node.Clock.Passed = TimeSpan.FromSeconds(60);
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(60));
         (await node.As("anna").Post("/v1/login")).Status.ShouldBe(200);
     }
 

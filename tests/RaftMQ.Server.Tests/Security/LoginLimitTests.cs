@@ -41,11 +41,11 @@ public sealed class LoginLimitTests
             (await node.As("admin", $"guess {i}").Get("/v1/whoami")).Status.ShouldBe(401);
         }
 
-        node.Clock.Passed = TimeSpan.FromSeconds(45);
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(45));
         Reply blocked = await node.As("admin").Get("/v1/whoami");
         blocked.ShouldBeProblem(Reason.TooManyFailedLogins, "security.maxFailedLogins");
         blocked.Header("Retry-After").ShouldBe("15");
-        node.Clock.Passed = TimeSpan.FromSeconds(60);
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(60));
         (await node.As("admin").Get("/v1/whoami")).Status.ShouldBe(200);
     }
 

@@ -135,7 +135,7 @@ public sealed partial class RoutePermissionTests
         (await node.With(_tokens["expired-token"]).Get("/v1/users")).Status.ShouldBe(200);
         (await node.With(_tokens["revoked-token"]).Delete($"/v1/tokens/{revoked}")).Status.ShouldBe(200);
         (await node.As("removed-user").Delete("/v1/users/removed-user")).Status.ShouldBe(200);
-        node.Clock.Passed = TimeSpan.FromSeconds(1);
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(1));
     }
 
     private Task<Reply> SendAsync(SecuredService node, string route, string credential)

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
@@ -20,7 +21,7 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
 
     public AccessControl Access { get; private set; } = null!;
 
-    public SteppedClock Clock { get; } = new();
+    public FakeTimeProvider Clock { get; } = new(DateTimeOffset.UtcNow);
 
     /// <summary>The lines of the audit log.</summary>
     public ConcurrentQueue<string> Audit { get; } = [];

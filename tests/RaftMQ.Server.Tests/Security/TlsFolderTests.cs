@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Security;
@@ -13,7 +14,9 @@ public sealed class TlsFolderTests : IDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("raftmq-test-").FullName;
     private readonly TestAuthority _authority = new();
     private readonly Lines _log = new();
-    private readonly Clock _clock = new();
+
+    // The clock stands still, so it starts after the moment at which a test creates its certificates.
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow.AddMinutes(10));
 
     private string Folder => Path.Combine(_root, "tls");
 
@@ -181,7 +184,7 @@ public sealed class TlsFolderTests : IDisposable
 
         for (int hour = 0; hour < 3 * 24; hour++)
         {
-            _clock.Ahead = TimeSpan.FromHours(hour + 0.5);
+            _clock.AdvanceTo(TimeSpan.FromHours(hour + 0.5));
             folder.Poll();
         }
 
@@ -203,13 +206,6 @@ public sealed class TlsFolderTests : IDisposable
     private TlsFolder Load() => new(Folder, isNode: true, _clock, _log);
 
     private string ErrorAtStart() => Should.Throw<CommandFailedException>(() => new NodeCertificates(Folder, null, _log)).Message;
-
-    private sealed class Clock : TimeProvider
-    {
-        public TimeSpan Ahead { get; set; }
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Ahead;
-    }
 
     private sealed class Lines : ILogger
     {

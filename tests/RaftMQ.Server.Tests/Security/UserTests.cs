@@ -148,7 +148,7 @@ public sealed class UserTests : IAsyncLifetime
         }
 
         _node.Audit.Count.ShouldBe(20);
-        _node.Clock.Passed = TimeSpan.FromSeconds(1);
+        _node.Clock.AdvanceTo(TimeSpan.FromSeconds(1));
         await _node.With(null).Get("/v1/users");
         _node.Audit.Last().ShouldEndWith("(30 earlier refusals not logged)");
     }

@@ -5,7 +5,6 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Peers;
-using RaftMQ.Server.Tests.Security;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Transport.Links;
 using RaftMQ.Transport.Tests.Support;

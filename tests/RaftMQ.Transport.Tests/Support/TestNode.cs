@@ -32,7 +32,7 @@ internal sealed class TestNode : IAsyncDisposable
     /// collection, so that they run one after the other.
     /// </summary>
     public static IReadOnlyDictionary<uint, int> FreePorts(params uint[] nodes) =>
-        nodes.ToDictionary(node => node, _ => RaftMQ.Server.Tests.Commands.FreePorts.Take());
+        nodes.ToDictionary(node => node, _ => Testing.FreePorts.Take());
 
     public static TestNode Prepare(
         ServerIdentity self,

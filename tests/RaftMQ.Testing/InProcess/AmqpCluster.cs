@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
+using RaftMQ.Amqp;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
@@ -19,12 +20,11 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Transport.Tests.Support;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Testing.InProcess;
 
 /// <summary>Nodes within this process, each with an AMQP port.</summary>
-internal sealed class AmqpCluster : IAsyncDisposable
+public sealed class AmqpCluster : IAsyncDisposable
 {
     private readonly TestCluster _nodes;
     private readonly Dictionary<uint, WebApplication> _ports = [];

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Xunit.v3;
 
-namespace RaftMQ.Server.Tests;
+namespace RaftMQ.Testing;
 
 /// <summary>A <see cref="CiFactAttribute"/> with rows of data.</summary>
 public sealed class CiTheoryAttribute : TheoryAttribute, ITraitAttribute

@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>Sends signals to a process by its id.</summary>
-internal static partial class Signals
+public static partial class Signals
 {
     private const int Interrupt = 2;
     private const int Terminate = 15;

@@ -2,15 +2,14 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Server.Tests.Security;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>
 /// The files of <c>raftmq secure</c>, and the copies that the nodes use. The test logs in with the
 /// certificate of node 1.
 /// </summary>
-internal sealed class Certificates : IDisposable
+public sealed class Certificates : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-secure-").FullName;
     private volatile Login? _login;
@@ -36,6 +35,10 @@ internal sealed class Certificates : IDisposable
         Enumerable.Range(1, addresses.Count).ToList().ForEach(CopyToNode);
         ReloadClient();
     }
+
+    /// <summary>Loads the authority with its key, so that a test can issue certificates.</summary>
+    public TestAuthority LoadAuthority() =>
+        new(X509Certificate2.CreateFromPemFile(AuthorityFile, Path.ChangeExtension(AuthorityFile, "key")));
 
     /// <summary>The options for a new connection of the test.</summary>
     public SslClientAuthenticationOptions ClientOptions()

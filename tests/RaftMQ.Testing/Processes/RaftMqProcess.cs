@@ -1,11 +1,10 @@
 using System.Diagnostics;
 using System.Text;
-using RaftMQ.Server.Tests.Commands;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>A process of the program under test, with its output.</summary>
-internal sealed class RaftMqProcess : IDisposable
+public sealed class RaftMqProcess : IDisposable
 {
     private static readonly string Program = ProgramUnderTest.Assembly;
 

@@ -3,13 +3,13 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace RaftMQ.Server.Tests.Security;
+namespace RaftMQ.Testing;
 
 /// <summary>
 /// Creates certificates for tests, without the code of the program. A second instance is a foreign
 /// authority. Other test projects link this file.
 /// </summary>
-internal sealed class TestAuthority
+public sealed class TestAuthority
 {
     public const string NodeName = "raftmq-node";
     public const string ServerUsage = "1.3.6.1.5.5.7.3.1";

@@ -1,8 +1,6 @@
 using System.Net;
-using RaftMQ.Cluster.Tests.Chaos;
-using RaftMQ.Server.Tests.Commands;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>
 /// The machine of a node and its addresses. It is the loopback interface of this machine, unless a
@@ -10,10 +8,19 @@ namespace RaftMQ.Cluster.Tests;
 /// </summary>
 /// <param name="Client">The address for clients.</param>
 /// <param name="Peer">The address for the other nodes.</param>
-internal sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
+public sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
 {
     /// <summary>The listen address for the other nodes, if there is a proxy between them.</summary>
     public IPEndPoint? PeerListen { get; init; }
+
+    /// <summary>The AMQP address, or null for none. The port uses TLS if the node has certificates.</summary>
+    public IPEndPoint? Amqp { get; init; }
+
+    /// <summary>An additional HTTP address without TLS, for a node with certificates.</summary>
+    public IPEndPoint? PlainClient { get; init; }
+
+    /// <summary>An additional AMQP address without TLS, for a node with certificates.</summary>
+    public IPEndPoint? PlainAmqp { get; init; }
 
     /// <summary>The network of the machine, if it has its own.</summary>
     public NetworkNamespace? Network { get; init; }
@@ -39,13 +46,8 @@ internal sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     public string Program { get; init; } = ProgramUnderTest.Assembly;
 
     /// <summary>Creates machines on the loopback interface, with free ports.</summary>
-    public static IReadOnlyList<Machine> OnLoopback(int count)
-    {
-        int[] ports = FreePorts.Take(2 * count);
-        return [.. Enumerable.Range(0, count)
-            .Select(i => new Machine(
-                new IPEndPoint(IPAddress.Loopback, ports[i]), new IPEndPoint(IPAddress.Loopback, ports[count + i])))];
-    }
+    public static IReadOnlyList<Machine> OnLoopback(int count) =>
+        [.. Enumerable.Range(0, count).Select(_ => new Machine(FreePorts.TakeAddress(), FreePorts.TakeAddress()))];
 
     /// <summary>Runs the program on this machine.</summary>
     public RaftMqProcess Start(params string[] arguments) =>

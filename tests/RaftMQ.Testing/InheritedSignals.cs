@@ -1,8 +1,7 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace RaftMQ.Server.Tests.Commands;
+namespace RaftMQ.Testing;
 
 /// <summary>
 /// A shell that starts the tests in the background of a script makes them ignore SIGINT and
@@ -16,8 +15,7 @@ internal static class InheritedSignals
     private const int Quit = 3;
     private const nint DefaultAction = 0;
 
-    [ModuleInitializer]
-    internal static void Reset()
+    public static void Reset()
     {
         if (!OperatingSystem.IsLinux())
         {

@@ -7,10 +7,10 @@ using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Tests;
+namespace RaftMQ.Testing.InProcess;
 
 /// <summary>Wraps a node, to record the requests of AMQP clients and to inject faults.</summary>
-internal sealed class NodeQueues(RaftNode node) : IQueueService
+public sealed class NodeQueues(RaftNode node) : IQueueService
 {
     /// <summary>Whether the requests of AMQP clients are refused for now.</summary>
     public bool IsRefusing { get; set; }

@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
-namespace RaftMQ.Server.Tests.Commands;
+namespace RaftMQ.Testing;
 
 /// <summary>Free ports of the loopback interface, from the system.</summary>
-internal static class FreePorts
+public static class FreePorts
 {
     /// <summary>
     /// The sockets stay bound, so the system gives their ports to no other test. They do not
@@ -17,7 +17,9 @@ internal static class FreePorts
 
     public static int Take() => TakeInARow(1);
 
-    /// <summary>Returns the first of these ports.</summary>
+    public static IPEndPoint TakeAddress() => new(IPAddress.Loopback, Take());
+
+    /// <summary>Reserves consecutive ports, and returns the first.</summary>
     public static int TakeInARow(int count)
     {
         for (int attempt = 0; attempt < 100; attempt++)

@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging;
 
-namespace RaftMQ.Transport.Tests.Support;
+namespace RaftMQ.Testing;
 
 /// <summary>Records log lines, and lets a test wait for one.</summary>
-internal sealed class RecordedLog : ILogger
+public sealed class RecordedLog : ILogger
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Server.Tests.Http;
+namespace RaftMQ.Testing.Requests;
 
 /// <summary>An answer.</summary>
-internal sealed record Reply(int Status, string Body, IReadOnlyDictionary<string, string> Headers)
+public sealed record Reply(int Status, string Body, IReadOnlyDictionary<string, string> Headers)
 {
     public string? Reason => Headers.GetValueOrDefault(HeaderNames.Reason);
 

@@ -1,13 +1,13 @@
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Files;
 
-namespace RaftMQ.Node.Tests;
+namespace RaftMQ.Testing.InProcess;
 
 /// <summary>
 /// A simulated disk for several threads. Real file systems allow that, a
 /// <see cref="SimulatedDisk"/> does not.
 /// </summary>
-internal sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
+public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 {
     public string Description => "a simulated disk";
 

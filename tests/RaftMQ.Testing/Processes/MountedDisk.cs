@@ -1,12 +1,12 @@
 using System.Diagnostics;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>
 /// A small file system that the test mounts and unmounts. If mounting is not permitted, the test is
 /// skipped with the reason.
 /// </summary>
-internal sealed class MountedDisk : IDisposable
+public sealed class MountedDisk : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-disk-").FullName;
 

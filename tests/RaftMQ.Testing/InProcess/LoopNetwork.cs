@@ -1,15 +1,16 @@
 using System.Collections.Concurrent;
 using RaftMQ.Consensus;
+using RaftMQ.Node;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Storage.Identity;
 
-namespace RaftMQ.Node.Tests;
+namespace RaftMQ.Testing.InProcess;
 
 /// <summary>
 /// Connects nodes of the same process. Messages arrive at once, and a stopped node is noticed at
 /// once.
 /// </summary>
-internal sealed class LoopNetwork(ConcurrentDictionary<NodeId, LoopNetwork> all) : IPeerNetwork
+public sealed class LoopNetwork(ConcurrentDictionary<NodeId, LoopNetwork> all) : IPeerNetwork
 {
     private static readonly Lock Gate = new();
     private IPeerEvents? _events;

@@ -1,9 +1,9 @@
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing;
 
 /// <summary>
 /// Waits for conditions, not for a fixed time. The timeout only ends tests that would wait forever.
 /// </summary>
-internal static class Eventually
+public static class Eventually
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 

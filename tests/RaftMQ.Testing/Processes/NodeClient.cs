@@ -3,10 +3,10 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>An answer of the course API.</summary>
-internal sealed record Answer(HttpStatusCode Status, string Body, string? Reason, ulong Index, string? Leader)
+public sealed record Answer(HttpStatusCode Status, string Body, string? Reason, ulong Index, string? Leader)
 {
     public bool IsDone => Status is HttpStatusCode.OK or HttpStatusCode.Created;
 
@@ -24,7 +24,7 @@ internal sealed record Answer(HttpStatusCode Status, string Body, string? Reason
 }
 
 /// <summary>The report of a node about itself.</summary>
-internal sealed record Report(
+public sealed record Report(
     string Role, string Phase, ulong Term, ulong LastLogIndex, ulong AppliedIndex, string StateHash, string Incarnation,
     string Cluster, int? ClusterVersion)
 {
@@ -43,17 +43,17 @@ internal sealed record Report(
 }
 
 /// <summary>A limit of a node and its used amount.</summary>
-internal sealed record LimitLine(string Name, long Used, long? Limit);
+public sealed record LimitLine(string Name, long Used, long? Limit);
 
 /// <summary>What a node knows about the members.</summary>
-internal sealed record Members(int? Leader, ulong Term, int ElectionTimeoutMs);
+public sealed record Members(int? Leader, ulong Term, int ElectionTimeoutMs);
 
 /// <summary>A node of a cluster, as its clients see it.</summary>
 /// <param name="id">The node id.</param>
 /// <param name="address">The address for clients.</param>
 /// <param name="http">The HTTP client, or null for the default one.</param>
 /// <param name="scheme">The scheme of the address.</param>
-internal sealed class Node(int id, IPEndPoint address, HttpClient? http = null, string scheme = "http")
+public sealed class NodeClient(int id, IPEndPoint address, HttpClient? http = null, string scheme = "http")
 {
     private static readonly HttpClient Usual = new(
         new SocketsHttpHandler { PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5) })
@@ -62,7 +62,7 @@ internal sealed class Node(int id, IPEndPoint address, HttpClient? http = null, 
     private readonly HttpClient _http = http ?? Usual;
 
     /// <summary>A node on the loopback interface.</summary>
-    public Node(int id, int clientPort)
+    public NodeClient(int id, int clientPort)
         : this(id, new IPEndPoint(IPAddress.Loopback, clientPort))
     {
     }

@@ -1,7 +1,7 @@
 using System.Text;
 using RaftMQ.Contracts;
 
-namespace RaftMQ.Server.Tests.Http;
+namespace RaftMQ.Testing.Requests;
 
 /// <summary>An invalid request and its expected answer.</summary>
 /// <param name="Name">What is wrong with it.</param>
@@ -13,7 +13,7 @@ public sealed record BadRequestCase(string Name, byte[] Request, Reason Reason, 
     public override string ToString() => Name;
 
     /// <summary>Checks the answer to a malformed request.</summary>
-    internal void ShouldBeAnsweredBy(Reply reply)
+    public void ShouldBeAnsweredBy(Reply reply)
     {
         string path = Encoding.UTF8.GetString(Request).Split(' ')[1];
         reply.Header("Content-Type").ShouldBe(
@@ -26,7 +26,7 @@ public sealed record BadRequestCase(string Name, byte[] Request, Reason Reason, 
 /// All known kinds of malformed requests. Sizes are for <see cref="MaxMessageBytes"/>. The cluster
 /// tests use this table, too.
 /// </summary>
-internal static class BadRequestTable
+public static class BadRequestTable
 {
     /// <summary>The limit of the node that is asked, in bytes.</summary>
     public const int MaxMessageBytes = 1024;

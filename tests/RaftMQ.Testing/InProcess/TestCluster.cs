@@ -1,14 +1,15 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Consensus;
+using RaftMQ.Node;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Wal;
 
-namespace RaftMQ.Node.Tests;
+namespace RaftMQ.Testing.InProcess;
 
 /// <summary>Nodes with real threads, simulated disks and links within the process.</summary>
-internal sealed class TestCluster : IAsyncDisposable
+public sealed class TestCluster : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<NodeId, LoopNetwork> _links = [];
     private readonly Dictionary<uint, (RaftNode Node, LoopNetwork Network)> _running = [];

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Xunit.v3;
 
-namespace RaftMQ.Server.Tests;
+namespace RaftMQ.Testing;
 
 /// <summary>
 /// A long test that CI runs, with <c>scripts/long-tests --ci</c>. <c>dotnet test</c> leaves it out.

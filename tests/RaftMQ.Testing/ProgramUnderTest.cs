@@ -1,13 +1,15 @@
-namespace RaftMQ.Server.Tests.Commands;
+namespace RaftMQ.Testing;
 
 /// <summary>The program that tests start as a process.</summary>
-internal static class ProgramUnderTest
+public static class ProgramUnderTest
 {
     /// <summary>
     /// The folder in PUBLISHED_RAFTMQ, otherwise that of the tests. A published program is compiled
     /// ahead of time, and starts much faster.
     /// </summary>
     private static readonly string Folder = Environment.GetEnvironmentVariable("PUBLISHED_RAFTMQ") ?? AppContext.BaseDirectory;
+
+    static ProgramUnderTest() => InheritedSignals.Reset();
 
     public static string Executable { get; } = Path.Combine(Folder, "raftmq");
 

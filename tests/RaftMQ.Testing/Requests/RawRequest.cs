@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace RaftMQ.Server.Tests.Http;
+namespace RaftMQ.Testing.Requests;
 
 /// <summary>Requests as raw bytes, for input that no HTTP library would send.</summary>
-internal static class RawRequest
+public static class RawRequest
 {
     /// <summary>
     /// A request with a body and its length; one connection, closed after the answer.

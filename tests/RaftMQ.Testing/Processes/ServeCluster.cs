@@ -1,12 +1,13 @@
+using System.Net;
 using System.Text.Json;
 
-namespace RaftMQ.Cluster.Tests;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>
 /// Real nodes of <c>raftmq serve</c> on the loopback interface, with free ports and temporary
 /// folders.
 /// </summary>
-internal sealed class ServeCluster : IDisposable
+public sealed partial class ServeCluster : IDisposable
 {
     /// <summary>
     /// For tests that allow no failed request or no other leader. With the default timeouts, a
@@ -15,7 +16,6 @@ internal sealed class ServeCluster : IDisposable
     /// </summary>
     public static readonly object LongTimeouts = new { electionMs = 2_500, leaderWaitMs = 10_000, requestMs = 15_000 };
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-cluster-").FullName;
     private readonly Machine[] _machines;
     private readonly object _limits;
     private readonly object _wal;
@@ -45,29 +45,34 @@ internal sealed class ServeCluster : IDisposable
         _timeouts = timeouts ?? new { };
         _machines = [.. machines ?? Machine.OnLoopback(nodes)];
         _processes = new RaftMqProcess?[nodes];
-        Nodes = [.. _machines.Take(nodes).Select((machine, i) => new Node(i + 1, machine.Client, machine.Http, machine.Scheme))];
-        foreach (Node node in Nodes)
+        Nodes = [.. _machines.Take(nodes).Select((own, i) => new NodeClient(i + 1, own.Client, own.Http, own.Scheme))];
+        foreach (NodeClient node in Nodes)
         {
             WriteConfiguration(node.Id, node.Id);
         }
     }
 
-    public IReadOnlyList<Node> Nodes { get; }
+    /// <summary>The temporary folder with the configuration files and the data folders.</summary>
+    public string Folder { get; } = Directory.CreateTempSubdirectory("raftmq-cluster-").FullName;
 
-    public Node this[int id] => Nodes[id - 1];
+    public IReadOnlyList<NodeClient> Nodes { get; }
 
-    public IEnumerable<Node> Running =>
+    public NodeClient this[int id] => Nodes[id - 1];
+
+    public IEnumerable<NodeClient> Running =>
         Nodes.Where(node => InThisProcess.Contains(node.Id) || _processes[node.Id - 1] is { HasExited: false });
 
     /// <summary>The ids of the nodes that run in the test process.</summary>
     public HashSet<int> InThisProcess { get; } = [];
 
+    public Machine MachineOf(int id) => _machines[id - 1];
+
     public RaftMqProcess Process(int id) => _processes[id - 1]!;
 
     public string DataOf(int id) =>
-        _machines[id - 1].Disk is { } disk ? Path.Combine(disk.Path, "data") : Path.Combine(_folder, $"data{id}");
+        _machines[id - 1].Disk is { } disk ? Path.Combine(disk.Path, "data") : Path.Combine(Folder, $"data{id}");
 
-    public string ConfigurationOf(int id) => Path.Combine(_folder, $"node{id}.json");
+    public string ConfigurationOf(int id) => Path.Combine(Folder, $"node{id}.json");
 
     public RaftMqProcess Start(int id)
     {
@@ -78,9 +83,18 @@ internal sealed class ServeCluster : IDisposable
     /// <summary>Sets the <c>raftmq.dll</c> for the next start of a node.</summary>
     public void Install(int id, string program) => _machines[id - 1] = _machines[id - 1] with { Program = program };
 
-    public async Task<Node> StartAllAsync()
+    /// <summary>Sets an environment variable for the next start of every node.</summary>
+    public void SetEnvironment(string name, string value)
     {
-        foreach (Node node in Nodes)
+        foreach ((int i, Machine machine) in _machines.Index())
+        {
+            _machines[i] = machine with { Environment = new Dictionary<string, string>(machine.Environment) { [name] = value } };
+        }
+    }
+
+    public async Task<NodeClient> StartAllAsync()
+    {
+        foreach (NodeClient node in Nodes)
         {
             Start(node.Id);
         }
@@ -94,9 +108,9 @@ internal sealed class ServeCluster : IDisposable
     }
 
     /// <summary>Waits for a leader that all running nodes can use.</summary>
-    public async Task<Node> LeaderAsync(bool allMembers = false)
+    public async Task<NodeClient> LeaderAsync(bool allMembers = false)
     {
-        Node? leader = null;
+        NodeClient? leader = null;
         await Eventually.TrueAsync(
             async () =>
             {
@@ -134,9 +148,9 @@ internal sealed class ServeCluster : IDisposable
     }
 
     /// <summary>Stops leaders until this node leads.</summary>
-    public async Task<Node> UntilLeadsAsync(int id)
+    public async Task<NodeClient> UntilLeadsAsync(int id)
     {
-        Node leader = await LeaderAsync(allMembers: true);
+        NodeClient leader = await LeaderAsync(allMembers: true);
         for (int stops = 0; leader.Id != id && stops < 20; stops++)
         {
             await StopAsync(leader.Id);
@@ -178,7 +192,7 @@ internal sealed class ServeCluster : IDisposable
             .ShouldBe(1, "equal applied indexes have equal state hashes (I11)");
     }
 
-    public async Task UntilAppliedAsync(Node node, ulong index) =>
+    public async Task UntilAppliedAsync(NodeClient node, ulong index) =>
         await Eventually.TrueAsync(
             async () =>
                 (await node.ReportAsync())?.AppliedIndex >= index, () => $"node {node.Id} does not reach {index}\n" + Outputs());
@@ -193,7 +207,7 @@ internal sealed class ServeCluster : IDisposable
     {
         bool isInitialMember = joinsAt is null && id <= _initialMembers;
         Machine own = _machines[id - 1];
-        IEnumerable<Node> known = members.Length > 0 ? members.Select(member => this[member])
+        IEnumerable<NodeClient> known = members.Length > 0 ? members.Select(member => this[member])
             : Nodes.Where(node => isInitialMember ? node.Id <= _initialMembers : node.Id == id);
         var named = known.Select(node => new
         {
@@ -222,6 +236,13 @@ internal sealed class ServeCluster : IDisposable
             configuration["peerListen"] = listens.ToString();
             configuration["allowInsecure"] = true;
             configuration["security"] = new { guest = "anywhere" };
+        }
+
+        (string Key, IPEndPoint? Address)[] listeners =
+            [("amqpListen", own.Amqp), ("plainClientListen", own.PlainClient), ("plainAmqpListen", own.PlainAmqp)];
+        foreach ((string key, IPEndPoint? address) in listeners.Where(listener => listener.Address is not null))
+        {
+            configuration[key] = address!.ToString();
         }
 
         File.WriteAllText(ConfigurationOf(id), JsonSerializer.Serialize(configuration));
@@ -255,6 +276,8 @@ internal sealed class ServeCluster : IDisposable
     public void Dispose()
     {
         Array.ForEach(_processes, process => process?.Dispose());
-        Directory.Delete(_folder, recursive: true);
+        _tlsClient?.Dispose();
+        _certificates?.Dispose();
+        Directory.Delete(Folder, recursive: true);
     }
 }

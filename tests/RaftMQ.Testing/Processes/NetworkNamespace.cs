@@ -5,14 +5,14 @@ using System.Net.Sockets;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 
-namespace RaftMQ.Cluster.Tests.Chaos;
+namespace RaftMQ.Testing.Processes;
 
 /// <summary>
 /// An isolated network (network_namespaces(7)). A socket belongs to the network of the thread that
 /// created it, and a process to the network of the thread that started it. A thread can change its
 /// network (setns(2)). So each socket and process is created by a separate thread.
 /// </summary>
-internal sealed partial class NetworkNamespace : IDisposable
+public sealed partial class NetworkNamespace : IDisposable
 {
     private const string Prefix = "raftmq-chaos-";
     private const int CloneNewNet = 0x40000000;
