@@ -1,32 +1,30 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
 
 /// <summary>The arguments of a binding as the clients of RabbitMQ write them.</summary>
-public static class BindingArguments
+public static partial class BindingArguments
 {
-    /// <summary>Why RabbitMQ refuses a binding for which <see cref="IsRefused"/> holds.</summary>
+    /// <summary>Why RabbitMQ refuses a binding for which the x-match is wrong.</summary>
     public const string InvalidMatch = "invalid x-match; use all, any, all-with-x or any-with-x";
 
     /// <summary>Sorts the arguments by name. The engine compares bytes, and clients write a table in any order.</summary>
     /// <exception cref="ProblemException">The arguments are too long.</exception>
-    public static Bind Normalize(Bind bind)
+    public static Binding Normalize(Binding bind)
     {
-        QueueArguments.RequireSize(bind.Arguments, Bind.MaxArgumentBytes, "the binding");
+        QueueArguments.RequireSize(bind.Arguments, Binding.MaxArgumentBytes, "the binding");
         List<Field> fields = [.. bind.Arguments];
         var byName = Comparer<Field>.Create((one, other) => one.Name.Span.SequenceCompareTo(other.Name.Span));
         return bind with { Arguments = FieldTable.Join(fields.Order(byName)) };
     }
 
     /// <summary>Whether a new binding has an <c>x-match</c> that a headers exchange refuses. Only then ask the state.</summary>
-    public static bool HasInvalidMatch(in Bind bind) => !bind.Removes
-        && QueueArguments.Find(bind.Arguments, "x-match") is { } match
+    internal static bool HasInvalidMatch(in Binding bind) => QueueArguments.Find(bind.Arguments, "x-match") is { } match
         && match.ToObject() is not ("all" or "any" or "all-with-x" or "any-with-x");
 
     /// <summary>Whether the source is a headers exchange, and the target exists. A missing end is reported first.</summary>
-    public static bool IsRefused(QueueEngine state, in Bind bind) =>
+    internal static bool IsRefused(QueueEngine state, in Binding bind) =>
         state.FindExchange(bind.VirtualHost, bind.Exchange)?.Settings.Type == ExchangeType.Headers
         && (bind.ToExchange
             ? state.FindExchange(bind.VirtualHost, bind.Target) is not null

@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Broker;
 
@@ -39,6 +40,16 @@ public sealed record Problem(Reason Reason, string? What = null)
 
     /// <summary>The field of the request that is wrong, if it is one.</summary>
     public string? Field { get; init; }
+
+    /// <summary>Why the queue engine has refused the request; <see cref="Refusal.None"/> for all other problems.</summary>
+    public Refusal Refusal { get; init; }
+
+    /// <summary>The client address of the leader, if this node does not lead and does not forward.</summary>
+    public string? LeaderAddress { get; init; }
+
+    /// <summary>Whether the client lacks a valid login or a permission.</summary>
+    public bool IsAccessDenied =>
+        Reason == Reason.NotAuthenticated || Reason == Reason.NotPermitted || Reason == Reason.TooManyFailedLogins;
 
     /// <summary>Whether <see cref="What"/> can be understood without the title.</summary>
     private bool IsComplete { get; init; }

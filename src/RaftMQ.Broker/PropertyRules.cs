@@ -2,20 +2,19 @@ using System.Globalization;
 using System.Security.Cryptography;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
 
 /// <summary>The properties of an AMQP message that mean something to its queue.</summary>
-public static class PropertyRules
+public static partial class PropertyRules
 {
     /// <summary>The header with the deduplication id of a message, as RabbitMQ's plugin for deduplication names it.</summary>
     public static ReadOnlySpan<byte> DeduplicationHeader => "x-deduplication-header"u8;
 
     /// <summary>Sets the priority, the time to live, the delay, the deduplication id and the further routing keys.</summary>
     /// <exception cref="ProblemException">The expiration is no allowed number, or CC or BCC is no list.</exception>
-    public static Publish Apply(Publish publish, MessageProperties properties)
+    public static NewMessage Apply(NewMessage publish, MessageProperties properties)
     {
         publish = publish with { Priority = properties.Priority ?? 0, TimeToLiveMs = TimeToLiveOf(properties.Expiration) };
         foreach (Field header in properties.Headers ?? default)

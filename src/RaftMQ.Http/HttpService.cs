@@ -23,7 +23,7 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     private OverviewSampler? _overviews;
 
     /// <summary>The clients of other protocols on this node.</summary>
-    public ClientDirectory Clients { get; init; } = new();
+    public ClientDirectory Clients => Access.Clients;
 
     /// <summary>The scheme of the client addresses of all members.</summary>
     public string Scheme { get; init; } = Uri.UriSchemeHttp;
@@ -32,7 +32,7 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     public Func<double?> CertificateDaysLeft { get; init; } = () => null;
 
     /// <summary>Logs in the clients. By default only the guest and stored users may.</summary>
-    public AccessControl Access { get; init; } = new(queues, new AccessOptions(), NullLogger.Instance);
+    public MessageBroker Access { get; init; } = new(queues, new AccessOptions(), NullLogger.Instance) { ConfiguredLimits = options.Limits };
 
     /// <summary>Questions to and from the other nodes.</summary>
     public PeerQuestions Peers => LazyInitializer.EnsureInitialized(ref _peers, () => new PeerQuestions(this));

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
@@ -72,7 +73,7 @@ public sealed class ManagementClientTests
         var options = new NodeOptions { Node = new NodeId(1), Members = [] };
         var service = new HttpService(cluster.QueuesOf(1), options, new ClientConnections(new HttpOptions()), "0.0.0")
         {
-            Clients = cluster.Clients,
+            Access = new MessageBroker(cluster.QueuesOf(1), new(), NullLogger.Instance) { Clients = cluster.Clients },
         };
         HttpApi.Use(app, service, NullLogger.Instance);
         await app.StartAsync();

@@ -2,6 +2,7 @@ using System.Text;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node.Tests;

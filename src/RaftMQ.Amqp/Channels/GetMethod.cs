@@ -3,6 +3,7 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Channels;

@@ -73,7 +73,7 @@ public sealed record AmqpOptions
     public string Version { get; init; } = "0";
 
     /// <summary>Logs in the clients; null for the guest and the stored users.</summary>
-    public AccessControl? Access { get; init; }
+    public MessageBroker? Access { get; init; }
 
     /// <summary>Where open connections are listed.</summary>
     public ClientDirectory Clients { get; init; } = new();

@@ -12,7 +12,7 @@ namespace RaftMQ.Amqp.Connections;
 /// Opens a connection: capabilities, login, limits and virtual host (AMQP 0-9-1, section 2.2.4).
 /// </summary>
 internal sealed class Handshake(
-    ClientSession session, AmqpOptions options, AccessControl access, FrameReader frames, ConnectionContext client)
+    ClientSession session, AmqpOptions options, MessageBroker access, FrameReader frames, ConnectionContext client)
 {
     private const int LowestFrameBytes = 4_096;
 
@@ -84,7 +84,7 @@ internal sealed class Handshake(
         }
         catch (ProblemException refused)
         {
-            throw !AccessControl.IsRefusal(refused.Problem) ? Refusals.Of(refused.Problem) : new LoginRefusedException(
+            throw !refused.Problem.IsAccessDenied ? Refusals.Of(refused.Problem) : new LoginRefusedException(
                 $"Login was refused using authentication mechanism {Mechanism}: {refused.Problem.What}", wantsReason);
         }
     }
@@ -144,7 +144,7 @@ internal sealed class Handshake(
         }
         catch (ProblemException refused)
         {
-            throw !AccessControl.IsRefusal(refused.Problem) ? Refusals.Of(refused.Problem) : new AmqpException(
+            throw !refused.Problem.IsAccessDenied ? Refusals.Of(refused.Problem) : new AmqpException(
                 ReplyCode.NotAllowed, $"access to vhost '{name}' refused for user '{session.Caller.Login.User}'")
             {
                 Method = AmqpMethod.ConnectionOpen,

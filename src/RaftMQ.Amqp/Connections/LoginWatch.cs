@@ -13,10 +13,10 @@ namespace RaftMQ.Amqp.Connections;
 internal sealed class LoginWatch : IDisposable
 {
     private readonly ClientSession _session;
-    private readonly AccessControl _access;
+    private readonly MessageBroker _access;
     private readonly Timer _timer;
 
-    public LoginWatch(ClientSession session, AccessControl access)
+    public LoginWatch(ClientSession session, MessageBroker access)
     {
         (_session, _access) = (session, access);
         _timer = new Timer(_ => Check(), null, RightsWatch.Interval, RightsWatch.Interval);

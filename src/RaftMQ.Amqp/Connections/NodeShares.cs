@@ -10,7 +10,7 @@ internal sealed class NodeShares
 {
     /// <param name="options">The limits.</param>
     /// <param name="access">Logs in the clients.</param>
-    public NodeShares(AmqpOptions options, AccessControl access)
+    public NodeShares(AmqpOptions options, MessageBroker access)
     {
         ClientCounts counts = options.Clients.Counts;
         counts.Limits[Resource.Connections] = options.MaxConnections;
@@ -26,7 +26,7 @@ internal sealed class NodeShares
             () => Math.Min(options.MaxHandshakes, (options.MaxConnections - options.Clients.Count + 1) / 2));
     }
 
-    public AccessControl Access { get; }
+    public MessageBroker Access { get; }
 
     public PublishWindow Publishes { get; }
 

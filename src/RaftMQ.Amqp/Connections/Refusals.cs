@@ -29,7 +29,7 @@ internal static class Refusals
 
     /// <summary>Why a client may not do something, or why that cannot be checked now.</summary>
     public static AmqpException Of(Problem problem) =>
-        new(AccessControl.IsRefusal(problem) ? ReplyCode.AccessRefused : ReplyCode.ConnectionForced, problem.Text);
+        new(problem.IsAccessDenied ? ReplyCode.AccessRefused : ReplyCode.ConnectionForced, problem.Text);
 
     /// <summary>Why a message of a client without confirms was not stored.</summary>
     public static AmqpException OfLostMessage(in RequestResult result) => result.Refusal == Refusal.NoSuchVirtualHost

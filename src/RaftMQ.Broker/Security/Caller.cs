@@ -17,9 +17,9 @@ namespace RaftMQ.Broker.Security;
 /// </summary>
 public sealed class Caller
 {
-    private readonly AccessControl _access;
+    private readonly MessageBroker _access;
 
-    internal Caller(AccessControl access, Login login, IPAddress address) => (_access, Login, Address) = (access, login, address);
+    internal Caller(MessageBroker access, Login login, IPAddress address) => (_access, Login, Address) = (access, login, address);
 
     /// <summary>Who it is.</summary>
     public Login Login { get; }
@@ -117,7 +117,7 @@ public sealed class Caller
     /// <exception cref="ProblemException">It is refused.</exception>
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         Role == UserRole.Admin && !ChangeText.IsChange(request.Kind)
-            ? _access.Queues.SubmitAsync(AsSender(request), cancellation)
+            ? _access.Node.SubmitAsync(AsSender(request), cancellation)
             : SubmitAsync(request, null, cancellation);
 
     /// <inheritdoc cref="SubmitAsync(QueueRequest, CancellationToken)"/>
@@ -128,7 +128,7 @@ public sealed class Caller
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         await RequireAsync(request, cancellation);
-        OperationResult result = await _access.Queues.SubmitAsync(AsSender(request), consumer, cancellation);
+        OperationResult result = await _access.Node.SubmitAsync(AsSender(request), consumer, cancellation);
         if (ChangeText.IsChange(request.Kind))
         {
             _access.Audit.Record(this, Request.Decode(request.Encoded), result);

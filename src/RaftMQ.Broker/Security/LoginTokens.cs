@@ -9,7 +9,7 @@ namespace RaftMQ.Broker.Security;
 /// Tokens that users get for their password, so that a browser need not keep it (decision 25).
 /// </summary>
 /// <param name="access">The access control of the node.</param>
-public sealed class LoginTokens(AccessControl access)
+public sealed class LoginTokens(MessageBroker access)
 {
     /// <summary>Every user can create them, and must not fill the table of tokens.</summary>
     private const int MaxPerUser = 10;
@@ -32,7 +32,7 @@ public sealed class LoginTokens(AccessControl access)
 
         // One at a time, and the old ones go first. So many requests cannot exceed the limit.
         using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(user, cancellation);
-        Accounts accounts = await access.ReadAccountsAsync(cancellation);
+        Accounts accounts = await access.Accounts.ReadAsync(cancellation);
         _limits.CountLogin(user);
         foreach (Token old in accounts.Tokens.Where(token => token.User == user && TokenText.IsOfLogin(token.Id))
             .OrderByDescending(token => token.ExpiresMs).Skip(MaxPerUser - 1))
@@ -62,10 +62,10 @@ public sealed class LoginTokens(AccessControl access)
     private async Task<Problem?> SubmitAsync<T>(Caller caller, T operation, CancellationToken cancellation)
         where T : IOperation
     {
-        OperationResult result = await access.Queues.SubmitAsync(caller.AsSender(QueueRequest.Of(operation)), cancellation);
+        OperationResult result = await access.Node.SubmitAsync(caller.AsSender(QueueRequest.Of(operation)), cancellation);
         access.Audit.Record(caller, operation, result);
         cancellation.ThrowIfCancellationRequested();
-        Problem? problem = Outcomes.ProblemOf(result, caller.Login.User, access.Queues.Status);
+        Problem? problem = Outcomes.ProblemOf(result, caller.Login.User, access.Node.Status);
         return problem is null || result.Outcome == RequestOutcome.Replied ? problem : throw new ProblemException(problem);
     }
 }

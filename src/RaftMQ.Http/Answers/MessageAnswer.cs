@@ -7,6 +7,7 @@ using RaftMQ.Http.Fields;
 using RaftMQ.Http.Requests;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Answers;

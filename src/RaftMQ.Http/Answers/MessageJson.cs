@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Answers;

@@ -1,3 +1,4 @@
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Fields;

@@ -58,7 +58,7 @@ internal sealed class UserRoutes(ClusterState cluster)
             Role = tags?.Select(RoleOf).DefaultIfEmpty().Max(),
             Tags = tags is null ? null : Join(tags),
             PasswordHash = password is null ? null
-                : await cluster.Service.Access.HashAsync(password, context.RequestAborted, minLength: 1),
+                : await cluster.Service.Access.HashAsync(password, context.RequestAborted, 1),
         };
         ManagementAnswer.Done(context, isNew: (await cluster.ChangeUserAsync(context, set, name)).Reply.Count > 0);
         if (password?.Length is > 0 and < UserRules.MinPasswordLength)

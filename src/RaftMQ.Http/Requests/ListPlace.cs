@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
+using RaftMQ.Broker;
 
 namespace RaftMQ.Http.Requests;
 

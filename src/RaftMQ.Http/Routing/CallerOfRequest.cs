@@ -8,6 +8,8 @@ namespace RaftMQ.Http.Routing;
 /// <summary>The client of a request, after <see cref="LoginCheck"/> has logged it in.</summary>
 internal static class CallerOfRequest
 {
+    public static BrokerSession Session(this HttpContext context) => context.Features.GetRequiredFeature<BrokerSession>();
+
     public static Caller Caller(this HttpContext context) => context.Features.GetRequiredFeature<Caller>();
 
     /// <summary>Carries out a request to the queues, if the client may do that.</summary>

@@ -20,7 +20,10 @@ internal sealed class LoginCheck(HttpService service, RouteRequirements requirem
     {
         if (requirements.Of(context) is { Role: not null } requirement)
         {
-            Caller caller = await service.Access.LogInAsync(ReadCredentials(context, requirement), context.RequestAborted);
+            BrokerSession session =
+                await service.Access.LogInAsync(ReadCredentials(context, requirement), new HttpConnection(context, service));
+            Caller caller = session.Caller;
+            context.Features.Set(session);
             context.Features.Set(caller);
             if (caller.Role != UserRole.Admin)
             {
@@ -60,5 +63,17 @@ internal sealed class LoginCheck(HttpService service, RouteRequirements requirem
             service.Access.Audit.RecordRefusal(null, client.Address, refused.Problem);
             throw;
         }
+    }
+
+    private sealed class HttpConnection(HttpContext context, HttpService service) : IClientConnection
+    {
+        public string Protocol => "http";
+
+        // A publish without a confirm outlives its request, so these values are copied.
+        public object Id { get; } = context.Connection.Id;
+
+        public CancellationToken Aborted { get; } = context.RequestAborted;
+
+        public Task ReserveResponseAsync() => service.Lists.EnterAsync(context);
     }
 }

@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Batches;
 using RaftMQ.Replica.Capacity;

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using RaftMQ.Amqp;
 using RaftMQ.Amqp.Connections;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
@@ -64,7 +65,10 @@ internal static partial class NodeProcess
         var connections = new ClientConnections(plan.Http);
         var service = new HttpService(node, plan.Node, connections, ProgramVersion.Number)
         {
-            Access = new AccessControl(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category)),
+            Access = new MessageBroker(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category))
+            {
+                ConfiguredLimits = plan.Node.Limits,
+            },
             Scheme = plan.Scheme,
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
         };

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
@@ -46,10 +47,10 @@ internal sealed class Service : IAsyncDisposable
     public IPEndPoint Address => new(IPAddress.Loopback, _listener.Address.Port);
 
     public static Task<Service> StartAsync(EngineLimits? limits = null, HttpOptions? http = null) =>
-        StartAsync(limits, http, node => new AccessControl(node, new AccessOptions(), NullLogger.Instance));
+        StartAsync(limits, http, node => new MessageBroker(node, new AccessOptions(), NullLogger.Instance));
 
     public static async Task<Service> StartAsync(
-        EngineLimits? limits, HttpOptions? http, Func<FakeNode, AccessControl> access, uint number = 1)
+        EngineLimits? limits, HttpOptions? http, Func<FakeNode, MessageBroker> access, uint number = 1)
     {
         limits ??= SmallLimits;
         var node = new FakeNode(limits);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
@@ -28,7 +29,7 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
     private static async Task<Service> StartAsync(uint number)
     {
         Service service = await Service.StartAsync(
-            new EngineLimits(), null, node => new AccessControl(node, new AccessOptions(), NullLogger.Instance), number);
+            new EngineLimits(), null, node => new MessageBroker(node, new AccessOptions(), NullLogger.Instance), number);
         service.Node.Status = service.Node.Status with
         {
             Role = number == 1 ? Role.Leader : Role.Follower,

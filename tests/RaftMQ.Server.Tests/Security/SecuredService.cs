@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
 using RaftMQ.Queues;
@@ -19,7 +20,7 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
 
     public Service Http { get; private set; } = null!;
 
-    public AccessControl Access { get; private set; } = null!;
+    public MessageBroker Access { get; private set; } = null!;
 
     public FakeTimeProvider Clock { get; } = new(DateTimeOffset.UtcNow);
 
@@ -38,7 +39,7 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
         };
         var secured = new SecuredService();
         secured.Http = await Service.StartAsync(new EngineLimits(), http, node =>
-            secured.Access = new AccessControl(node, configure?.Invoke(options) ?? options, secured, secured.Clock));
+            secured.Access = new MessageBroker(node, configure?.Invoke(options) ?? options, secured, secured.Clock));
         secured.Http.Node.Status = secured.Http.Node.Status with { IsCaughtUp = true };
         secured.As("admin");
         return secured;

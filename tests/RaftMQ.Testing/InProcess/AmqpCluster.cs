@@ -136,7 +136,7 @@ public sealed class AmqpCluster : IAsyncDisposable
         {
             Node = new NodeId(id),
             Clients = Clients,
-            Access = new AccessControl(Queues, access, NullLogger.Instance),
+            Access = new MessageBroker(Queues, access, NullLogger.Instance),
         };
         var handler = new AmqpHandler(Queues, limits(options), Logs);
         _handlers.Add(id, handler);

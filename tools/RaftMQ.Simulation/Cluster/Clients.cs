@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Histories;
 using RaftMQ.Simulation.Runs;

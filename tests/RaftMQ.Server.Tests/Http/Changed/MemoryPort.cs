@@ -11,6 +11,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Http;
@@ -54,7 +55,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
         var options = new NodeOptions { Node = new NodeId(1), Members = [], Limits = Limits };
         var api = new HttpService(port.Node, options, port.Connections, "0.0.0")
         {
-            Access = new AccessControl(port.Node, access, port),
+            Access = new MessageBroker(port.Node, access, port),
         };
         port._listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],

@@ -1,8 +1,7 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
 
-namespace RaftMQ.Replica.Requests;
+namespace RaftMQ.Queues.Results;
 
 /// <summary>A message that a take got.</summary>
 /// <param name="Delivery">Which message, and how it was handed out.</param>
@@ -12,5 +11,6 @@ public readonly record struct TakenMessage(Delivery Delivery, MessageContent Con
     /// <summary>The receipt, which settles the message.</summary>
     public Receipt Receipt => ReceiptOf(Delivery);
 
-    internal static Receipt ReceiptOf(in Delivery delivery) => new(delivery.Position, delivery.Message.HandOuts);
+    /// <summary>The receipt that settles a delivery.</summary>
+    public static Receipt ReceiptOf(in Delivery delivery) => new(delivery.Position, delivery.Message.HandOuts);
 }

@@ -1,9 +1,9 @@
-namespace RaftMQ.Http.Requests;
+namespace RaftMQ.Broker;
 
 /// <summary>A semaphore at which users take turns. The requests of one user enter in their order.</summary>
 /// <param name="places">The number of places. A request takes one, unless it says otherwise.</param>
 /// <param name="placesOfUser">How many of them one user may have.</param>
-internal sealed class Turns(int places, int placesOfUser)
+public sealed class Turns(int places, int placesOfUser)
 {
     private readonly Dictionary<string, User> _users = [];
     private readonly Lock _gate = new();

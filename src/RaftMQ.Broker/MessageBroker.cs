@@ -1,0 +1,109 @@
+using Microsoft.Extensions.Logging;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Broker;
+
+/// <summary>
+/// A node as its protocols see it. A protocol logs a client in here, and does everything else through the client's
+/// <see cref="BrokerSession"/>. Thread-safe.
+/// </summary>
+public sealed partial class MessageBroker
+{
+    private readonly Logins _logins;
+
+    /// <summary>Creates the broker of a node. The node may start later.</summary>
+    /// <param name="options">Who may log in, and the limits of logins.</param>
+    /// <param name="auditLog">Gets changes and refusals.</param>
+    /// <param name="clock">Null for the system clock.</param>
+    public MessageBroker(IQueueService node, AccessOptions options, ILogger auditLog, TimeProvider? clock = null)
+    {
+        (Node, Options, Clock) = (node, options, clock ?? TimeProvider.System);
+        Audit = new AuditLog(auditLog, node, Clock);
+        Accounts = new KnownAccounts(node, options.AdminPasswordHash, Audit);
+        QueueNumbers = new QueueNumbers(Accounts);
+        Passwords = new Passwords(options.PasswordIterations);
+        LoginTokens = new LoginTokens(this);
+        _logins = new Logins(options, Accounts, Passwords, Clock);
+    }
+
+    /// <summary>Who may log in, and the limits of logins.</summary>
+    public AccessOptions Options { get; }
+
+    /// <summary>The clock by which tokens and certificates expire.</summary>
+    public TimeProvider Clock { get; }
+
+    /// <summary>Records changes and refusals. A protocol adds the logins that it refuses by itself.</summary>
+    public AuditLog Audit { get; }
+
+    /// <summary>The clients that keep a connection to this node.</summary>
+    public ClientDirectory Clients { get; init; } = new();
+
+    /// <summary>The limits in the node's configuration. They hold until the node knows the cluster's limits.</summary>
+    public EngineLimits ConfiguredLimits { private get; init; } = new();
+
+    /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
+    public EngineLimits Limits => Node.Status.Limits ?? ConfiguredLimits;
+
+    internal IQueueService Node { get; }
+
+    internal KnownAccounts Accounts { get; }
+
+    internal QueueNumbers QueueNumbers { get; }
+
+    internal Passwords Passwords { get; }
+
+    internal LoginTokens LoginTokens { get; }
+
+    internal ScanLimiter Scans { get; } = new();
+
+    /// <summary>
+    /// A list of messages waits while its user has 4,000 listed messages in flight. Otherwise a few connections would fill the
+    /// node's input queues, which all users share.
+    /// </summary>
+    internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
+
+    /// <summary>Authenticates a client. The session begins in the default virtual host.</summary>
+    /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>
+    public async ValueTask<BrokerSession> LogInAsync(Credentials credentials, IClientConnection connection)
+    {
+        try
+        {
+            Login login = await _logins.VerifyAsync(credentials, connection.Aborted);
+            return new BrokerSession(this, new Caller(this, login, credentials.Address), connection);
+        }
+        catch (ProblemException refused) when (refused.Problem.IsAccessDenied)
+        {
+            // An unknown user name may be a password that was typed into the wrong field. So it is not logged.
+            string? name = credentials.User ?? credentials.Certificate?.Name;
+            bool isKnown = name is not null && (name == Login.Guest.User || Accounts.Latest.FindUser(name) is not null);
+            RefusalCounters.RecordFailedLogin();
+            Audit.RecordRefusal(isKnown ? name : null, credentials.Address, refused.Problem);
+            throw;
+        }
+    }
+}
+
+/// <summary>What a <see cref="BrokerSession"/> needs to know of its client's connection. Each protocol implements it.</summary>
+public interface IClientConnection
+{
+    /// <summary>The protocol's name in traces, for example <c>http</c>.</summary>
+    string Protocol { get; }
+
+    /// <summary>
+    /// Any object that is equal for all sessions of one connection. The requests of a connection take effect in their order,
+    /// and expensive requests slow down only their own connection.
+    /// </summary>
+    object Id { get; }
+
+    /// <summary>
+    /// Cancelled when the client no longer waits for results. The session's methods then throw
+    /// <see cref="OperationCanceledException"/>.
+    /// </summary>
+    CancellationToken Aborted { get; }
+
+    /// <summary>Waits until the protocol has memory for a large response. The session calls this before it reads a list.</summary>
+    Task ReserveResponseAsync() => Task.CompletedTask;
+}

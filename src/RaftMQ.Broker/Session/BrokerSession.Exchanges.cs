@@ -1,0 +1,154 @@
+using System.Security.Cryptography;
+using System.Text;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+public sealed partial class BrokerSession
+{
+    /// <summary>Creates an exchange, or confirms that it exists with these settings.</summary>
+    /// <returns>Whether the exchange is new.</returns>
+    public async Task<bool> DeclareExchangeAsync(uint virtualHost, Utf8Text name, ExchangeSettings settings, string? key = null) =>
+        (await ExecuteAsync(new DeclareExchange(virtualHost, name, settings), OfExchange(name), key)).Reply.Count > 0;
+
+    /// <summary>Deletes an exchange with its bindings.</summary>
+    /// <param name="ifUnused">Refuses to delete an exchange that is the source of a binding.</param>
+    /// <returns>The number of deleted bindings.</returns>
+    public async Task<int> DeleteExchangeAsync(uint virtualHost, Utf8Text name, bool ifUnused, string? key = null) =>
+        (await ExecuteAsync(new DeleteExchange(virtualHost, name) { IfUnused = ifUnused }, OfExchange(name), key)).Reply.Count;
+
+    /// <summary>An exchange; null if it does not exist, and for the default exchange.</summary>
+    public async Task<ExchangeInfo?> FindExchangeAsync(uint virtualHost, Utf8Text name)
+    {
+        await RequireVisibleAsync(virtualHost);
+        return await ReadAsync(state => state.FindExchange(virtualHost, name));
+    }
+
+    /// <summary>The exchanges of a virtual host, or with null of all visible ones. The default exchange is left out.</summary>
+    public Task<ExchangeInfo[]> ListExchangesAsync(uint? virtualHost) =>
+        ListAsync(virtualHost, state => state.Exchanges(), exchange => exchange.VirtualHost);
+
+    /// <summary>One page of the exchanges of a virtual host. The default exchange is left out.</summary>
+    public async Task<ListPage<ExchangeInfo>> ListExchangesAsync(uint virtualHost, PageQuery query)
+    {
+        await RequireVisibleAsync(virtualHost);
+        return await ScanAsync(state => query.Select(
+            state.Exchanges().Where(exchange => exchange.VirtualHost == virtualHost), each => each.Name.Bytes, each => each));
+    }
+
+    /// <summary>Adds a binding. To add an equal binding again changes nothing.</summary>
+    public async Task<BindResult> BindAsync(Binding binding, string? key = null)
+    {
+        if (BindingArguments.HasInvalidMatch(binding))
+        {
+            await RequireVisibleAsync(binding.VirtualHost);
+            if (await ReadAsync(state => BindingArguments.IsRefused(state, binding)))
+            {
+                throw new ProblemException(Problem.Of(Reason.BadValue, BindingArguments.InvalidMatch));
+            }
+        }
+
+        RequestResult reply = (await ExecuteAsync(OperationOf(binding, removes: false), OfBinding(binding), key)).Reply;
+        return new BindResult(reply.Number, reply.Count > 0);
+    }
+
+    /// <summary>Removes a binding. It is no error if both ends exist and the binding does not.</summary>
+    public async Task UnbindAsync(Binding binding) =>
+        await ExecuteAsync(OperationOf(binding, removes: true), OfBinding(binding));
+
+    /// <summary>Removes the binding with an id. An unknown id is refused, unless the key shows that this is a retry.</summary>
+    public async Task UnbindAsync(uint virtualHost, uint id, string? key = null)
+    {
+        await RequireVisibleAsync(virtualHost);
+
+        // A retry cannot be compared with the first request, because the binding is unknown by then. So the key includes the id.
+        byte[] clientKey = StoredKeyOf(key);
+        byte[] combined = [.. clientKey, .. Encoding.ASCII.GetBytes($" binding {virtualHost} {id}")];
+        byte[] storedKey = key is null ? [] : SHA256.HashData(combined);
+        (BindingInfo? found, bool isRetry, bool isReused) = await ScanAsync(
+            state => (
+                state.Bindings().FirstOrDefault(binding => binding.Number == id && binding.VirtualHost == virtualHost),
+                state.HasRequestKey(storedKey),
+                state.HasRequestKey(clientKey)),
+            isLarge: false);
+        if (!isRetry && (isReused || found is null))
+        {
+            throw new ProblemException(new Problem(isReused ? Reason.IdempotencyKeyReused : Reason.NoSuchBinding));
+        }
+
+        if (found is not null)
+        {
+            var binding = Binding.Of(found);
+            Accept(await SubmitAsync(Encode(OperationOf(binding, removes: true), storedKey), Aborted), OfBinding(binding));
+        }
+    }
+
+    /// <summary>The bindings of a virtual host, or with null of all visible ones.</summary>
+    /// <param name="filter">It runs on the replica's thread, so it must be fast.</param>
+    /// <param name="includeImplicit">Adds each queue's binding to the default exchange, with the id 0.</param>
+    public Task<BindingInfo[]> ListBindingsAsync(uint? virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = false) =>
+        ListAsync(virtualHost, state => BindingsOf(state, includeImplicit).Where(filter), binding => binding.VirtualHost);
+
+    /// <summary>The first binding that matches a filter, or null. Bindings to the default exchange are included.</summary>
+    /// <param name="filter">It runs on the replica's thread, so it must be fast.</param>
+    public async Task<BindingInfo?> FindBindingAsync(uint virtualHost, Func<BindingInfo, bool> filter)
+    {
+        await RequireVisibleAsync(virtualHost);
+        return await ScanAsync(
+            state => BindingsOf(state, includeImplicit: true).FirstOrDefault(each => each.VirtualHost == virtualHost && filter(each)),
+            isLarge: false);
+    }
+
+    private static IEnumerable<BindingInfo> BindingsOf(QueueEngine state, bool includeImplicit) => !includeImplicit
+        ? state.Bindings()
+        : state.QueueNames()
+            .Select(queue => new BindingInfo(0, queue.VirtualHost, default, new(queue.Utf8), false, new(queue.Utf8), default))
+            .Concat(state.Bindings());
+
+    private Bind OperationOf(in Binding binding, bool removes) =>
+        new(binding.VirtualHost, binding.Exchange, binding.Target, binding.RoutingKey)
+        {
+            ToExchange = binding.ToExchange,
+            Arguments = binding.Arguments,
+            Removes = removes,
+            Session = binding.ToExchange ? 0 : Id,
+        };
+
+    private Explain OfBinding(Binding binding) => (in result) =>
+        result.Reply.Refusal != Refusal.NoSuchExchange ? Usual($"{binding.Target}")(result)
+        : !binding.ToExchange ? Outcomes.NoSuchExchange($"{binding.Exchange}")
+        : new Problem(Reason.NoSuchExchange, $"\"{binding.Exchange}\" or \"{binding.Target}\"")
+        {
+            Advice = "create the missing one with PUT /v1/exchanges/NAME",
+        };
+}
+
+/// <summary>A binding leads messages from an exchange to a queue, or to another exchange.</summary>
+/// <param name="Target">The name of the queue or exchange that gets the messages.</param>
+/// <param name="RoutingKey">For a topic exchange, the pattern.</param>
+public readonly record struct Binding(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey)
+{
+    /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
+    public const int MaxArgumentBytes = Bind.MaxArgumentBytes;
+
+    /// <summary>Whether the target is an exchange.</summary>
+    public bool ToExchange { get; init; }
+
+    /// <summary>For a headers exchange: the headers that a message must have, and <c>x-match</c>.</summary>
+    public FieldTable Arguments { get; init; }
+
+    /// <summary>A stored binding without its id.</summary>
+    public static Binding Of(BindingInfo stored) => new(stored.VirtualHost, stored.Exchange, stored.Target, stored.RoutingKey)
+    {
+        ToExchange = stored.ToExchange,
+        Arguments = stored.Arguments,
+    };
+}
+
+/// <summary>The id of a binding, and whether the request has created the binding.</summary>
+public readonly record struct BindResult(uint Id, bool IsNew);

@@ -1,0 +1,357 @@
+using System.Text;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Node.Telemetry;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+// Messages for clients that send a request and wait for its response.
+public sealed partial class BrokerSession
+{
+    /// <summary>The most messages of one receive.</summary>
+    public const int MaxReceivedMessages = Take.HighestMaxMessages;
+
+    /// <summary>The most settlements, and the most messages, of one <see cref="CommitAsync"/>.</summary>
+    public const int MaxTransactionParts = Transaction.MaxOperations;
+
+    /// <summary>The most payload bytes of one receive. A single message may be larger.</summary>
+    private const int MaxReceivedBytes = 4 * 1024 * 1024;
+
+    /// <summary>The lease of messages that the node settles for its client, and so the time that it has for retries.</summary>
+    private const int OwnLeaseMs = 60_000;
+
+    private const int SettleRetryMs = 100;
+
+    /// <summary>Publishes messages in their order, and waits until they are committed. Each message has its own result.</summary>
+    /// <exception cref="ProblemException">The client may not publish one of the messages. Then none is published.</exception>
+    public async Task<PublishResult[]> PublishAsync(IReadOnlyList<NewMessage> messages, string? key = null)
+    {
+        (QueueRequest[] requests, bool hasTurn) = await AdmitAsync(messages, key, isConfirmed: true);
+        OperationResult[] results = await SubmitInOrderAsync(requests, hasTurn, Aborted);
+        var published = new PublishResult[results.Length];
+        for (int i = 0; i < results.Length; i++)
+        {
+            RequestResult reply = results[i].Reply;
+            published[i] = new PublishResult(reply.Message, reply.Count, reply.IsDuplicate)
+            {
+                Problem = ProblemOf(results[i], OfTarget(messages[i])) ?? ProblemOfFullQueue(reply),
+            };
+        }
+
+        LastIndex = results.Max(result => result.Index);
+        return published;
+    }
+
+    /// <summary>As <see cref="PublishAsync"/>, but returns before the commit. The client never learns of a refusal.</summary>
+    public async Task PublishUnconfirmedAsync(IReadOnlyList<NewMessage> messages, string? key = null)
+    {
+        (QueueRequest[] requests, bool hasTurn) = await AdmitAsync(messages, key, isConfirmed: false);
+        _ = SubmitInOrderAsync(requests, hasTurn, CancellationToken.None);
+    }
+
+    /// <summary>
+    /// Receives messages, and calls <paramref name="send"/> with them, or with an empty list. If sending fails or the client
+    /// disconnects, the messages return to their places as if nobody had received them. With a key they stay for the retry.
+    /// </summary>
+    /// <param name="send">Sends the messages to the client. It must not keep them.</param>
+    public async Task ReceiveAsync(
+        QueueName queue, ReceiveOptions options, Func<IReadOnlyList<TakenMessage>, Task> send, string? key = null)
+    {
+        // The lease 0 lasts as long as the cluster remembers the key.
+        bool autoAccept = options.LeaseMs is null;
+        var take = new Take(queue, options.MaxMessages, options.LeaseMs ?? (key is null ? OwnLeaseMs : 0))
+        {
+            MaxBytes = MaxReceivedBytes,
+            RemoveAtDeadline = autoAccept,
+        };
+        OperationResult received = Accept(await LongPollAsync(queue, Encode(take, StoredKeyOf(key)), options), Usual($"{queue}"));
+        bool isSent = false;
+        try
+        {
+            MessageSpans.RecordDeliveries(queue, received.Messages, _connection.Protocol);
+            await send(received.Messages);
+
+            // A write to a closed connection does not fail.
+            isSent = !Aborted.IsCancellationRequested;
+        }
+        finally
+        {
+            Node.Release(received);
+            if (!isSent && key is null)
+            {
+                await SettleWithRetriesAsync(received, SettleOutcome.Unseen);
+            }
+            else if (autoAccept && key is null)
+            {
+                // The client need not wait for this.
+                _ = SettleWithRetriesAsync(received, SettleOutcome.Accept);
+            }
+        }
+    }
+
+    /// <summary>Receives messages and settles them before it returns, as the <c>get</c> of RabbitMQ's management API does.</summary>
+    /// <returns>The messages, and how many other messages were ready meanwhile.</returns>
+    public async Task<(IReadOnlyList<TakenMessage> Messages, long Ready)> ReceiveAndSettleAsync(
+        QueueName queue, int maxMessages, SettleOutcome outcome)
+    {
+        await _connection.ReserveResponseAsync();
+        var take = new Take(queue, maxMessages, ReceiveOptions.DefaultLeaseMs) { MaxBytes = MaxReceivedBytes };
+        OperationResult received = await ExecuteAsync(take, $"{queue}");
+        long ready;
+        try
+        {
+            ready = await ReadAsync(state => state.FindQueue(queue)?.Ready ?? 0);
+        }
+        finally
+        {
+            Node.Release(received);
+        }
+
+        if (received.Messages.Count > 0)
+        {
+            await ExecuteAsync(received.ToSettle(outcome), $"{queue}");
+        }
+
+        return (received.Messages, ready);
+    }
+
+    /// <summary>Settles received messages, or extends their leases.</summary>
+    /// <returns>One result for each receipt, in their order.</returns>
+    public async Task<SettleResult[]> SettleAsync(Settlement settlement)
+    {
+        // A queue that is deleted and created again has a higher id. The messages with a lower id no longer exist.
+        uint newest = settlement.Receipts.Max(receipt => receipt.Queue);
+        OperationResult result = await ExecuteAsync(settlement.ToOperation(newest), $"{settlement.Queue}");
+        int next = 0;
+        return [.. settlement.Receipts.Select(receipt => receipt.Queue == newest ? result.Settled[next++] : SettleResult.Gone)];
+    }
+
+    /// <summary>Settles and publishes messages atomically. So a worker replaces its input by its output exactly once.</summary>
+    /// <returns>One result for each message. A refusal of any part is an exception, and then nothing has changed.</returns>
+    public async Task<PublishResult[]> CommitAsync(
+        IReadOnlyList<Settlement> settlements, IReadOnlyList<NewMessage> messages, string? key = null)
+    {
+        if (settlements.FirstOrDefault(each => each.Receipts.DistinctBy(receipt => receipt.Queue).Count() > 1) is { } stale)
+        {
+            throw new ProblemException(new Problem(Reason.StaleReceipt, $"\"{stale.Queue}\" was deleted and created again"));
+        }
+
+        int maxBytes = Limits.MaxTransactionBytes;
+        if (messages.Count > 1 && messages.Sum(message => (long)message.Content.EncodedBytes) > maxBytes)
+        {
+            throw new ProblemException(new Problem(Reason.TransactionTooLarge, $"its messages may have {maxBytes} bytes"));
+        }
+
+        var transaction = new Transaction(
+            [.. settlements.Select(each => each.ToOperation(each.Receipts[0].Queue))],
+            [.. messages.Select(message => message.ToOperation())]);
+        OperationResult committed = await ExecuteAsync(transaction, OfRefusedPart, key);
+        return [.. committed.Published.Select(reply => new PublishResult(reply.Message, reply.Count, reply.IsDuplicate))];
+
+        Problem? OfRefusedPart(in OperationResult result)
+        {
+            int part = Math.Min(result.Reply.First, settlements.Count + messages.Count - 1);
+            return (part < settlements.Count ? Usual($"{settlements[part].Queue}") : OfTarget(messages[part - settlements.Count]))(
+                result);
+        }
+    }
+
+    /// <summary>Reads the first messages in a state, and leaves them where they are. It needs the read permission.</summary>
+    /// <param name="maxBytes">The most bytes of all messages together. A single message may be larger.</param>
+    public async Task<(TakenMessage Message, StoredMessage Stored)[]> PeekAsync(
+        QueueName queue, MessageState state, int maxMessages, int maxBytes)
+    {
+        await Caller.RequireReadAsync(queue, Aborted);
+        StoredMessage[]? found = null;
+        IReadOnlyList<TakenMessage> messages =
+            await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
+        return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}")) : [.. messages.Zip(found)];
+
+        Delivery[] Find(QueueEngine engine)
+        {
+            if (engine.FindQueue(queue) is not { } info)
+            {
+                return [];
+            }
+
+            long bytes = 0;
+            found =
+            [
+                .. engine.Messages(queue, state).Take(maxMessages)
+                    .TakeWhile((stored, place) => (bytes += stored.Message.Length) <= maxBytes || place == 0),
+            ];
+            return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Number, stored.Position, stored.Message)
+            {
+                Origin = engine.OriginOf(queue, stored),
+            });
+        }
+    }
+
+    /// <summary>Checks all messages before any is submitted, and waits until the user may have so many in flight.</summary>
+    private async Task<(QueueRequest[] Requests, bool HasTurn)> AdmitAsync(
+        IReadOnlyList<NewMessage> messages, string? key, bool isConfirmed)
+    {
+        byte[] storedKey = StoredKeyOf(key);
+        var requests = new QueueRequest[messages.Count];
+        for (int i = 0; i < requests.Length; i++)
+        {
+            if (messages[i].Content.Body.Length > Limits.MaxMessageBytes)
+            {
+                // The engine would refuse the message, too, but only after every node has stored it.
+                throw new ProblemException(Outcomes.MessageTooLarge(Limits.MaxMessageBytes, QueueOf(messages[i]) ?? default));
+            }
+
+            QueueRequest request = Encode(messages[i].ToOperation(), KeyOfMessage(storedKey, i));
+            await Caller.RequireAsync(request, Aborted);
+
+            // Unconfirmed publishes count as one client, so that they keep their order across connections.
+            requests[i] = Caller.AsSender(isConfirmed ? FromConnection(request) : request);
+        }
+
+        // Without a leader a list fails soon. It must not wait for the failures of other lists.
+        bool needsTurn = requests.Length > 1 && Node.Status.Leader is not null;
+        if (needsTurn)
+        {
+            await _broker.ListedMessages.EnterAsync(Caller.Login.User, requests.Length, Aborted);
+        }
+
+        return (requests, needsTurn);
+    }
+
+    /// <summary>Each message of a list has its own key, so a retry of the list never publishes a message twice.</summary>
+    private static byte[] KeyOfMessage(byte[] key, int place)
+    {
+        byte[] own = key.Length == 0 || place == 0 ? key : [.. key, .. Encoding.ASCII.GetBytes($" {place}")];
+        return own.Length <= Request.MaxKeyBytes ? own
+            : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, "it is too long for a list of messages"));
+    }
+
+    private async Task<OperationResult[]> SubmitInOrderAsync(QueueRequest[] requests, bool hasTurn, CancellationToken cancellation)
+    {
+        try
+        {
+            var results = new Task<OperationResult>[requests.Length];
+            for (int i = 0; i < requests.Length; i++)
+            {
+                // While the node recovers, requests that wait together may change their order. So they wait one at a time.
+                results[i] = Node.SubmitAsync(requests[i], cancellation).AsTask();
+                if (Node.Status.Phase == NodePhase.Recovering)
+                {
+                    await results[i];
+                }
+            }
+
+            return await Task.WhenAll(results);
+        }
+        finally
+        {
+            if (hasTurn)
+            {
+                _broker.ListedMessages.Leave(Caller.Login.User, requests.Length);
+            }
+        }
+    }
+
+    /// <summary>The queue that a message is sent to by name; null if the client has chosen an exchange.</summary>
+    private static QueueName? QueueOf(in NewMessage message) =>
+        message.Content.Exchange.IsEmpty && message.MustRoute ? new QueueName(message.Content.RoutingKey, message.VirtualHost) : null;
+
+    private Explain OfTarget(NewMessage message) => (in result) =>
+        (QueueOf(message) is { } queue ? Usual($"{queue}") : OfExchange(new Utf8Text(message.Content.Exchange)))(result);
+
+    private static Problem? ProblemOfFullQueue(in RequestResult reply) => reply.FullQueue is not { } full ? null : Problem.Of(
+        Reason.QueueFull,
+        $"other queues may have the message, but {Outcomes.ProblemOf(reply with { Refusal = Refusal.QueueFull }, full)!.Text}");
+
+    /// <summary>Submits a receive that may wait. The wait ends early if the client loses its permission.</summary>
+    private async ValueTask<OperationResult> LongPollAsync(QueueName queue, QueueRequest take, ReceiveOptions options)
+    {
+        if (options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested)
+        {
+            return await SubmitAsync(take, Aborted);
+        }
+
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(Aborted, options.StopWaiting);
+        await using Timer? watch = RightsWatch.Start(Caller, () =>
+        {
+            if (!Caller.MayRead(queue))
+            {
+                end.Cancel();
+            }
+        });
+        OperationResult result = await SubmitAsync(take with { WaitMs = options.WaitMs }, end.Token);
+        if (result.Outcome == RequestOutcome.OutcomeUnknown)
+        {
+            // A refusal would claim that nothing was received.
+            return result;
+        }
+
+        try
+        {
+            // A message may arrive before the timer has noticed that the permission has ended.
+            await Caller.RequireReadAsync(queue, CancellationToken.None);
+        }
+        catch (ProblemException)
+        {
+            Node.Release(result);
+            await SettleWithRetriesAsync(result, SettleOutcome.Unseen);
+            throw;
+        }
+
+        return result.Outcome == RequestOutcome.Cancelled && !Aborted.IsCancellationRequested
+            ? new OperationResult(RequestOutcome.Stopping, result.Leader)
+            : result;
+    }
+
+    private async Task SettleWithRetriesAsync(OperationResult received, SettleOutcome outcome)
+    {
+        if (received.Messages.Count == 0)
+        {
+            return;
+        }
+
+        QueueRequest request = QueueRequest.Of(received.ToSettle(outcome));
+        long until = Environment.TickCount64 + OwnLeaseMs;
+        while ((await Node.SubmitAsync(request, CancellationToken.None)).Outcome
+            is not (RequestOutcome.Replied or RequestOutcome.Stopping) && Environment.TickCount64 < until)
+        {
+            await Task.Delay(SettleRetryMs, CancellationToken.None);
+        }
+    }
+}
+
+/// <summary>How a client receives messages.</summary>
+/// <param name="MaxMessages">1 to <see cref="BrokerSession.MaxReceivedMessages"/>.</param>
+/// <param name="LeaseMs">How long the client holds the messages, in milliseconds. With null they are accepted once they are
+/// sent, and are never delivered twice.</param>
+public readonly record struct ReceiveOptions(int MaxMessages, long? LeaseMs)
+{
+    /// <summary>The lease of a client that asks for no particular one, in milliseconds.</summary>
+    public const int DefaultLeaseMs = 30_000;
+
+    /// <summary>How long to wait for a message if the queue is empty, in milliseconds.</summary>
+    public int WaitMs { get; init; }
+
+    /// <summary>Ends the wait with the reason <c>stopping</c>, so that the client goes to another node.</summary>
+    public CancellationToken StopWaiting { get; init; }
+}
+
+/// <summary>What a client decides about messages that it has received from one queue.</summary>
+/// <param name="Receipts">1 to 10,000 receipts, each with the id that its queue had at the delivery.</param>
+public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnlyList<(uint Queue, Receipt Receipt)> Receipts)
+{
+    /// <summary>The new lease of an extension, or the delay of a release or failure, in milliseconds; null for the default.</summary>
+    public long? DelayMs { get; init; }
+
+    internal Settle ToOperation(uint queue) =>
+        new(queue, Outcome, ReceiptList.Of([.. Receipts.Where(each => each.Queue == queue).Select(each => each.Receipt)]))
+        {
+            DelayMs = DelayMs,
+        };
+}

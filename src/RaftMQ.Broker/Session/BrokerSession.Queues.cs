@@ -1,0 +1,190 @@
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+public sealed partial class BrokerSession
+{
+    /// <summary>Creates a queue, or confirms that it exists with an equivalent declaration.</summary>
+    /// <param name="mustBeNew">Whether an existing queue is a refusal, whatever its settings.</param>
+    /// <returns>Whether the queue is new.</returns>
+    public async Task<bool> DeclareQueueAsync(
+        QueueName queue, QueueDeclaration declaration, bool mustBeNew = false, string? key = null) =>
+        (await ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = mustBeNew }, $"{queue}", key)).Reply.Count > 0;
+
+    /// <summary>Declares a queue by RabbitMQ's rules, and refuses in RabbitMQ's words.</summary>
+    /// <param name="host">Its default queue type applies if the arguments name no type.</param>
+    /// <returns>Whether the queue is new.</returns>
+    public async Task<bool> DeclareQueueAsync(
+        VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete)
+    {
+        var queue = new QueueName(name.Bytes, host.Number);
+        DeclareQueue declare =
+            QueueArguments.Read(queue, arguments, (durable, autoDelete, 0), host.DefaultQueueType, out string? fault);
+        try
+        {
+            return (await ExecuteAsync(declare, InWordsOfRabbitMq)).Reply.Count > 0;
+        }
+        catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.SettingsDiffer)
+        {
+            QueueInfo? found = await ReadAsync(state => state.FindQueue(queue));
+            string? difference = found is null ? null : QueueArguments.Inequivalence(found, declare.Declaration, $"{host.Name}");
+            throw difference is null ? refused : new ProblemException(Problem.Of(Reason.BadValue, difference));
+        }
+
+        Problem? InWordsOfRabbitMq(in OperationResult result) =>
+            result.Reply.Refusal == Refusal.NoSuchQueue ? Problem.Of(Reason.BadValue, fault!)
+            : Outcomes.QueueLimitText(result.Reply, $"{name}", $"{host.Name}") is { } text ? Problem.Of(Reason.LimitReached, text)
+            : Usual($"{name}")(result);
+    }
+
+    /// <summary>Changes settings of a queue. An empty change only checks the owner, and counts as a use of the queue.</summary>
+    public async Task ChangeQueueAsync(QueueName queue, SettingChanges changes, string? key = null) =>
+        await ExecuteAsync(new ChangeQueue(queue, changes, Id), $"{queue}", key);
+
+    /// <summary>Deletes a queue with its messages, and cancels its consumers.</summary>
+    /// <returns>The number of deleted messages.</returns>
+    public async Task<long> DeleteQueueAsync(QueueName queue, DeleteQueueOptions options, string? key = null)
+    {
+        var delete = new DeleteQueue(queue, Id)
+        {
+            IfEmpty = options.IfEmpty,
+            IfUnused = options.IfUnused,
+            IgnoresDelivered = options.IgnoresDelivered,
+        };
+        return (await ExecuteAsync(delete, $"{queue}", key)).Reply.Count;
+    }
+
+    /// <summary>Deletes the messages that are in a queue now and that no consumer holds.</summary>
+    /// <returns>The number of deleted messages.</returns>
+    public Task<long> PurgeAsync(QueueName queue, bool includeParked, string? key = null) => ExecuteInStepsAsync(
+        queue, key, last => new PurgeQueue(queue, Id)
+        {
+            Number = last.Number,
+            Below = last.ContinueBelow,
+            IncludesParked = includeParked,
+        });
+
+    /// <summary>Makes the parked messages of a queue ready again.</summary>
+    /// <param name="toSource">Whether to send the queue's dead letters back to their source queues instead.</param>
+    /// <returns>The number of moved messages.</returns>
+    public Task<long> RedriveAsync(QueueName queue, bool toSource, string? key = null) => ExecuteInStepsAsync(
+        queue, key, last => new RedriveQueue(queue, Id)
+        {
+            ToSource = toSource,
+            Number = last.Number,
+            Below = last.ContinueBelow,
+            From = last.ContinueFrom,
+        });
+
+    /// <summary>The settings and counts of a queue; null if the queue does not exist.</summary>
+    public async Task<QueueInfo?> FindQueueAsync(QueueName queue) => (await FindQueueWithPoliciesAsync(queue))?.Queue;
+
+    /// <summary>A queue and the policies that apply to it; null if the queue does not exist.</summary>
+    public async Task<QueueWithPolicies?> FindQueueWithPoliciesAsync(QueueName queue)
+    {
+        await RequireVisibleAsync(queue.VirtualHost);
+        return await ReadAsync(state => state.FindQueue(queue) is { } found ? WithPolicies(state, found) : null);
+    }
+
+    /// <summary>All queues of a virtual host, or with null of all virtual hosts that the client may see.</summary>
+    public async Task<QueueWithPolicies[]> ListQueuesAsync(uint? virtualHost)
+    {
+        Policy[] policies = [];
+        QueueInfo[] queues = await ListAsync(
+            virtualHost,
+            state =>
+            {
+                policies = [.. state.Policies()];
+                return state.Queues();
+            },
+            queue => queue.Name.VirtualHost);
+
+        // The join runs here, so that the replica's thread only copies.
+        var byName = policies.ToDictionary(policy => (policy.VirtualHost, (Utf8Text?)policy.Name, policy.IsOperator));
+        return Array.ConvertAll(queues, queue => new QueueWithPolicies(
+            queue,
+            byName.GetValueOrDefault((queue.Name.VirtualHost, queue.Policy, false)),
+            byName.GetValueOrDefault((queue.Name.VirtualHost, queue.OperatorPolicy, true))));
+    }
+
+    /// <summary>The names of the queues of a virtual host, the oldest queue first.</summary>
+    public Task<QueueName[]> ListQueueNamesAsync(uint virtualHost) =>
+        ListAsync(virtualHost, state => state.QueueNames(), name => name.VirtualHost);
+
+    /// <summary>One page of the queues of a virtual host.</summary>
+    /// <param name="sortKey">The count to sort by; null to sort by name. Queues with equal counts are sorted by name.</param>
+    public async Task<ListPage<QueueInfo>> ListQueuesAsync(
+        uint virtualHost, PageQuery query, Func<MessageCounts, long>? sortKey = null)
+    {
+        await RequireVisibleAsync(virtualHost);
+        return await ScanAsync(state => query.Select(
+            state.QueueNames().Where(name => name.VirtualHost == virtualHost),
+            name => name.Utf8,
+            name => state.FindQueue(name)!,
+            sortKey is null ? null : name => sortKey(state.CountsOf(name)!.Value)));
+    }
+
+    /// <summary>The first consumers of a queue, on all nodes.</summary>
+    public async Task<ListPage<ListedConsumer>> ListConsumersAsync(QueueName queue, int limit)
+    {
+        await RequireVisibleAsync(queue.VirtualHost);
+        ListPage<ListedConsumer>? page = await ScanAsync(state => state.FindQueue(queue) is not { } found ? null
+            : new ListPage<ListedConsumer>(
+                [
+                    .. state.ConsumersOf(queue).Take(limit)
+                        .Select(consumer => new ListedConsumer(consumer, state.FindRun(Holder.RunOf(consumer.Id))?.Node ?? 0)),
+                ],
+                found.Consumers));
+        return page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+    }
+
+    private static QueueWithPolicies WithPolicies(QueueEngine state, QueueInfo queue) => new(
+        queue,
+        queue.Policy is { } name ? state.FindPolicy(queue.Name.VirtualHost, name) : null,
+        queue.OperatorPolicy is { } other ? state.FindPolicy(queue.Name.VirtualHost, other, isOperator: true) : null);
+
+    /// <summary>
+    /// Executes an operation on all messages that it concerns. One log entry handles a bounded number of messages, so that other
+    /// clients do not wait long.
+    /// </summary>
+    /// <param name="next">Makes the next step from the result of the previous step.</param>
+    private async Task<long> ExecuteInStepsAsync<T>(QueueName queue, string? key, Func<RequestResult, T> next)
+        where T : IOperation
+    {
+        // The first step decides which messages are meant. So only the first step needs the idempotency key.
+        RequestResult last = (await ExecuteAsync(next(default), $"{queue}", key)).Reply;
+        long messages = last.Count;
+        while (last.ContinueBelow != 0)
+        {
+            OperationResult result = await SubmitAsync(Encode(next(last)), Aborted);
+            if (ProblemOf(result, Usual($"{queue}")) is { } problem)
+            {
+                string done = Plural.Of(messages, "message is", "messages are");
+                throw new ProblemException(
+                    new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}") { Refusal = problem.Refusal });
+            }
+
+            last = result.Reply;
+            messages += last.Count;
+        }
+
+        return messages;
+    }
+}
+
+/// <summary>The conditions for deleting a queue.</summary>
+/// <param name="IfEmpty">Refuses to delete a queue that has messages.</param>
+/// <param name="IfUnused">Refuses to delete a queue that has subscribed consumers.</param>
+/// <param name="IgnoresDelivered">Leaves unacknowledged messages out of the condition and the result, as RabbitMQ does.</param>
+public readonly record struct DeleteQueueOptions(bool IfEmpty = false, bool IfUnused = false, bool IgnoresDelivered = false);
+
+/// <summary>A queue with the policy and the operator policy that apply to it, if any.</summary>
+public sealed record QueueWithPolicies(QueueInfo Queue, Policy? Policy, Policy? OperatorPolicy);
+
+/// <summary>A consumer, and the id of the node that its client is connected to.</summary>
+public readonly record struct ListedConsumer(ConsumerInfo Consumer, uint Node);

@@ -1,0 +1,144 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+public sealed partial class BrokerSession
+{
+    private const int RemovalPollMs = 20;
+
+    /// <summary>Makes a virtual host the session's <see cref="VirtualHost"/>. Each later request checks its permission.</summary>
+    public async Task UseVirtualHostAsync(string name)
+    {
+        VirtualHost = await GetVirtualHostAsync(name);
+        LastIndex = 0;
+    }
+
+    /// <summary>The virtual host with a name; null if there is none. Every user may resolve a name.</summary>
+    public async Task<VirtualHostInfo?> FindVirtualHostAsync(string name)
+    {
+        var text = Utf8Text.Of(name);
+        return await ReadAsync(state => state.FindVirtualHost(text));
+    }
+
+    /// <summary>The virtual host with a name. A missing virtual host is a refusal.</summary>
+    public async Task<VirtualHostInfo> GetVirtualHostAsync(string name) =>
+        await FindVirtualHostAsync(name) ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(name));
+
+    /// <summary>The virtual hosts that the client may see, each with the number of its queues.</summary>
+    public Task<(VirtualHostInfo Host, long Queues)[]> ListVirtualHostsAsync() => ListAsync(
+        null,
+        state => state.VirtualHosts().Select(host => (Host: host, Queues: state.Used(host.Number, Resource.Queues))),
+        listed => listed.Host.Number);
+
+    /// <summary>Creates a virtual host with its predefined exchanges, unless it exists.</summary>
+    /// <param name="defaultQueueType">Classic or quorum also changes an existing virtual host; null keeps its type.</param>
+    /// <returns>Whether the virtual host is new.</returns>
+    public async Task<bool> CreateVirtualHostAsync(string name, QueueType? defaultQueueType = null, string? key = null)
+    {
+        var create = new CreateVirtualHost(Utf8Text.Of(name)) { DefaultQueueType = defaultQueueType ?? QueueType.Native };
+        return (await ExecuteAsync(create, OfVirtualHost(name), key)).Reply.Count > 0;
+    }
+
+    /// <summary>Deletes a virtual host, and waits until the cluster has removed all its contents.</summary>
+    /// <param name="ifEmpty">Refuses to delete a virtual host that has a queue.</param>
+    /// <returns>The number of deleted queues.</returns>
+    public async Task<int> DeleteVirtualHostAsync(string name, bool ifEmpty, string? key = null)
+    {
+        var delete = new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = ifEmpty };
+        OperationResult result = await ExecuteAsync(delete, OfVirtualHost(name), key);
+        while (await ReadAsync(state => state.VirtualHosts().Any(host => host.Number == result.Reply.Number)))
+        {
+            await Task.Delay(RemovalPollMs, Aborted);
+        }
+
+        LastIndex = result.Index;
+        return result.Reply.Count;
+    }
+
+    /// <summary>Changes limits of a virtual host. A null value removes a limit, and limits that are not named stay.</summary>
+    public async Task ChangeVirtualHostLimitsAsync(uint virtualHost, ResourceLimits changes) =>
+        await ExecuteAsync(new ChangeVirtualHostLimits(virtualHost, changes), "");
+
+    /// <summary>Each limit of a virtual host, with its usage in the whole cluster.</summary>
+    public async Task<LimitUsage[]> GetLimitUsageAsync(VirtualHostInfo host)
+    {
+        await RequireVisibleAsync(host.Number);
+        LimitUsage[] ofEngine = await ReadAsync<LimitUsage[]>(state =>
+        [
+            .. from row in ResourceRow.OfEngine
+               let used = state.Used(host.Number, row.Resource)
+               let share = SharedLimit.ShareOf(state.Limits[row.ClusterLimit], state.Used(row.Resource) - used)
+               select new LimitUsage(row.LimitName, used, host.Limits[row.Resource], share),
+        ]);
+        ClientUse clients = await _broker.Clients.Counts.InClusterAsync(new ClientKey(Resource.Connections, host.Number, ""));
+        string name = ResourceRow.Of(Resource.Connections).LimitName;
+        return [.. ofEngine, new LimitUsage(name, clients.OfVirtualHost, host.Limits[Resource.Connections], null)];
+    }
+
+    /// <summary>Changes limits of the cluster. They hold for later requests; what exceeds a new limit stays.</summary>
+    public async Task ChangeClusterLimitsAsync(LimitChanges changes) => await ExecuteAsync(new ChangeLimits(changes), "");
+
+    /// <summary>Adds a policy, or replaces the policy with the same name.</summary>
+    public async Task SetPolicyAsync(Policy policy, string? key = null) =>
+        await ExecuteAsync(new SetPolicy(policy), $"{policy.Name}", key);
+
+    /// <summary>Deletes a policy or an operator policy. A missing policy is a refusal.</summary>
+    public async Task DeletePolicyAsync(uint virtualHost, string name, bool isOperator = false, string? key = null) =>
+        await ExecuteAsync(new DeletePolicy(virtualHost, Utf8Text.Of(name)) { IsOperator = isOperator }, name, key);
+
+    /// <summary>A policy or an operator policy; null if there is none with this name.</summary>
+    public async Task<Policy?> FindPolicyAsync(uint virtualHost, string name, bool isOperator = false)
+    {
+        await RequireVisibleAsync(virtualHost);
+        var text = Utf8Text.Of(name);
+        return await ReadAsync(state => state.FindPolicy(virtualHost, text, isOperator));
+    }
+
+    /// <summary>The policies and operator policies of a virtual host, or with null of all visible virtual hosts.</summary>
+    public Task<Policy[]> ListPoliciesAsync(uint? virtualHost) =>
+        ListAsync(virtualHost, state => state.Policies(), policy => policy.VirtualHost);
+
+    /// <summary>What is declared in a virtual host, or with null in all visible ones, at one log index.</summary>
+    public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
+    {
+        Definitions all = await ScanAsync(state => new Definitions(
+            [.. state.VirtualHosts()], [.. state.Policies()], [.. state.Queues()], [.. state.Exchanges()], [.. state.Bindings()]));
+        VirtualHostInfo[] hosts = Array.FindAll(
+            all.VirtualHosts, host => !host.IsDeleted && host.Number == (virtualHost ?? host.Number) && Caller.MaySee(host.Number));
+        HashSet<uint> ids = [.. hosts.Select(host => host.Number)];
+        return new Definitions(
+            hosts,
+            Array.FindAll(all.Policies, policy => ids.Contains(policy.VirtualHost)),
+            Array.FindAll(all.Queues, queue => ids.Contains(queue.Name.VirtualHost)),
+            Array.FindAll(all.Exchanges, exchange => ids.Contains(exchange.VirtualHost)),
+            Array.FindAll(all.Bindings, binding => ids.Contains(binding.VirtualHost)));
+    }
+
+    private Explain OfVirtualHost(string name) => (in result) => result.Reply.Refusal switch
+    {
+        Refusal.NoSuchVirtualHost => Outcomes.NoSuchVirtualHost(name),
+        Refusal.NotEmpty => new Problem(Reason.VirtualHostNotEmpty, $"\"{name}\""),
+        Refusal.Reserved =>
+            Problem.Of(Reason.BadValue, $"the virtual host \"{name}\" always exists", "delete its queues instead") with
+            {
+                Field = "vhost",
+            },
+        _ => Usual(name)(result),
+    };
+}
+
+/// <summary>One limit of a virtual host or of a user.</summary>
+/// <param name="Name">For example <c>maxQueues</c>.</param>
+/// <param name="Used">The amount in use on all nodes.</param>
+/// <param name="Limit">Null if no limit is set.</param>
+/// <param name="Share">The most that the cluster's limit allows now; null if the cluster has no limit for the resource.</param>
+public readonly record struct LimitUsage(string Name, long Used, long? Limit, long? Share);
+
+/// <summary>Everything that is declared in some virtual hosts.</summary>
+public sealed record Definitions(
+    VirtualHostInfo[] VirtualHosts, Policy[] Policies, QueueInfo[] Queues, ExchangeInfo[] Exchanges, BindingInfo[] Bindings);

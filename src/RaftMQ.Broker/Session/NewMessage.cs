@@ -1,0 +1,60 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Broker;
+
+/// <summary>A message that a client publishes. The default exchange has an empty name, and routes by the queue's name.</summary>
+/// <param name="Content">Exchange, routing key, properties and body.</param>
+public readonly record struct NewMessage(MessageContent Content)
+{
+    /// <summary>The id of the virtual host.</summary>
+    public uint VirtualHost { get; init; }
+
+    /// <summary>Higher priorities are delivered first. A queue caps the priority at its own maximum.</summary>
+    public byte Priority { get; init; }
+
+    /// <summary>How long the message may wait once it is ready, in milliseconds; null for no limit of its own.</summary>
+    public long? TimeToLiveMs { get; init; }
+
+    /// <summary>How long the message is delayed, in milliseconds.</summary>
+    public long DelayMs { get; init; }
+
+    /// <summary>Whether <see cref="DelayMs"/> is the header <c>x-delay</c>, which only a delaying exchange obeys.</summary>
+    public bool IsDelayByExchange { get; init; }
+
+    /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>
+    public ReadOnlyMemory<byte> Id { get; init; }
+
+    /// <summary>Whether the message is refused if it is routed to no queue.</summary>
+    public bool MustRoute { get; init; }
+
+    /// <summary>Whether the other queues get the message if one queue is full. Not allowed in a transaction.</summary>
+    public bool MayBePartial { get; init; }
+
+    /// <summary>Whether the headers CC and BCC are routing keys, too.</summary>
+    public bool HasMoreKeys { get; init; }
+
+    internal Publish ToOperation() => new(Content)
+    {
+        VirtualHost = VirtualHost,
+        Priority = Priority,
+        TimeToLiveMs = TimeToLiveMs,
+        DelayMs = DelayMs,
+        IsDelayByExchange = IsDelayByExchange,
+        Id = Id,
+        MustRoute = MustRoute,
+        MayBePartial = MayBePartial,
+        HasMoreKeys = HasMoreKeys,
+    };
+}
+
+/// <summary>What became of one published message.</summary>
+/// <param name="Id">The id that the cluster has given to the message.</param>
+/// <param name="Queues">How many queues have stored the message.</param>
+/// <param name="IsDuplicate">Whether the idempotency key or the deduplication id was known, so nothing was stored now.</param>
+public readonly record struct PublishResult(MessageId Id, int Queues, bool IsDuplicate)
+{
+    /// <summary>Why the message was refused, or why its outcome is unknown; null if it was published.</summary>
+    public Problem? Problem { get; init; }
+}

@@ -1,0 +1,51 @@
+namespace RaftMQ.Broker;
+
+/// <summary>Which page of a list of named items a client wants. Names are compared by their UTF-8 bytes.</summary>
+/// <param name="Limit">The most items of the page; at least 1.</param>
+public sealed record PageQuery(int Limit)
+{
+    /// <summary>Bytes that each name must contain; empty for all names.</summary>
+    public ReadOnlyMemory<byte> Search { get; init; }
+
+    /// <summary>The last name of the previous page; empty for the first page. It needs the ascending order of names.</summary>
+    public ReadOnlyMemory<byte> After { get; init; }
+
+    /// <summary>How many items are skipped.</summary>
+    public int Offset { get; init; }
+
+    /// <summary>Whether the highest item comes first.</summary>
+    public bool IsDescending { get; init; }
+
+    /// <param name="describe">Makes an item of the page. It may be expensive, because it is called only for these items.</param>
+    /// <param name="sortKey">Null to sort by name.</param>
+    internal ListPage<TItem> Select<T, TItem>(
+        IEnumerable<T> all, Func<T, ReadOnlyMemory<byte>> nameOf, Func<T, TItem> describe, Func<T, long>? sortKey = null)
+    {
+        List<(T Item, ReadOnlyMemory<byte> Name, long Key)> found =
+        [
+            .. all.Where(item => nameOf(item).Span.IndexOf(Search.Span) >= 0)
+                .Select(item => (item, nameOf(item), sortKey?.Invoke(item) ?? 0)),
+        ];
+        int direction = IsDescending ? -1 : 1;
+        var order = Comparer<(T Item, ReadOnlyMemory<byte> Name, long Key)>.Create((first, second) => first.Key != second.Key
+            ? first.Key.CompareTo(second.Key) * direction
+            : first.Name.Span.SequenceCompareTo(second.Name.Span) * (sortKey is null ? direction : 1));
+
+        // LINQ sorts only as much as the page needs. One more item shows whether another page follows.
+        var page = found.Where(each => each.Name.Span.SequenceCompareTo(After.Span) > 0)
+            .Order(order).Skip(Offset).Take(Limit + 1).ToList();
+        bool hasNext = sortKey is null && !IsDescending && page.Count > Limit;
+        return new ListPage<TItem>([.. page.Take(Limit).Select(each => describe(each.Item))], found.Count)
+        {
+            Next = hasNext ? System.Text.Encoding.UTF8.GetString(page[Limit - 1].Name.Span) : null,
+        };
+    }
+}
+
+/// <summary>A page of a list.</summary>
+/// <param name="Total">How many items the search finds on all pages.</param>
+public sealed record ListPage<T>(IReadOnlyList<T> Items, int Total)
+{
+    /// <summary>The <see cref="PageQuery.After"/> of the next page; null on the last page, or in another order than by name.</summary>
+    public string? Next { get; init; }
+}
