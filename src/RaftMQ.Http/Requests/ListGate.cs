@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftMQ.Broker;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Routing;
 using RaftMQ.Node;
