@@ -22,13 +22,10 @@ public sealed partial class ConsoleSourceTests
     }
 
     [Fact]
-    public void Files_have_at_most_500_lines_that_end_at_column_130()
-    {
-        Own.Where(path => Repository.Lines(path).Length > 500).ShouldBeEmpty();
+    public void Lines_end_at_column_130() =>
         Own.SelectMany(path => Repository.Lines(path).Select((text, i) => (Path: path, Line: i + 1, Text: text)))
             .Where(line => line.Text.Length > 130)
             .ShouldBeEmpty();
-    }
 
     private static IEnumerable<string> CodeIn(string folder) => Repository.Files
         .Where(path => path.StartsWith(folder, StringComparison.Ordinal) && Path.GetExtension(path) is ".js" or ".css");

@@ -10,7 +10,8 @@ export const svg = (parent, tag, attributes) =>
 
 /** Sets attributes. "text" is the content; false and null remove an attribute. */
 export function set(element, attributes = {}) {
-    const known = element.known ??= {};
+    element.known ??= {};
+    const { known } = element;
     for (const name in attributes) {
         const value = attributes[name];
         if (name in known && known[name] === value) {

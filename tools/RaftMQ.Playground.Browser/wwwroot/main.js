@@ -7,12 +7,15 @@ import { Player } from './player.js';
 const firstAddress = 'story=election';
 const addressDelayMs = 400;
 let stories = [];
+// biome-ignore lint/correctness/noUnusedVariables: the operator ||= reads the variable.
 let addressTimer = 0;
 
 const engine = new Engine({
     onStories(all) {
         stories = all;
-        all.forEach(({ name, title }, i) => html(byId('stories'), 'option', { value: name, text: `${i + 1}. ${title}` }));
+        for (const [i, { name, title }] of all.entries()) {
+            html(byId('stories'), 'option', { value: name, text: `${i + 1}. ${title}` });
+        }
     },
     onProgress: now => set(byId('progress'), { hidden: false, text: `Replaying the seed: ${seconds(now)}` }),
     onAnswer() {

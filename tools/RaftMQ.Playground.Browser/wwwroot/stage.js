@@ -87,7 +87,9 @@ function drawLinks(frame, { places }) {
 
 function createLink(parent) {
     const group = svg(parent, 'g');
-    ['target', 'line', 'sign'].forEach(name => svg(group, 'path', { class: name }));
+    for (const name of ['target', 'line', 'sign']) {
+        svg(group, 'path', { class: name });
+    }
     return group;
 }
 

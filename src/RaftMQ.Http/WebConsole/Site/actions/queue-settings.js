@@ -66,7 +66,9 @@ export function changedSettings(values, current = {}) {
     // These are one setting: the node clears those that a request omits.
     if (DEAD_LETTERS.some(id => id in changed)) {
         const named = DEAD_LETTERS.filter(id => values[id] != null).map(id => [id, values[id]]);
-        DEAD_LETTERS.forEach(id => delete changed[id]);
+        for (const id of DEAD_LETTERS) {
+            delete changed[id];
+        }
         Object.assign(changed, named.length > 0 ? Object.fromEntries(named) : { deadLetterQueue: null });
     }
 

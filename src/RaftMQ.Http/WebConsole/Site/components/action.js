@@ -63,10 +63,20 @@ function Dialog({ action, vhost }) {
     const mayRun = !isBusy && (!reads || (now && !readError)) && (!name || inputs.confirmation === name);
     const failure = !isBusy && (readError ?? error);
     const confirmation = name ? [{ id: 'confirmation', label: `Type ${name} to confirm`, isWide: true }] : [];
+    const onCancel = event => {
+        event.preventDefault();
+        closeAction();
+    };
+    const onSubmit = event => {
+        event.preventDefault();
+        if (mayRun) {
+            submit();
+        }
+    };
     return html`
         <dialog ref=${useModal()} aria-labelledby="action-title" aria-describedby="action-host action-text action-loss"
-            onCancel=${event => (event.preventDefault(), closeAction())}>
-            <form onSubmit=${event => (event.preventDefault(), mayRun && submit())}>
+            onCancel=${onCancel}>
+            <form onSubmit=${onSubmit}>
                 <div>
                     <h2 id="action-title">${title}</h2>
                     <p id="action-host" class="hint">${vhost && html`In the virtual host <strong>${vhost}</strong>`}</p>

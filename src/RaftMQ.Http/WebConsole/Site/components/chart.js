@@ -59,7 +59,7 @@ function optionsOf(element, series, isWhole, onPoint) {
         hooks: { setCursor: [plot => onPoint(plot.cursor.idx)] },
         scales: {
             x: { range: plot => rangeOf(plot.data[0]) },
-            y: { range: (_, least, most) => [0, Math.max(4, 1.15 * most)] },
+            y: { range: (_plot, _least, most) => [0, Math.max(4, 1.15 * most)] },
         },
         axes: [
             { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, times) => times.map(time => clock(1000 * time)) },

@@ -49,7 +49,9 @@ function layOut(bindings, exchanges) {
 
     for (const [name, own] of Map.groupBy(bindings, binding => binding.exchange)) {
         const [source, first] = [{ name }, rows.length];
-        own.forEach(each => addRow(source, each.queue ?? each.toExchange, each.queue != null, { key: conditionOf(each) }));
+        for (const each of own) {
+            addRow(source, each.queue ?? each.toExchange, each.queue != null, { key: conditionOf(each) });
+        }
         const alternate = exchanges.get(name)?.alternateExchange;
         if (alternate) {
             addRow(source, alternate, false, { key: 'no match', isAlternate: true });
@@ -62,6 +64,8 @@ function layOut(bindings, exchanges) {
     // A target is at the mean height of its rows, and moves down if that place is taken.
     const mean = target => target.rows.reduce((sum, row) => sum + row) / target.rows.length;
     const sorted = [...targets.values()].sort((a, b) => mean(a) - mean(b));
-    sorted.forEach((target, index) => (target.y = Math.max(mean(target), (sorted[index - 1]?.y ?? -1) + 1)));
+    for (const [index, target] of sorted.entries()) {
+        target.y = Math.max(mean(target), (sorted[index - 1]?.y ?? -1) + 1);
+    }
     return { rows, sources, targets: sorted };
 }

@@ -51,8 +51,9 @@ function quote(word) {
     }
 
     // A terminal would act on control characters when the line is pasted.
-    const escape = character => `'$'\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}''`;
-    return `'${word.replaceAll("'", "'\\''").replace(/[\0-\x1f\x7f]/g, escape)}'`;
+    const asHex = character => `'$'\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}''`;
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern must find exactly these characters.
+    return `'${word.replaceAll("'", "'\\''").replace(/[\0-\x1f\x7f]/g, asHex)}'`;
 }
 
 const userName = () => (login.value.user.name === 'guest' ? undefined : login.value.user.name);

@@ -10,7 +10,9 @@ export class Store {
 
     update(changes) {
         this.value = { ...this.value, ...changes };
-        this.#listeners.forEach(listener => listener(this.value));
+        for (const listener of this.#listeners) {
+            listener(this.value);
+        }
     }
 
     /** Returns a function that ends the subscription. */

@@ -83,12 +83,12 @@ function QueueBindings({ name }) {
 
 function Settings({ queue }) {
     const shown = SETTINGS.filter(({ id, usual }, index) => index < 4 || queue.settings[id] !== usual);
-    const valueOf = ({ id, format = String }, value = queue.settings[id]) =>
+    const settingText = ({ id, format = String }, value = queue.settings[id]) =>
         (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${value} />` : format(value));
     return html`
         <${Card} title="Settings" hint="The others have their defaults."
             buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
-            <${Facts} facts=${[...shown.map(setting => [setting.label, valueOf(setting)]), ['Policy', queue.policy]]} />
+            <${Facts} facts=${[...shown.map(setting => [setting.label, settingText(setting)]), ['Policy', queue.policy]]} />
         <//>`;
 }
 
