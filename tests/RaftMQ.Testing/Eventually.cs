@@ -1,8 +1,6 @@
 namespace RaftMQ.Testing;
 
-/// <summary>
-/// Waits for conditions, not for a fixed time. The timeout only ends tests that would wait forever.
-/// </summary>
+/// <summary>Waits for conditions, not for a fixed time. The timeout only ends a test that would hang.</summary>
 public static class Eventually
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);

@@ -8,8 +8,8 @@ namespace RaftMQ.Testing;
 public static class FreePorts
 {
     /// <summary>
-    /// The sockets stay bound, so the system gives their ports to no other test. They do not
-    /// listen, so a node can still use the ports: .NET sets SO_REUSEADDR (socket(7)).
+    /// The sockets stay bound, so the system gives their ports to no other test. They do not listen, so a node can still use the
+    /// ports: .NET sets SO_REUSEADDR (socket(7)).
     /// </summary>
     private static readonly ConcurrentDictionary<int, Socket> Reserved = [];
 
@@ -34,7 +34,7 @@ public static class FreePorts
     }
 
     /// <param name="port">0 for any port.</param>
-    /// <returns>The port, or null if it is in use.</returns>
+    /// <returns>The port, or null if the port is in use.</returns>
     private static int? Reserve(int port)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -49,7 +49,7 @@ public static class FreePorts
         }
         catch (SocketException inUse) when (inUse.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
-            // The caller tries another one.
+            // The caller tries another port.
         }
 
         socket.Dispose();

@@ -4,9 +4,8 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Testing;
 
 /// <summary>
-/// A shell that starts the tests in the background of a script makes them ignore SIGINT and
-/// SIGQUIT, and <c>nohup</c> makes them ignore SIGHUP. Every process that they start would ignore
-/// them, too. Here these signals get their default action back.
+/// Restores the default action of inherited signals. A background job of a script ignores SIGINT and SIGQUIT, and <c>nohup</c>
+/// ignores SIGHUP. Every node that a test starts would ignore these signals, too.
 /// </summary>
 internal static class InheritedSignals
 {

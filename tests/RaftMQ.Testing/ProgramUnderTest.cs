@@ -4,8 +4,8 @@ namespace RaftMQ.Testing;
 public static class ProgramUnderTest
 {
     /// <summary>
-    /// The folder in PUBLISHED_RAFTMQ, otherwise that of the tests. A published program is compiled
-    /// ahead of time, and starts much faster.
+    /// The folder in PUBLISHED_RAFTMQ, otherwise the folder of the tests. A published program is compiled ahead of time, and
+    /// starts much faster.
     /// </summary>
     private static readonly string Folder = Environment.GetEnvironmentVariable("PUBLISHED_RAFTMQ") ?? AppContext.BaseDirectory;
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace RaftMQ.Testing;
 
-/// <summary>Records log lines, and lets a test wait for one.</summary>
+/// <summary>Records log lines, and lets a test wait for a line.</summary>
 public sealed class RecordedLog : ILogger
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);

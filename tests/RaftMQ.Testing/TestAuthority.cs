@@ -5,10 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftMQ.Testing;
 
-/// <summary>
-/// Creates certificates for tests, without the code of the program. A second instance is a foreign
-/// authority. Other test projects link this file.
-/// </summary>
+/// <summary>Creates certificates for tests, without the code of the program. A second instance is a foreign authority.</summary>
 public sealed class TestAuthority
 {
     public const string NodeName = "raftmq-node";
@@ -16,8 +13,8 @@ public sealed class TestAuthority
     public const string ClientUsage = "1.3.6.1.5.5.7.3.2";
 
     /// <summary>Creates an authority.</summary>
-    /// <param name="parent">The authority that signs it; null for a root.</param>
-    /// <param name="days">How long it is valid.</param>
+    /// <param name="parent">The signing authority; null for a root.</param>
+    /// <param name="days">The validity in days.</param>
     public TestAuthority(TestAuthority? parent = null, int days = 1_000)
     {
         using AsymmetricAlgorithm key = NewKey(isRsa: false);
@@ -28,16 +25,16 @@ public sealed class TestAuthority
             ?? request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-10), DateTimeOffset.UtcNow.AddDays(days));
     }
 
-    /// <summary>Uses an existing authority with its key of ECDSA.</summary>
+    /// <summary>Uses an existing authority with its ECDSA key.</summary>
     public TestAuthority(X509Certificate2 certificate) => Certificate = certificate;
 
-    /// <summary>Its own certificate, with its key.</summary>
+    /// <summary>The authority's certificate, with its private key.</summary>
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>Returns a node certificate; negative days for an expired one.</summary>
+    /// <summary>Returns a node certificate; negative days give an expired certificate.</summary>
     public X509Certificate2 Node(int days = 100, bool isRsa = false) => Issue(NodeName, days, [ServerUsage, ClientUsage], isRsa);
 
-    /// <summary>Returns the certificate of a user; negative days for an expired one.</summary>
+    /// <summary>Returns the certificate of a user; negative days give an expired certificate.</summary>
     public X509Certificate2 Client(string user, int days = 100) => Issue(user, days, [ClientUsage]);
 
     /// <summary>Returns any certificate for loopback, with its key.</summary>
@@ -54,7 +51,7 @@ public sealed class TestAuthority
     }
 
     /// <summary>Writes a TLS folder that trusts this authority, and returns its path.</summary>
-    /// <param name="folder">It is created if it is missing.</param>
+    /// <param name="folder">Created if missing.</param>
     /// <param name="chain">The certificate with its key, and its intermediate authorities.</param>
     public string WriteFolder(string folder, params X509Certificate2[] chain)
     {
@@ -67,7 +64,7 @@ public sealed class TestAuthority
     }
 
     /// <summary>The options of a client that trusts this authority.</summary>
-    /// <param name="own">Its certificate, or null.</param>
+    /// <param name="own">The client's certificate, or null.</param>
     public SslClientAuthenticationOptions ClientOptions(X509Certificate2? own = null) => ClientOptions([Certificate], own);
 
     /// <summary>The options of a client that trusts some authorities.</summary>

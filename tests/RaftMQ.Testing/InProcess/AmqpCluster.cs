@@ -32,13 +32,13 @@ public sealed class AmqpCluster : IAsyncDisposable
 
     private AmqpCluster(TestCluster nodes) => _nodes = nodes;
 
-    /// <summary>What the listeners have logged.</summary>
+    /// <summary>The log of all listeners.</summary>
     public RecordedLog Logs { get; } = new();
 
-    /// <summary>What the clients of the last node use.</summary>
+    /// <summary>Records and disturbs the requests of the last node.</summary>
     public NodeQueues Queues { get; private set; } = null!;
 
-    /// <summary>The numbers of the nodes.</summary>
+    /// <summary>The node ids.</summary>
     public IEnumerable<uint> Nodes => _ports.Keys;
 
     /// <summary>The node that leads, if any.</summary>
@@ -47,7 +47,7 @@ public sealed class AmqpCluster : IAsyncDisposable
     /// <summary>The connections of all nodes.</summary>
     public ClientDirectory Clients { get; } = new();
 
-    /// <summary>Where new clients seem to come from; null for their real address.</summary>
+    /// <summary>The remote address that new connections report; null for the real address.</summary>
     public System.Net.EndPoint? ClientAddress { get; set; }
 
     public static async Task<AmqpCluster> StartAsync(
@@ -82,13 +82,13 @@ public sealed class AmqpCluster : IAsyncDisposable
     /// <summary>The memory of the paused publishes of the first node, in bytes.</summary>
     public long PausedBytes => _handlers[1].PausedBytes;
 
-    /// <summary>Tells the clients of a node to leave.</summary>
+    /// <summary>Drains the AMQP connections of a node.</summary>
     public Task StopListeningAsync(uint node, TimeSpan time) => _handlers[node].StopAsync(time);
 
     /// <summary>Stops a node without a transfer of its leadership.</summary>
     public Task StopNodeAsync(uint node) => _nodes.StopAsync(node, handOver: false);
 
-    /// <summary>Lets the others take a running follower for dead, until its run ends.</summary>
+    /// <summary>Reports a running follower as dead to the other nodes, until its run ends.</summary>
     public async Task EndRunOfAsync(uint follower)
     {
         RaftNode leader = _nodes[Leader!.Value];
@@ -103,7 +103,7 @@ public sealed class AmqpCluster : IAsyncDisposable
         others.ForEach(links => links.OnLinkUp(status.Identity.Server, status.Understands));
     }
 
-    /// <summary>Chooses the messages to other nodes that a node loses; null for none.</summary>
+    /// <summary>Selects the outgoing peer messages that a node drops; null for none.</summary>
     public void Lose(uint node, Func<PeerMessage, bool>? lost) => _nodes.NetworkOf(node).Loses = lost;
 
     /// <summary>A node as other protocols see it.</summary>

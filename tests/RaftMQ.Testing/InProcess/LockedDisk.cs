@@ -3,10 +3,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Testing.InProcess;
 
-/// <summary>
-/// A simulated disk for several threads. Real file systems allow that, a
-/// <see cref="SimulatedDisk"/> does not.
-/// </summary>
+/// <summary>Makes a <see cref="SimulatedDisk"/> thread-safe, as a real file system is.</summary>
 public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 {
     public string Description => "a simulated disk";

@@ -6,10 +6,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Testing.InProcess;
 
-/// <summary>
-/// Connects nodes of the same process. Messages arrive at once, and a stopped node is noticed at
-/// once.
-/// </summary>
+/// <summary>Connects nodes of the same process. Messages arrive at once, and a stopped node is noticed at once.</summary>
 public sealed class LoopNetwork(ConcurrentDictionary<NodeId, LoopNetwork> all) : IPeerNetwork
 {
     private static readonly Lock Gate = new();
@@ -17,13 +14,10 @@ public sealed class LoopNetwork(ConcurrentDictionary<NodeId, LoopNetwork> all) :
     private ServerIdentity _self;
     private SpokenVersions _versions;
 
-    /// <summary>
-    /// The versions that the others know of this node, from before it went back to an older
-    /// program.
-    /// </summary>
+    /// <summary>The outdated versions that peers believe this node supports, as after a downgrade.</summary>
     public ClusterVersions? Believed { get; init; }
 
-    /// <summary>Which messages of this node are lost without any notice.</summary>
+    /// <summary>Selects the outgoing messages that are dropped silently.</summary>
     public Func<PeerMessage, bool>? Loses { get; set; }
 
     public void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events)

@@ -18,22 +18,22 @@ public sealed class NodeQueues(RaftNode node) : IQueueService
     /// <summary>Whether new requests of AMQP clients are executed, but end as unknown.</summary>
     public bool LosesResults { get; set; }
 
-    /// <summary>How many were refused.</summary>
+    /// <summary>The number of refused requests.</summary>
     public int Refused { get; private set; }
 
     /// <summary>The requests of AMQP clients wait for this task.</summary>
     public Task Pause { get; set; } = Task.CompletedTask;
 
-    /// <summary>Runs before the contents of messages are read from the log.</summary>
+    /// <summary>Runs before message payloads are read from the log.</summary>
     public Func<Task> BeforeLoad { get; set; } = () => Task.CompletedTask;
 
-    /// <summary>How many clients have stopped to receive replies.</summary>
+    /// <summary>How many clients have stopped receiving direct replies.</summary>
     public int EndedReplies { get; private set; }
 
     /// <summary>How many requests of AMQP clients have settled messages.</summary>
     public int Settles => Submitted.Count(kind => kind == OperationKind.Settle);
 
-    /// <summary>The requests of AMQP clients in their order, also those that wait.</summary>
+    /// <summary>The requests of AMQP clients in order, including paused requests.</summary>
     public ConcurrentQueue<OperationKind> Submitted { get; } = new();
 
     /// <summary>The user that each request of an AMQP client names for the log.</summary>

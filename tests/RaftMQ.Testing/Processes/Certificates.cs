@@ -6,8 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace RaftMQ.Testing.Processes;
 
 /// <summary>
-/// The files of <c>raftmq secure</c>, and the copies that the nodes use. The test logs in with the
-/// certificate of node 1.
+/// The files of <c>raftmq secure</c>, and the copies that the nodes use. The test logs in with the certificate of node 1.
 /// </summary>
 public sealed class Certificates : IDisposable
 {
@@ -65,13 +64,13 @@ public sealed class Certificates : IDisposable
         return process.Output;
     }
 
-    /// <summary>Copies the files of a node to it, one after the other.</summary>
+    /// <summary>Copies the files of a node into its TLS folder, one after the other.</summary>
     public void CopyToNode(int id)
     {
         Directory.CreateDirectory(TlsFolderOf(id));
         foreach (string file in Directory.GetFiles(Path.Combine(Secrets, $"n{id}")))
         {
-            // File.Copy fails if the node reads its target at that moment.
+            // File.Copy fails if the node reads the target file at that moment.
             string target = Path.Combine(TlsFolderOf(id), Path.GetFileName(file));
             File.Copy(file, target + ".new");
             File.Move(target + ".new", target, overwrite: true);

@@ -3,14 +3,13 @@ using System.Net;
 namespace RaftMQ.Testing.Processes;
 
 /// <summary>
-/// The machine of a node and its addresses. It is the loopback interface of this machine, unless a
-/// test creates separate networks.
+/// The machine of a node and its addresses. The default is the loopback interface; the chaos tests create separate networks.
 /// </summary>
 /// <param name="Client">The address for clients.</param>
 /// <param name="Peer">The address for the other nodes.</param>
 public sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
 {
-    /// <summary>The listen address for the other nodes, if there is a proxy between them.</summary>
+    /// <summary>The listen address for the other nodes, if a proxy stands in front of the peer port.</summary>
     public IPEndPoint? PeerListen { get; init; }
 
     /// <summary>The AMQP address, or null for none. The port uses TLS if the node has certificates.</summary>
@@ -22,7 +21,7 @@ public sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     /// <summary>An additional AMQP address without TLS, for a node with certificates.</summary>
     public IPEndPoint? PlainAmqp { get; init; }
 
-    /// <summary>The network of the machine, if it has its own.</summary>
+    /// <summary>A separate network, or null for the network of the test.</summary>
     public NetworkNamespace? Network { get; init; }
 
     /// <summary>The HTTP client for this network, if the machine has its own.</summary>
@@ -34,12 +33,10 @@ public sealed record Machine(IPEndPoint Client, IPEndPoint Peer)
     /// <summary>The disk with the data, if the machine has its own.</summary>
     public MountedDisk? Disk { get; init; }
 
-    /// <summary>Additional environment variables for its processes.</summary>
+    /// <summary>Additional environment variables for the processes on this machine.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>
-    /// The limit on open files for each process, or null for the limit of the test process.
-    /// </summary>
+    /// <summary>The limit on open files for each process, or null for the limit of the test process.</summary>
     public int? OpenFiles { get; init; }
 
     /// <summary>The <c>raftmq.dll</c> that is installed on the machine.</summary>

@@ -3,8 +3,7 @@ using System.Diagnostics;
 namespace RaftMQ.Testing.Processes;
 
 /// <summary>
-/// A small file system that the test mounts and unmounts. If mounting is not permitted, the test is
-/// skipped with the reason.
+/// A small file system that the test mounts and unmounts. If mounting is not permitted, the test is skipped with the reason.
 /// </summary>
 public sealed class MountedDisk : IDisposable
 {
@@ -22,8 +21,7 @@ public sealed class MountedDisk : IDisposable
     public long FreeBytes => new DriveInfo(Path).AvailableFreeSpace;
 
     /// <summary>
-    /// An ext4 file system in a file on a loop device. It has blocks, a journal and syncs like a
-    /// real disk.
+    /// An ext4 file system in a file on a loop device. Unlike tmpfs, ext4 has blocks, a journal and real syncs.
     /// </summary>
     public static MountedDisk InFile(int bytes)
     {
@@ -50,10 +48,7 @@ public sealed class MountedDisk : IDisposable
     public void LimitFiles(int count) => Run("mount", "-o", $"remount,nr_inodes={count}", Path).ShouldBeNull();
 
     /// <summary>Fills space with a file.</summary>
-    /// <returns>
-    /// The path of the file, or null if the space is not free. A running node can take free space
-    /// at any time.
-    /// </returns>
+    /// <returns>The path of the file, or null if the space is not free. A running node can take free space at any time.</returns>
     public string? TryFill(long bytes)
     {
         string path = System.IO.Path.Combine(Path, $"filler-{Guid.NewGuid():N}");
@@ -71,8 +66,7 @@ public sealed class MountedDisk : IDisposable
     }
 
     /// <summary>
-    /// Blocks every write and sync for this time (FIFREEZE). A separate process ends the freeze,
-    /// even if the test fails.
+    /// Blocks every write and sync for this time (FIFREEZE). A separate process ends the freeze, even if the test fails.
     /// </summary>
     public async Task StallAsync(TimeSpan duration)
     {
@@ -99,7 +93,7 @@ public sealed class MountedDisk : IDisposable
     }
 
     /// <summary>Runs a program.</summary>
-    /// <returns>Null if it succeeded; otherwise its output.</returns>
+    /// <returns>Null after a success; otherwise the program's error output.</returns>
     private static string? Run(string program, params string[] arguments)
     {
         try

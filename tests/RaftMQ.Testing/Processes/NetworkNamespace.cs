@@ -8,9 +8,9 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Testing.Processes;
 
 /// <summary>
-/// An isolated network (network_namespaces(7)). A socket belongs to the network of the thread that
-/// created it, and a process to the network of the thread that started it. A thread can change its
-/// network (setns(2)). So each socket and process is created by a separate thread.
+/// An isolated network (network_namespaces(7)). A socket belongs to the network of the thread that created it, and a process to
+/// the network of the thread that started it. A thread can change its network (setns(2)). So each socket and process is created
+/// by a separate thread.
 /// </summary>
 public sealed partial class NetworkNamespace : IDisposable
 {
@@ -24,7 +24,7 @@ public sealed partial class NetworkNamespace : IDisposable
     private NetworkNamespace(string name) => _name = name;
 
     /// <summary>Whether this machine allows tests to create networks.</summary>
-    /// <returns>Null if it does; otherwise the reason.</returns>
+    /// <returns>Null if networks can be created; otherwise the reason.</returns>
     public static string? WhyUnavailable()
     {
         try

@@ -5,17 +5,15 @@ using System.Text.Json.Nodes;
 
 namespace RaftMQ.Testing.Processes;
 
-/// <summary>An answer of the course API.</summary>
+/// <summary>A response of the course API.</summary>
 public sealed record Answer(HttpStatusCode Status, string Body, string? Reason, ulong Index, string? Leader)
 {
     public bool IsDone => Status is HttpStatusCode.OK or HttpStatusCode.Created;
 
-    /// <summary>Whether the node closes the connection after this answer.</summary>
+    /// <summary>Whether the node closes the connection after this response.</summary>
     public bool IsLast { get; init; }
 
-    /// <summary>
-    /// Whether the request was carried out. This includes a pop from an empty topic.
-    /// </summary>
+    /// <summary>Whether the request was executed. A receive from an empty topic counts as executed.</summary>
     public bool IsServed => IsDone || Reason == "empty";
 
     public bool MayHaveHappened => Reason == "outcome-unknown";
@@ -49,10 +47,7 @@ public sealed record LimitLine(string Name, long Used, long? Limit);
 public sealed record Members(int? Leader, ulong Term, int ElectionTimeoutMs);
 
 /// <summary>A node of a cluster, as its clients see it.</summary>
-/// <param name="id">The node id.</param>
-/// <param name="address">The address for clients.</param>
-/// <param name="http">The HTTP client, or null for the default one.</param>
-/// <param name="scheme">The scheme of the address.</param>
+/// <param name="http">The HTTP client, or null for a shared client.</param>
 public sealed class NodeClient(int id, IPEndPoint address, HttpClient? http = null, string scheme = "http")
 {
     private static readonly HttpClient Usual = new(
@@ -85,16 +80,16 @@ public sealed class NodeClient(int id, IPEndPoint address, HttpClient? http = nu
 
     public Task<Answer> StatusAsync() => SendAsync(HttpMethod.Get, "/status", null, null);
 
-    /// <summary>The report of the node, or null if it does not answer.</summary>
+    /// <summary>The report of the node, or null if the node does not respond.</summary>
     public Task<Report?> ReportAsync() => AskAsync<Report>("/v1/node");
 
-    /// <summary>What the node knows about the members, or null if it does not answer.</summary>
+    /// <summary>What the node knows about the members, or null if the node does not respond.</summary>
     public Task<Members?> MembersAsync() => AskAsync<Members>("/v1/cluster");
 
-    /// <summary>The list of queues, or null if the node does not answer.</summary>
+    /// <summary>The list of queues, or null if the node does not respond.</summary>
     public Task<JsonObject?> QueuesAsync() => AskAsync<JsonObject>("/v1/queues");
 
-    /// <summary>The wall clock of the node, or null if it does not answer.</summary>
+    /// <summary>The wall clock of the node, or null if the node does not respond.</summary>
     public async Task<DateTimeOffset?> DateAsync()
     {
         try

@@ -34,9 +34,7 @@ public sealed class RaftMqProcess : IDisposable
 
     /// <summary>Starts the program.</summary>
     /// <param name="environment">Additional environment variables.</param>
-    /// <param name="openFiles">The limit on open files, or null for the limit of the test
-    /// process.</param>
-    /// <param name="arguments">The command line.</param>
+    /// <param name="openFiles">The limit on open files, or null for the limit of the test process.</param>
     public static RaftMqProcess Start(
         IReadOnlyDictionary<string, string> environment, int? openFiles, params string[] arguments) =>
         StartProgram(Program, environment, openFiles, arguments);
@@ -67,9 +65,7 @@ public sealed class RaftMqProcess : IDisposable
         return running;
     }
 
-    /// <summary>
-    /// Starts the program with a standard output that is already full and that nobody reads.
-    /// </summary>
+    /// <summary>Starts the program with a standard output that is already full and that nobody reads.</summary>
     public static Process StartUnread(params string[] arguments) => Process.Start(
         new ProcessStartInfo("sh", ["-c", "cat /dev/zero & sleep 0.3; kill $!; exec dotnet \"$0\" \"$@\"", Program, .. arguments])
         {

@@ -3,16 +3,12 @@ using System.Text.Json;
 
 namespace RaftMQ.Testing.Processes;
 
-/// <summary>
-/// Real nodes of <c>raftmq serve</c> on the loopback interface, with free ports and temporary
-/// folders.
-/// </summary>
+/// <summary>Real nodes of <c>raftmq serve</c> on the loopback interface, with free ports and temporary folders.</summary>
 public sealed partial class ServeCluster : IDisposable
 {
     /// <summary>
-    /// For tests that allow no failed request or no other leader. With the default timeouts, a
-    /// pause of a busy machine causes an election, and a slow sync makes a follower refuse
-    /// requests. The end of a process is still noticed at once.
+    /// For tests that allow no failed request or no other leader. With the default timeouts, a pause of a busy machine causes an
+    /// election, and a slow sync makes a follower refuse requests. The end of a process is still noticed at once.
     /// </summary>
     public static readonly object LongTimeouts = new { electionMs = 2_500, leaderWaitMs = 10_000, requestMs = 15_000 };
 
@@ -27,13 +23,11 @@ public sealed partial class ServeCluster : IDisposable
     private readonly List<string> _outputs = [];
 
     /// <summary>Creates the configuration of a cluster.</summary>
-    /// <param name="nodes">The number of nodes.</param>
     /// <param name="limits">The limits in the bootstrap entry, or null for the defaults.</param>
     /// <param name="wal">The sizes of the log, or null for the defaults.</param>
     /// <param name="repair">The settings for damaged folders, or null for the defaults.</param>
     /// <param name="budgets">The budgets of each node, or null for the defaults.</param>
-    /// <param name="initialMembers">The number of initial members. The other nodes know only
-    /// themselves and ask the first node to join.</param>
+    /// <param name="initialMembers">By default all nodes. The other nodes join through node 1.</param>
     /// <param name="machines">The machine of each node, or null for the loopback interface.</param>
     /// <param name="timeouts">The timeouts of each node, or null for the defaults.</param>
     public ServeCluster(
@@ -168,14 +162,12 @@ public sealed partial class ServeCluster : IDisposable
         await Eventually.TrueAsync(
             async () => (await this[id].ReportAsync())?.Phase == phase, () => $"node {id} is not {phase}\n" + Outputs());
 
-    /// <summary>Waits until another node may be stopped without a risk from this one.</summary>
+    /// <summary>Waits until another node may be stopped because this node has caught up.</summary>
     public async Task UntilCaughtUpAsync(int id) =>
         await Eventually.TrueAsync(
             async () => (await this[id].ReportAsync())?.CaughtUp == true, () => $"node {id} does not catch up\n" + Outputs());
 
-    /// <summary>
-    /// Waits until all running nodes have applied the same entries and report the same state.
-    /// </summary>
+    /// <summary>Waits until all running nodes have applied the same entries and report the same state.</summary>
     public async Task UntilEqualAsync()
     {
         Report?[] reports = [];
@@ -198,11 +190,10 @@ public sealed partial class ServeCluster : IDisposable
                 (await node.ReportAsync())?.AppliedIndex >= index, () => $"node {node.Id} does not reach {index}\n" + Outputs());
 
     /// <summary>Writes the configuration of a node.</summary>
-    /// <param name="id">The number of the configuration file.</param>
-    /// <param name="nodeId">The node id.</param>
-    /// <param name="data">The data folder, or null for the default one.</param>
-    /// <param name="joinsAt">The node that it asks to join with an empty folder. By default, nodes
-    /// that are not initial members ask the first one.</param>
+    /// <param name="id">Selects the configuration file and the machine.</param>
+    /// <param name="nodeId">The node id that is written into the file.</param>
+    /// <param name="data">The data folder, or null for the default.</param>
+    /// <param name="joinsAt">The member that receives the join request; by default node 1, for nodes that join later.</param>
     public void WriteConfiguration(int id, int nodeId, string? data = null, int? joinsAt = null, params int[] members)
     {
         bool isInitialMember = joinsAt is null && id <= _initialMembers;
@@ -252,7 +243,7 @@ public sealed partial class ServeCluster : IDisposable
     public string[] AddressesOf(int id) =>
         ["--client", _machines[id - 1].Client.ToString(), "--peer", _machines[id - 1].Peer.ToString()];
 
-    /// <summary>Runs <c>raftmq cluster</c> against a node until it ends.</summary>
+    /// <summary>Runs <c>raftmq cluster</c> against a node and waits for its exit.</summary>
     public async Task<(int ExitCode, string Output)> OperateAsync(int at, params string[] arguments)
     {
         using RaftMqProcess process = _machines[at - 1].Start(["cluster", .. arguments, "--url", this[at].Url.ToString()]);

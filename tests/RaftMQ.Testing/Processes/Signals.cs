@@ -20,8 +20,7 @@ public static partial class Signals
     public static void Resume(Process process) => Send(process, Continue);
 
     /// <summary>
-    /// Whether every thread of the process is stopped (proc_pid_stat(5)). On a busy machine this
-    /// takes a moment.
+    /// Whether every thread of the process is stopped (proc_pid_stat(5)). Stopping takes a moment on a busy machine.
     /// </summary>
     public static bool IsPaused(Process process)
     {

@@ -3,16 +3,15 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Testing.Requests;
 
-/// <summary>An invalid request and its expected answer.</summary>
-/// <param name="Name">What is wrong with it.</param>
-/// <param name="Request">Its bytes.</param>
-/// <param name="Reason">The reason that the answer must give; its status follows from it.</param>
+/// <summary>An invalid request and its expected response.</summary>
+/// <param name="Name">What is wrong with the request.</param>
+/// <param name="Reason">The expected reason, which also determines the status.</param>
 /// <param name="Word">What the message must contain, so that a person knows what to change.</param>
 public sealed record BadRequestCase(string Name, byte[] Request, Reason Reason, string Word)
 {
     public override string ToString() => Name;
 
-    /// <summary>Checks the answer to a malformed request.</summary>
+    /// <summary>Checks the response to a malformed request.</summary>
     public void ShouldBeAnsweredBy(Reply reply)
     {
         string path = Encoding.UTF8.GetString(Request).Split(' ')[1];
@@ -22,13 +21,10 @@ public sealed record BadRequestCase(string Name, byte[] Request, Reason Reason, 
     }
 }
 
-/// <summary>
-/// All known kinds of malformed requests. Sizes are for <see cref="MaxMessageBytes"/>. The cluster
-/// tests use this table, too.
-/// </summary>
+/// <summary>All known kinds of malformed requests. Sizes are for <see cref="MaxMessageBytes"/>.</summary>
 public static class BadRequestTable
 {
-    /// <summary>The limit of the node that is asked, in bytes.</summary>
+    /// <summary>The message size limit that the node under test must have.</summary>
     public const int MaxMessageBytes = 1024;
 
     private const string JsonType = "Content-Type: application/json";

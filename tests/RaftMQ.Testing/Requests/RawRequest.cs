@@ -7,9 +7,7 @@ namespace RaftMQ.Testing.Requests;
 /// <summary>Requests as raw bytes, for input that no HTTP library would send.</summary>
 public static class RawRequest
 {
-    /// <summary>
-    /// A request with a body and its length; one connection, closed after the answer.
-    /// </summary>
+    /// <summary>Builds a request with Content-Length and "Connection: close".</summary>
     public static byte[] Bytes(string firstLine, ReadOnlySpan<byte> body, params string[] headers)
     {
         string head = $"{firstLine} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n" +
@@ -22,9 +20,7 @@ public static class RawRequest
         Parse(await ExchangeAsync(address, request));
 
     /// <summary>Sends bytes and reads until the server closes.</summary>
-    /// <param name="address">The server.</param>
-    /// <param name="request">The bytes.</param>
-    /// <param name="closesSending">Whether the client closes its sending side after them.</param>
+    /// <param name="closesSending">Whether the client closes its sending side after the request.</param>
     /// <returns>Everything that the server has sent.</returns>
     public static async Task<string> ExchangeAsync(IPEndPoint address, ReadOnlyMemory<byte> request, bool closesSending = false)
     {
@@ -45,14 +41,13 @@ public static class RawRequest
         }
         catch (IOException) when (answer.Length > 0 || closesSending)
         {
-            // The server closed the connection before the end of the request. Its answer has
-            // already arrived.
+            // The server closed the connection before the end of the request. Its response has already arrived.
         }
 
         return Encoding.UTF8.GetString(answer.ToArray());
     }
 
-    /// <summary>The first answer in a text.</summary>
+    /// <summary>Parses the first response in a text.</summary>
     public static Reply Parse(string answer)
     {
         int end = answer.IndexOf("\r\n\r\n", StringComparison.Ordinal);

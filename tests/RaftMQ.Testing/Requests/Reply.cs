@@ -3,21 +3,18 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Testing.Requests;
 
-/// <summary>An answer.</summary>
+/// <summary>An HTTP response.</summary>
 public sealed record Reply(int Status, string Body, IReadOnlyDictionary<string, string> Headers)
 {
     public string? Reason => Headers.GetValueOrDefault(HeaderNames.Reason);
 
     public JsonElement Json => JsonElement.Parse(Body);
 
-    /// <summary>What is special about a problem, and what to do.</summary>
+    /// <summary>The field "detail" of a problem response.</summary>
     public string Detail => Json.GetProperty("detail").GetString()!;
 
-    /// <summary>
-    /// Requires a problem as RFC 9457 has it, or an error object of the course API.
-    /// </summary>
-    /// <param name="reason">Its reason.</param>
-    /// <param name="word">What its text must contain.</param>
+    /// <summary>Requires an RFC 9457 problem, or an error object of the course API.</summary>
+    /// <param name="word">What the error text must contain.</param>
     public void ShouldBeProblem(Reason reason, string word)
     {
         (Status, Reason).ShouldBe((reason.Status, reason.Token));
