@@ -1,13 +1,12 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
 using RaftMQ.Http.Endpoints;
 using RaftMQ.Http.Fields;
-using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Http.Management;
 
@@ -15,8 +14,7 @@ namespace RaftMQ.Http.Management;
 /// Virtual hosts, policies, queues, exchanges and bindings as one object, to take them to another
 /// cluster or from RabbitMQ.
 /// </summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class DefinitionRoutes(ClusterState cluster)
+internal sealed class DefinitionRoutes(HttpService service)
 {
     /// <summary>A queue or a policy of <c>/v1</c> has its exact form in this field. RabbitMQ ignores the field.</summary>
     public const string NativeField = "raftmq_native";
@@ -37,18 +35,16 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
 
     private async Task ExportAsync(HttpContext context)
     {
-        VirtualHostInfo[] visible = [.. (await cluster.HostsAsync(context)).Where(host => !host.IsDeleted)];
+        bool isWhole = !context.HasHost();
+        (VirtualHostInfo[] visible, Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) =
+            await context.Session().ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Number);
         var hosts = visible.ToDictionary(host => host.Number, host => host.Name.ToString());
-        (Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) = await cluster.ListAsync(
-            context, state => (
-                state.Policies().ToArray(), state.Queues().ToArray(), state.Exchanges().ToArray(), state.Bindings().ToArray()));
-        bool isWhole = !context.Request.RouteValues.ContainsKey("vhost");
         await using Utf8JsonWriter writer = ManagementAnswer.Begin(context);
         writer.WriteStartObject();
         writer.WriteString("rabbit_version", NodeRoutes.RabbitMqVersion);
         writer.WriteString("rabbitmq_version", NodeRoutes.RabbitMqVersion);
         writer.WriteString("product_name", "RaftMQ");
-        writer.WriteString("product_version", cluster.Service.Version);
+        writer.WriteString("product_version", service.Version);
         if (isWhole)
         {
             await WriteAsync("users", []);
@@ -80,7 +76,7 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
 
         IEnumerable<JsonObject> Describe<T>(IEnumerable<T> items, Func<T, uint> hostOf, Func<T, string, JsonObject> describe)
         {
-            foreach (T item in items.Where(item => hosts.ContainsKey(hostOf(item))))
+            foreach (T item in items)
             {
                 JsonObject described = describe(item, hosts[hostOf(item)]);
                 described.Remove("properties_key");
@@ -149,18 +145,18 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
     /// </summary>
     private async Task ImportAsync(HttpContext context)
     {
-        string? only = context.Request.RouteValues.ContainsKey("vhost") ? ExactPaths.TextOf(context, "vhost") : null;
-        ManagementFields all = await ManagementFields.ReadAsync(cluster.Service, context, isImport: true);
+        string? only = context.HasHost() ? ExactPaths.TextOf(context, "vhost") : null;
+        ManagementFields all = await ManagementFields.ReadAsync(service, context, isImport: true);
         WarnOfSkipped(context, all, isWhole: only is null);
+        BrokerSession session = context.Session();
         await ForEachAsync(only is null ? all.List("vhosts") : [], host =>
-            cluster.DoAsync(context, VirtualHostRoutes.Read(host.Required("name"), host), host.Required("name")));
-        var hosts = (await cluster.ReadAsync<VirtualHostInfo[]>(context, state => [.. state.VirtualHosts()]))
-            .ToDictionary(host => host.Name.ToString());
+            session.CreateVirtualHostAsync(host.Required("name"), VirtualHostRoutes.ReadQueueType(host)));
+        var hosts = (await session.ListVirtualHostsAsync()).ToDictionary(each => $"{each.Host.Name}", each => each.Host);
 
         await ForEachAsync(all.List("parameters").Where(LimitRoutes.IsParameter), parameter =>
-            cluster.DoAsync(context, new ChangeVirtualHostLimits(HostOf(parameter), LimitRoutes.ReadParameter(parameter)), ""));
+            session.ChangeVirtualHostLimitsAsync(HostOf(parameter), LimitRoutes.ReadParameter(parameter)));
         await ForEachAsync(all.List("parameters").Where(each => each.Text("component") == PolicyRoutes.OperatorComponent), each =>
-            new PolicyRoutes(cluster, isOperator: true)
+            new PolicyRoutes(service, isOperator: true)
                 .SetAsync(context, HostOf(each), each.Required("name"), each.Object("value"), isImport: true));
 
         // The highest priority first, so that no queue is under a lower policy in between.
@@ -168,16 +164,16 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
             all.List("policies").Concat(all.List(NativePolicies)).OrderByDescending(policy => policy.Number("priority") ?? 0);
         await ForEachAsync(policies, policy => SetPolicyAsync(context, HostOf(policy), policy.Required("name"), policy));
         await ForEachAsync(all.List("queues"), queue =>
-            QueueRoutes.DeclareAsync(cluster, context, InfoOf(queue), queue.Required("name"), queue, isImport: true));
+            QueueRoutes.DeclareAsync(context, InfoOf(queue), queue.Required("name"), queue, isImport: true));
         await ForEachAsync(all.List("exchanges"), exchange => ExchangeRoutes.DeclareAsync(
-            cluster, context, HostOf(exchange), Utf8Text.Of(exchange.Required("name")), exchange, isImport: true));
-        await ForEachAsync(all.List("bindings"), binding => BindingRoutes.AddAsync(cluster, context, new Bind(
+            context, HostOf(exchange), Utf8Text.Of(exchange.Required("name")), exchange, isImport: true));
+        await ForEachAsync(all.List("bindings"), binding => session.BindAsync(BindingArguments.Normalize(new Binding(
             HostOf(binding), Utf8Text.Of(binding.Required("source")), Utf8Text.Of(binding.Required("destination")),
             Utf8Text.Of(binding.Text("routing_key") ?? ""))
         {
             ToExchange = binding.Text("destination_type") == "exchange",
             Arguments = binding.Table("arguments"),
-        }));
+        })));
         ManagementAnswer.Done(context);
 
         uint HostOf(ManagementFields item) => InfoOf(item).Number;
@@ -185,14 +181,14 @@ internal sealed class DefinitionRoutes(ClusterState cluster)
         VirtualHostInfo InfoOf(ManagementFields item)
         {
             string name = only ?? item.Text("vhost") ?? "/";
-            return hosts.TryGetValue(name, out VirtualHostInfo host) ? host : throw ClusterState.NotFound($"no vhost '{name}'");
+            return hosts.TryGetValue(name, out VirtualHostInfo host) ? host : throw ManagementPaths.NotFound($"no vhost '{name}'");
         }
     }
 
     private Task SetPolicyAsync(HttpContext context, uint host, string name, ManagementFields policy) =>
         policy.NativeObject(NativeField, PolicyEndpoints.Names) is { } native
-            ? cluster.DoAsync(context, new SetPolicy(PolicyEndpoints.Read(host, name, native)), name)
-            : new PolicyRoutes(cluster, isOperator: false).SetAsync(context, host, name, policy, isImport: true);
+            ? context.Session().SetPolicyAsync(PolicyEndpoints.Read(host, name, native))
+            : new PolicyRoutes(service, isOperator: false).SetAsync(context, host, name, policy, isImport: true);
 
     private static void WarnOfSkipped(HttpContext context, ManagementFields all, bool isWhole)
     {

@@ -1,14 +1,11 @@
 using RaftMQ.Broker;
-using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/exchanges</c></summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class ExchangeRoutes(ClusterState cluster)
+internal sealed class ExchangeRoutes(HttpService service)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -29,7 +26,7 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
     /// <summary>Creates the exchange that an object describes, or confirms its settings.</summary>
     /// <returns>Whether it is new.</returns>
     public static async Task<bool> DeclareAsync(
-        ClusterState cluster, HttpContext context, uint host, Utf8Text name, ManagementFields fields, bool isImport)
+        HttpContext context, uint host, Utf8Text name, ManagementFields fields, bool isImport)
     {
         ExchangeSettings settings = ExchangeArguments.Read(fields.Text("type") ?? "direct", fields.Table("arguments")) with
         {
@@ -37,8 +34,7 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
             IsInternal = fields.Flag("internal"),
             Durable = fields.OptionalFlag("durable") ?? isImport,
         };
-        var declare = new DeclareExchange(host, name, settings);
-        return (await cluster.DoWithExchangeAsync(context, declare, name.ToString())).Reply.Count > 0;
+        return await context.Session().DeclareExchangeAsync(host, name, settings);
     }
 
     /// <summary>The default exchange of a virtual host.</summary>
@@ -46,9 +42,9 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
 
     private async Task ListAsync(HttpContext context)
     {
-        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        ExchangeInfo[] all = await cluster.ListAsync<ExchangeInfo[]>(
-            context, state => [.. state.Exchanges().Where(exchange => hosts.ContainsKey(exchange.VirtualHost))]);
+        var hosts = (await context.HostsAsync()).ToDictionary(host => host.Number, host => host.Name.ToString());
+        ExchangeInfo[] found = await context.Session().ListExchangesAsync(context.HasHost() ? hosts.Keys.Single() : null);
+        IEnumerable<ExchangeInfo> all = found.Where(exchange => hosts.ContainsKey(exchange.VirtualHost));
         await ManagementAnswer.SendAsync(
             context,
             all.Concat(hosts.Keys.Select(Default)).OrderBy(exchange => hosts[exchange.VirtualHost], StringComparer.Ordinal)
@@ -59,28 +55,27 @@ internal sealed class ExchangeRoutes(ClusterState cluster)
 
     private async Task GetAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
+        VirtualHostInfo host = await context.HostAsync();
         Utf8Text name = NameOf(context);
         ExchangeInfo info = name.IsEmpty ? Default(host.Number)
-            : await cluster.ReadAsync(context, state => state.FindExchange(host.Number, name))
-                ?? throw ClusterState.NotFound($"no exchange '{name}'");
+            : await context.Session().FindExchangeAsync(host.Number, name)
+                ?? throw ManagementPaths.NotFound($"no exchange '{name}'");
         ManagementAnswer.Write(context, ListQuery.Read(context.Request).Select(QueueJson.Of(info, host.Name.ToString())));
     }
 
     private async Task PutAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
-        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        VirtualHostInfo host = await context.HostAsync();
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         ManagementAnswer.Done(
-            context, await DeclareAsync(cluster, context, host.Number, NameOf(context), fields, isImport: false));
+            context, await DeclareAsync(context, host.Number, NameOf(context), fields, isImport: false));
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
-        Utf8Text name = NameOf(context);
-        var delete = new DeleteExchange(host.Number, name) { IfUnused = context.Request.Query["if-unused"] == "true" };
-        await cluster.DoWithExchangeAsync(context, delete, name.ToString());
+        VirtualHostInfo host = await context.HostAsync();
+        bool ifUnused = context.Request.Query["if-unused"] == "true";
+        await context.Session().DeleteExchangeAsync(host.Number, NameOf(context), ifUnused);
         ManagementAnswer.Done(context);
     }
 }

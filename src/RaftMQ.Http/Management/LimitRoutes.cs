@@ -12,8 +12,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/vhost-limits</c> and <c>/api/user-limits</c>, and the same limits as parameters of definitions.</summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class LimitRoutes(ClusterState cluster)
+internal sealed class LimitRoutes(HttpService service)
 {
     private const string Component = "vhost-limits";
 
@@ -97,35 +96,27 @@ internal sealed class LimitRoutes(ClusterState cluster)
 
     private async Task ListHostsAsync(HttpContext context, Func<VirtualHostInfo, string, JsonObject> describe)
     {
-        IEnumerable<VirtualHostInfo> limited = (await cluster.HostsAsync(context)).Where(host => host.Limits.Resources.Any());
+        IEnumerable<VirtualHostInfo> limited = (await context.HostsAsync()).Where(host => host.Limits.Resources.Any());
         ManagementAnswer.Write(context, new JsonArray([.. limited.Select(host => describe(host, host.Name.ToString()))]));
     }
 
     /// <summary>A user without a role sees only its own limits.</summary>
     private async Task ListUsersAsync(HttpContext context)
     {
-        Accounts accounts = await cluster.Service.Access.ReadAccountsAsync(context.RequestAborted);
-        Caller caller = context.Caller();
-        string? only = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user")
-            : caller.Role >= UserRole.Monitor ? null
-            : caller.Login.User;
-        if (only is not null && only != Login.Guest.User && accounts.FindUser(only) is null)
-        {
-            throw new ProblemException(Outcomes.NoSuchUser(only));
-        }
-
+        string? only = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user") : null;
+        (string User, ResourceLimits Limits)[] users = await context.Session().ListUserLimitsAsync(only);
         ManagementAnswer.Write(context, new JsonArray(
         [
-            .. accounts.Users.Where(user => user.Name == (only ?? user.Name) && user.Limits.Resources.Any())
-                .Select(user => new JsonObject { ["user"] = user.Name, ["value"] = Describe(user.Limits) }),
+            .. users.Where(each => each.Limits.Resources.Any())
+                .Select(each => new JsonObject { ["user"] = each.User, ["value"] = Describe(each.Limits) }),
         ]));
     }
 
     private async Task ChangeHostAsync(HttpContext context, bool removes)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
+        VirtualHostInfo host = await context.HostAsync();
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfVirtualHost, removes);
-        await cluster.DoAsync(context, new ChangeVirtualHostLimits(host.Number, changes), "");
+        await context.Session().ChangeVirtualHostLimitsAsync(host.Number, changes);
         ManagementAnswer.Done(context);
     }
 
@@ -133,7 +124,7 @@ internal sealed class LimitRoutes(ClusterState cluster)
     {
         string name = ExactPaths.UserOf(context);
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfUser, removes);
-        await cluster.ChangeUserAsync(context, new SetUser(name, UserCondition.IfExists) { Limits = changes }, name);
+        await context.Session().SetUserAsync(name, new UserChanges { Limits = changes }, UserCondition.IfExists);
         ManagementAnswer.Done(context);
     }
 
@@ -143,6 +134,6 @@ internal sealed class LimitRoutes(ClusterState cluster)
         string name = ExactPaths.TextOf(context, "limit");
         return removes && rows.All(row => NameOf(row) != name) ? ResourceLimits.None : ResourceLimits.None.With(
             RowOf(rows, name).Resource,
-            removes ? null : ValueOf(await ManagementFields.ReadAsync(cluster.Service, context), "value"));
+            removes ? null : ValueOf(await ManagementFields.ReadAsync(service, context), "value"));
     }
 }

@@ -20,18 +20,18 @@ internal static class ManagementApi
         RouteGroupBuilder api = routes.MapGroup(Prefix);
         var cluster = new ClusterState(service);
         new NodeRoutes(cluster).Map(api);
-        new VirtualHostRoutes(cluster).Map(api);
-        new UserRoutes(cluster).Map(api);
-        new LimitRoutes(cluster).Map(api);
-        new PermissionRoutes(cluster).Map(api);
-        new QueueRoutes(cluster).Map(api);
-        new MessageRoutes(cluster).Map(api);
-        new ExchangeRoutes(cluster).Map(api);
-        new BindingRoutes(cluster).Map(api);
-        new PolicyRoutes(cluster, isOperator: false).Map(api);
-        new PolicyRoutes(cluster, isOperator: true).Map(api);
+        new VirtualHostRoutes(service).Map(api);
+        new UserRoutes(service).Map(api);
+        new LimitRoutes(service).Map(api);
+        new PermissionRoutes(service).Map(api);
+        new QueueRoutes(service).Map(api);
+        new MessageRoutes(service).Map(api);
+        new ExchangeRoutes(service).Map(api);
+        new BindingRoutes(service).Map(api);
+        new PolicyRoutes(service, isOperator: false).Map(api);
+        new PolicyRoutes(service, isOperator: true).Map(api);
         new ConnectionRoutes(cluster).Map(api);
-        new DefinitionRoutes(cluster).Map(api);
+        new DefinitionRoutes(service).Map(api);
         api.Map("/{**path}", ManagementFrame.AnswerNotFound);
     }
 }

@@ -13,19 +13,12 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary>Publishes a message, and gets some to look at them.</summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class MessageRoutes(ClusterState cluster)
+internal sealed class MessageRoutes(HttpService service)
 {
-    private const int MaxAnswerBytes = 4 * 1024 * 1024;
-
-    /// <summary>How long the messages are held until they are settled, in milliseconds.</summary>
-    private const int LeaseMs = 30_000;
-
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost("/exchanges/{vhost}/{exchange}/publish", PublishAsync);
@@ -34,9 +27,9 @@ internal sealed class MessageRoutes(ClusterState cluster)
 
     private async Task PublishAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
+        VirtualHostInfo host = await context.HostAsync();
         Utf8Text exchange = ExchangeRoutes.NameOf(context);
-        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         MessageProperties properties = MessagePropertiesJson.Read(fields.Object("properties"));
         if (properties.UserId is { } named && context.Caller().Login.User is var user && !context.Caller().MayPublishAs(named))
         {
@@ -45,32 +38,24 @@ internal sealed class MessageRoutes(ClusterState cluster)
 
         byte[] payload = fields.Utf8("payload") ?? throw ManagementFields.Missing("payload");
         byte[] body = fields.Text("payload_encoding") == "base64" ? Decode(payload) : payload;
-        if (cluster.Service.Limits.MaxMessageBytes is var maxBytes && body.Length > maxBytes)
-        {
-            // The engine would refuse it, too, but only after every node has stored it.
-            throw new ProblemException(Outcomes.MessageTooLarge(maxBytes, default));
-        }
-
         var content = new MessageContent(exchange.Bytes, Utf8Text.Of(fields.Text("routing_key") ?? "").Bytes, body)
         {
             Properties = properties.Encode(),
         };
-        Publish publish =
-            PropertyRules.Apply(new Publish(content) { VirtualHost = host.Number, MayBePartial = true }, properties);
-        OperationResult result = await cluster.DoWithExchangeAsync(context, publish, exchange.ToString());
-        if (result.Reply.FullQueue is { } full)
+        var message = new NewMessage(content) { VirtualHost = host.Number, MayBePartial = true };
+        PublishResult result = (await context.Session().PublishAsync([PropertyRules.Apply(message, properties)]))[0];
+        if (result.Problem is { } problem)
         {
-            Problem refusal = Outcomes.ProblemOf(result.Reply with { Refusal = Refusal.QueueFull }, full)!;
-            throw new ProblemException(Problem.Of(Reason.QueueFull, $"other queues may have the message, but {refusal.Text}"));
+            throw new ProblemException(problem);
         }
 
-        ManagementAnswer.Write(context, new JsonObject { ["routed"] = result.Reply.Count > 0 });
+        ManagementAnswer.Write(context, new JsonObject { ["routed"] = result.Queues > 0 });
     }
 
     private async Task GetAsync(HttpContext context)
     {
-        QueueName name = await QueueRoutes.NameAsync(cluster, context);
-        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        QueueName name = await context.QueueAsync();
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         SettleOutcome outcome = (fields.Text("ackmode") ?? "ack_requeue_true") switch
         {
             "ack_requeue_true" => SettleOutcome.Release,
@@ -84,32 +69,15 @@ internal sealed class MessageRoutes(ClusterState cluster)
         int count = await CountAsync(context, name, fields.Number("count") ?? 1);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Text("encoding") == "base64";
-        var take = new Take(name, count, LeaseMs) { MaxBytes = MaxAnswerBytes };
-        await cluster.Service.Lists.EnterAsync(context);
-        OperationResult taken = await cluster.DoAsync(context, take, name.ToString());
-        long left;
-        try
-        {
-            left = await cluster.ReadAsync(context, state => state.FindQueue(name)?.Ready ?? 0);
-        }
-        finally
-        {
-            cluster.Service.Queues.Release(taken);
-        }
-
-        if (taken.Messages.Count > 0)
-        {
-            await cluster.DoAsync(context, taken.ToSettle(outcome), name.ToString());
-        }
-
+        (IReadOnlyList<TakenMessage> messages, long left) = await context.Session().ReceiveAndSettleAsync(name, count, outcome);
         context.Response.ContentType = MediaType.Json;
         context.Response.Headers.CacheControl = "no-store";
         PipeWriter output = context.Response.BodyWriter;
         output.Write("["u8);
-        for (int i = 0; i < taken.Messages.Count; i++)
+        for (int i = 0; i < messages.Count; i++)
         {
             output.Write(i == 0 ? ""u8 : ","u8);
-            await SendAsync(context, taken.Messages[i], left + taken.Messages.Count - 1 - i, isBase64, truncate);
+            await SendAsync(context, messages[i], left + messages.Count - 1 - i, isBase64, truncate);
         }
 
         output.Write("]"u8);
@@ -119,8 +87,8 @@ internal sealed class MessageRoutes(ClusterState cluster)
     /// <summary>People ask for a huge count to see all messages. That works while the queue has few enough.</summary>
     private async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
     {
-        const int Most = Take.HighestMaxMessages;
-        bool isTooMany = wanted > Most && await cluster.ReadAsync(context, state => state.FindQueue(name)?.Ready) > Most;
+        const int Most = BrokerSession.MaxReceivedMessages;
+        bool isTooMany = wanted > Most && (await context.Session().FindQueueAsync(name))?.Ready > Most;
         return wanted < 1 || isTooMany
             ? throw new ProblemException(Problem.Of(Reason.BadValue, $"count is {wanted}", $"get 1 to {Most} messages at a time"))
             : (int)Math.Min(wanted, Most);

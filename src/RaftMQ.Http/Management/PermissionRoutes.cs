@@ -9,8 +9,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/permissions</c>: what users may do in virtual hosts.</summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class PermissionRoutes(ClusterState cluster)
+internal sealed class PermissionRoutes(HttpService service)
 {
     private const string OfOneUser = "/permissions/{vhost}/{user}";
     private const string AllNames = ".*";
@@ -24,7 +23,7 @@ internal sealed class PermissionRoutes(ClusterState cluster)
         }
 
         routes.MapRead(OfOneUser, async context => ManagementAnswer.Write(
-            context, (await FindAsync(context)).FirstOrDefault() ?? throw ClusterState.NotFound("no such permission")));
+            context, (await FindAsync(context)).FirstOrDefault() ?? throw ManagementPaths.NotFound("no such permission")));
         routes.MapPut(OfOneUser, PutAsync);
         routes.MapDelete(OfOneUser, DeleteAsync);
     }
@@ -34,15 +33,15 @@ internal sealed class PermissionRoutes(ClusterState cluster)
     /// </summary>
     private async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
-        HashSet<uint> wanted = [.. (await cluster.HostsAsync(context)).Select(host => host.Number)];
-        (Accounts accounts, Dictionary<uint, string> hosts) = await cluster.AccountsAsync(context);
+        HashSet<uint> wanted = [.. (await context.HostsAsync()).Select(host => host.Number)];
+        (Accounts accounts, Dictionary<uint, string> hosts) = await context.Session().GetAccountsWithHostsAsync();
         string? user = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user") : null;
-        if (user is not null && accounts.FindUser(user) is null && !IsGuest(user))
+        if (user is not null && accounts.FindUser(user) is null && !IsGuest(context, user))
         {
             throw new ProblemException(Outcomes.NoSuchUser(user));
         }
 
-        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => cluster.HasGuest)
+        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => context.Session().IsGuestEnabled)
             .Select(host => new Permission(Login.Guest.User, host, AllNames, AllNames, AllNames));
         return accounts.Permissions.Concat(ofGuest)
             .Where(permission => wanted.Contains(permission.VirtualHost) && (user is null || permission.User == user))
@@ -58,30 +57,28 @@ internal sealed class PermissionRoutes(ClusterState cluster)
 
     private async Task PutAsync(HttpContext context)
     {
-        uint host = (await cluster.HostAsync(context)).Number;
-        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        uint host = (await context.HostAsync()).Number;
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         var permission = new Permission(
             ExactPaths.TextOf(context, "user"), host, fields.Required("configure"), fields.Required("write"),
             fields.Required("read"));
-        if (IsGuest(permission.User) && permission is { Configure: AllNames, Write: AllNames, Read: AllNames })
+        if (IsGuest(context, permission.User) && permission is { Configure: AllNames, Write: AllNames, Read: AllNames })
         {
             // The guest may do everything already.
             ManagementAnswer.Done(context);
             return;
         }
 
-        UserRules.RequirePatterns(permission);
-        string name = ExactPaths.UserOf(context);
-        bool isNew = (await cluster.ChangeUserAsync(context, new SetPermission(permission), name)).Reply.Count > 0;
-        ManagementAnswer.Done(context, isNew);
+        UserRules.RequireName(permission.User);
+        ManagementAnswer.Done(context, isNew: await context.Session().SetPermissionAsync(permission));
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
         string name = ExactPaths.UserOf(context);
-        await cluster.ChangeUserAsync(context, new DeletePermission(name, (await cluster.HostAsync(context)).Number), name);
+        await context.Session().DeletePermissionAsync(name, (await context.HostAsync()).Number);
         ManagementAnswer.Done(context);
     }
 
-    private bool IsGuest(string user) => cluster.HasGuest && user == Login.Guest.User;
+    private static bool IsGuest(HttpContext context, string user) => context.Session().IsGuestEnabled && user == Login.Guest.User;
 }

@@ -11,7 +11,7 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/policies</c>, or with <paramref name="isOperator"/> <c>/api/operator-policies</c>.</summary>
-internal sealed class PolicyRoutes(ClusterState cluster, bool isOperator)
+internal sealed class PolicyRoutes(HttpService service, bool isOperator)
 {
     /// <summary>A file of definitions has operator policies as parameters of this component.</summary>
     public const string OperatorComponent = "operator_policy";
@@ -74,7 +74,7 @@ internal sealed class PolicyRoutes(ClusterState cluster, bool isOperator)
             throw Refused(name, $"{removed.Name} is not a recognised policy setting; leave it out, as every queue is replicated");
         }
 
-        await cluster.DoAsync(context, new SetPolicy(policy), name);
+        await context.Session().SetPolicyAsync(policy);
         if (idle.Length > 0)
         {
             ManagementAnswer.Warn(context, $"policy '{name}': no effect: {string.Join(", ", idle.Select(key => key.Name))}");
@@ -97,26 +97,26 @@ internal sealed class PolicyRoutes(ClusterState cluster, bool isOperator)
 
     private async Task ListAsync(HttpContext context)
     {
-        var hosts = (await cluster.HostsAsync(context)).ToDictionary(host => host.Number, host => host.Name.ToString());
-        Policy[] found = await cluster.ListAsync<Policy[]>(context, state =>
-            [.. state.Policies().Where(policy => policy.IsOperator == isOperator && hosts.ContainsKey(policy.VirtualHost))]);
+        IEnumerable<(Policy Item, string Host)> all =
+            await context.ListByHostAsync(context.Session().ListPoliciesAsync, policy => policy.VirtualHost);
         await ManagementAnswer.SendAsync(
-            context, found, policy => policy.Name.ToString(), policy => Describe(policy, hosts[policy.VirtualHost]));
+            context, all.Where(each => each.Item.IsOperator == isOperator), each => $"{each.Item.Name}",
+            each => Describe(each.Item, each.Host));
     }
 
     private async Task GetAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
+        VirtualHostInfo host = await context.HostAsync();
         string name = ExactPaths.TextOf(context, "policy");
-        Policy policy = await FindAsync(context, host, name) ?? throw ClusterState.NotFound($"no policy '{name}'");
+        Policy policy = await FindAsync(context, host, name) ?? throw ManagementPaths.NotFound($"no policy '{name}'");
         ManagementAnswer.Write(context, Describe(policy, host.Name.ToString()));
     }
 
     private async Task PutAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
+        VirtualHostInfo host = await context.HostAsync();
         string name = ExactPaths.TextOf(context, "policy");
-        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         bool isNew = await FindAsync(context, host, name) is null;
         await SetAsync(context, host.Number, name, fields, isImport: false);
         ManagementAnswer.Done(context, isNew);
@@ -124,15 +124,12 @@ internal sealed class PolicyRoutes(ClusterState cluster, bool isOperator)
 
     private async Task DeleteAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
+        VirtualHostInfo host = await context.HostAsync();
         string name = ExactPaths.TextOf(context, "policy");
-        await cluster.DoAsync(context, new DeletePolicy(host.Number, Utf8Text.Of(name)) { IsOperator = isOperator }, name);
+        await context.Session().DeletePolicyAsync(host.Number, name, isOperator);
         ManagementAnswer.Done(context);
     }
 
-    private Task<Policy?> FindAsync(HttpContext context, VirtualHostInfo host, string name)
-    {
-        var text = Utf8Text.Of(name);
-        return cluster.ReadAsync(context, state => state.FindPolicy(host.Number, text, isOperator));
-    }
+    private Task<Policy?> FindAsync(HttpContext context, VirtualHostInfo host, string name) =>
+        context.Session().FindPolicyAsync(host.Number, name, isOperator);
 }

@@ -11,8 +11,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/users</c>. RabbitMQ has tags where we have a role.</summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class UserRoutes(ClusterState cluster)
+internal sealed class UserRoutes(HttpService service)
 {
     /// <summary>The tag of each role, in the order of their numbers.</summary>
     private static readonly string[] _tags = ["management", "monitoring", "operator", "administrator"];
@@ -34,8 +33,10 @@ internal sealed class UserRoutes(ClusterState cluster)
 
     private async Task<IEnumerable<User>> AllAsync(HttpContext context)
     {
-        Accounts accounts = await cluster.Service.Access.ReadAccountsAsync(context.RequestAborted);
-        return cluster.HasGuest ? accounts.Users.Append(new User(Login.Guest.User, UserRole.Admin, "")) : accounts.Users;
+        Accounts accounts = await context.Session().GetAccountsAsync();
+        return context.Session().IsGuestEnabled
+            ? accounts.Users.Append(new User(Login.Guest.User, UserRole.Admin, ""))
+            : accounts.Users;
     }
 
     private async Task GetAsync(HttpContext context)
@@ -48,22 +49,21 @@ internal sealed class UserRoutes(ClusterState cluster)
     private async Task PutAsync(HttpContext context)
     {
         string name = ExactPaths.UserOf(context);
-        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         string? hash = fields.Text("password_hash");
         string? password = fields.Text("password") ?? (hash is null or "" ? hash : throw new ProblemException(Problem.Of(
             Reason.BadValue, "the password hashes of RabbitMQ are too weak to be accepted", "send the field password")));
         string[]? tags = fields.Words("tags");
-        var set = new SetUser(name)
+        var changes = new UserChanges
         {
             Role = tags?.Select(RoleOf).DefaultIfEmpty().Max(),
             Tags = tags is null ? null : Join(tags),
-            PasswordHash = password is null ? null
-                : await cluster.Service.Access.HashAsync(password, context.RequestAborted, 1),
+            Password = password,
+            AllowsShortPassword = true,
         };
-        ManagementAnswer.Done(context, isNew: (await cluster.ChangeUserAsync(context, set, name)).Reply.Count > 0);
+        ManagementAnswer.Done(context, isNew: await context.Session().SetUserAsync(name, changes));
         if (password?.Length is > 0 and < UserRules.MinPasswordLength)
         {
-            cluster.Service.Access.Audit.RecordShortPassword(name);
             ManagementAnswer.Warn(context, $"the password has fewer than {UserRules.MinPasswordLength} characters");
         }
 
@@ -83,7 +83,7 @@ internal sealed class UserRoutes(ClusterState cluster)
     private async Task DeleteAsync(HttpContext context)
     {
         string name = ExactPaths.UserOf(context);
-        await cluster.ChangeUserAsync(context, new DeleteUser(name), name);
+        await context.Session().DeleteUserAsync(name);
         ManagementAnswer.Done(context);
     }
 

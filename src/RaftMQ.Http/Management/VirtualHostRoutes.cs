@@ -4,13 +4,11 @@ using RaftMQ.Http.Requests;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/vhosts</c>.</summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class VirtualHostRoutes(ClusterState cluster)
+internal sealed class VirtualHostRoutes(HttpService service)
 {
     private const string DefaultQueueType = "default_queue_type";
 
@@ -22,14 +20,11 @@ internal sealed class VirtualHostRoutes(ClusterState cluster)
         routes.MapDelete("/vhosts/{vhost}", DeleteAsync);
     }
 
-    /// <summary>The operation for an object of a request or of a file. An export has the type in its metadata.</summary>
-    public static CreateVirtualHost Read(string name, ManagementFields fields)
+    /// <summary>The default queue type in a request or a file; null for none. An export has the type in its metadata.</summary>
+    public static QueueType? ReadQueueType(ManagementFields fields)
     {
         string? type = fields.Text(DefaultQueueType) ?? fields.Object("metadata").Text(DefaultQueueType);
-        return new CreateVirtualHost(Utf8Text.Of(name))
-        {
-            DefaultQueueType = type is null or "undefined" ? QueueType.Native : QueueArguments.TypeOf(type, DefaultQueueType),
-        };
+        return type is null or "undefined" ? null : QueueArguments.TypeOf(type, DefaultQueueType);
     }
 
     public static JsonObject Describe(VirtualHostInfo host) => new()
@@ -43,31 +38,30 @@ internal sealed class VirtualHostRoutes(ClusterState cluster)
     };
 
     private async Task ListAsync(HttpContext context) =>
-        await ManagementAnswer.SendAsync(context, await cluster.HostsAsync(context), host => host.Name.ToString(), Describe);
+        await ManagementAnswer.SendAsync(context, await context.HostsAsync(), host => host.Name.ToString(), Describe);
 
     private async Task GetAsync(HttpContext context) =>
-        ManagementAnswer.Write(context, Describe(await cluster.HostAsync(context)));
+        ManagementAnswer.Write(context, Describe(await context.HostAsync()));
 
     private async Task PutAsync(HttpContext context)
     {
         string name = ExactPaths.TextOf(context, "vhost");
-        ManagementFields fields = await ManagementFields.ReadAsync(cluster.Service, context);
-        bool isNew = (await cluster.DoAsync(context, Read(name, fields), name)).Reply.Count > 0;
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        bool isNew = await context.Session().CreateVirtualHostAsync(name, ReadQueueType(fields));
         ManagementAnswer.Done(context, isNew);
     }
 
     /// <summary>Deletes a virtual host with its queues, as RabbitMQ does.</summary>
     private async Task DeleteAsync(HttpContext context)
     {
-        VirtualHostInfo host = await cluster.HostAsync(context);
+        VirtualHostInfo host = await context.HostAsync();
         if (host.Number == 0)
         {
             throw new ProblemException(Problem.Of(
                 Contracts.Reason.BadValue, "the vhost / cannot be deleted", "delete its queues and exchanges one by one"));
         }
 
-        OperationResult result = await cluster.DoAsync(context, new DeleteVirtualHost(host.Name), host.Name.ToString());
-        await cluster.WhenRemovedAsync(context, result.Reply.Number);
+        await context.Session().DeleteVirtualHostAsync($"{host.Name}", ifEmpty: false);
         ManagementAnswer.Done(context);
     }
 }
