@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
-using RaftMQ.Http.Fields;
 using RaftMQ.Http.Metrics;
 using RaftMQ.Http.Overviews;
 using RaftMQ.Http.Peers;
@@ -56,8 +55,6 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     /// <summary>The largest JSON body in bytes. A node with little memory accepts only two bytes for each of a message.</summary>
     internal int MaxJsonBytes => HttpLimits.MaxJsonBytes(Limits, connections.Options);
 
-    internal Deliveries Deliveries { get; } = new(queues);
-
     /// <summary>
     /// The limits of the cluster. Until the node knows them, those of its configuration.
     /// </summary>
@@ -68,17 +65,4 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
 
     /// <summary>Records metrics for <c>/metrics</c>, until the result is disposed.</summary>
     public IDisposable StartMetrics() => Metrics = new NodeMetrics(this);
-
-    /// <summary>Reads a JSON object, as large as one with a message may be.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="example">A correct body.</param>
-    /// <param name="known">The names that fields may have.</param>
-    /// <exception cref="ProblemException">The body is not such an object.</exception>
-    internal async ValueTask<JsonFields> ReadJsonAsync(HttpRequest request, string example, IReadOnlyList<string> known)
-    {
-        MediaType.RequireJson(request);
-        using RequestBody body = await Bodies.ReadAsync(request, MaxJsonBytes);
-        return body.Bytes.IsEmpty ? JsonFields.Read([], example, known)
-            : JsonFields.Of(await Bodies.ParseAsync(request, body, example, Bodies.MaxJsonTokens), "the body", example, known);
-    }
 }

@@ -67,6 +67,7 @@ public sealed class ManagementClientTests
     private static async Task<WebApplication> ListenAsync(AmqpCluster cluster)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Services.AddHttpApi();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         WebApplication app = builder.Build();

@@ -5,7 +5,7 @@ using System.Text.Json;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Requests;
+using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Cli.Cluster;
 

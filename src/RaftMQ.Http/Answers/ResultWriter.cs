@@ -41,7 +41,7 @@ internal sealed class ResultWriter(IQueueService queues)
             context.Response.Headers[HeaderNames.Leader] = member.ClientAddress;
         }
 
-        ProblemAnswer.Write(context, problem, result.Index);
+        ProblemAnswer.Write(context, problem);
         return false;
     }
 

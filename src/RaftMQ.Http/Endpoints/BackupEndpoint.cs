@@ -13,7 +13,8 @@ namespace RaftMQ.Http.Endpoints;
 /// <param name="service">The node.</param>
 internal sealed class BackupEndpoint(HttpService service)
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/v1/backup", SendAsync);
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/v1/backup", SendAsync)
+                                                         .Requires(Requirement.Admin with { IsAudited = true });
 
     private async Task SendAsync(HttpContext context)
     {

@@ -41,13 +41,15 @@ internal sealed class ClusterEndpoints(HttpService service)
     {
         RouteGroupBuilder cluster = routes.MapGroup("/v1/cluster");
         cluster.MapRead("", context =>
-            JsonAnswer.Write(context, ClusterReports.Of(service.Queues.Status), ClusterReportJson.Default.ClusterReport));
-        cluster.MapRead("/limits", GetLimitsAsync);
-        cluster.MapPatch("/limits", ChangeLimitsAsync);
-        cluster.MapPut("/leader", PutLeaderAsync);
-        cluster.MapPut("/members/{node}", AddAsync);
-        cluster.MapPatch("/members/{node}", MoveAsync);
-        cluster.MapDelete("/members/{node}", context => ChangeAsync(context, new MemberRemoval(MemberOf(context))));
+            JsonAnswer.Write(context, ClusterReports.Of(service.Queues.Status), ClusterReportJson.Default.ClusterReport))
+            .Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        cluster.MapRead("/limits", GetLimitsAsync).Requires(Requirement.User);
+        cluster.MapPatch("/limits", ChangeLimitsAsync).Requires(Requirement.Operator);
+        cluster.MapPut("/leader", PutLeaderAsync).Requires(Requirement.Operator with { IsAudited = true });
+        cluster.MapPut("/members/{node}", AddAsync).Requires(Requirement.Admin with { IsAudited = true });
+        cluster.MapPatch("/members/{node}", MoveAsync).Requires(Requirement.Admin with { IsAudited = true });
+        cluster.MapDelete("/members/{node}", context => ChangeAsync(context, new MemberRemoval(MemberOf(context))))
+            .Requires(Requirement.Admin with { IsAudited = true });
     }
 
     /// <summary>The limits in force, as far as this node has applied the log.</summary>
@@ -169,7 +171,7 @@ internal sealed class ClusterEndpoints(HttpService service)
 
     private static NodeId MemberOf(HttpContext context)
     {
-        string text = ExactPaths.NameOf(context, "node");
+        string text = context.RouteText("node");
         return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number >= 1
             ? new NodeId(number) : throw Refused($"{text} is not a node number");
     }

@@ -24,9 +24,11 @@ internal sealed class ConnectionEndpoints(HttpService service)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/v1/connections", ListAsync);
-        routes.MapDelete("/v1/connections/{connection}", context => CloseAsync(context, channel: null));
-        routes.MapDelete("/v1/connections/{connection}/channels/{channel}", context => CloseAsync(context, ChannelOf(context)));
+        routes.MapRead("/v1/connections", ListAsync).Requires(Requirement.Monitor);
+        routes.MapDelete("/v1/connections/{connection}", context => CloseAsync(context, channel: null))
+            .Requires(Requirement.Operator with { IsAudited = true });
+        routes.MapDelete("/v1/connections/{connection}/channels/{channel}", context => CloseAsync(context, ChannelOf(context)))
+            .Requires(Requirement.Operator with { IsAudited = true });
     }
 
     private async Task ListAsync(HttpContext context)
@@ -72,7 +74,7 @@ internal sealed class ConnectionEndpoints(HttpService service)
 
     private async Task CloseAsync(HttpContext context, int? channel)
     {
-        string id = ExactPaths.TextOf(context, "connection");
+        string id = context.RouteText("connection");
         byte[]? reason = QueryFields.Read(context.Request, "reason").Text("reason");
         var close = new ConnectionClose(id, reason is null ? "closed by an operator" : Encoding.UTF8.GetString(reason), channel);
         bool? isClosed = NodeOf(id) is { } node
@@ -91,7 +93,7 @@ internal sealed class ConnectionEndpoints(HttpService service)
     }
 
     private static int ChannelOf(HttpContext context) =>
-        ushort.TryParse(ExactPaths.TextOf(context, "channel"), NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
+        ushort.TryParse(context.RouteText("channel"), NumberStyles.None, CultureInfo.InvariantCulture, out ushort number)
             ? number
             : throw new ProblemException(
                 Problem.Of(Reason.BadValue, "the channel is not a number up to 65535", "GET /v1/connections lists the channels"));

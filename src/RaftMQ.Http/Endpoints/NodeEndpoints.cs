@@ -1,5 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Http.Answers;
+using RaftMQ.Http.Course;
 using RaftMQ.Http.Reports;
 using RaftMQ.Http.Routing;
 using RaftMQ.Node;
@@ -17,11 +18,13 @@ internal sealed class NodeEndpoints(HttpService service)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.Map("/", AnswerRoot);
-        routes.MapMethods("/healthz/live", _healthMethods, context => AnswerHealth(context, null));
+        routes.Map("/", AnswerRoot).Requires(Requirement.Anyone);
+        routes.MapMethods("/healthz/live", _healthMethods, context => AnswerHealth(context, null)).Requires(Requirement.Anyone);
         routes.MapMethods("/healthz/ready", _healthMethods, context => AnswerHealth(context, Health.ReasonNotReady(
-            service.Queues.Status, service.Options.Forward, service.Connections.IsDraining, Environment.TickCount64)));
-        routes.MapRead("/v1/node", context => JsonAnswer.Write(context, Report(), NodeReportJson.Default.NodeReport));
+            service.Queues.Status, service.Options.Forward, service.Connections.IsDraining, Environment.TickCount64)))
+            .Requires(Requirement.Anyone);
+        routes.MapRead("/v1/node", context => JsonAnswer.Write(context, Report(), NodeReportJson.Default.NodeReport))
+            .Requires(Requirement.Monitor with { NeedsNoLeader = true });
     }
 
     /// <summary>Load balancers ask <c>OPTIONS /</c> or <c>OPTIONS *</c> by default.</summary>
@@ -29,7 +32,7 @@ internal sealed class NodeEndpoints(HttpService service)
     {
         if (!HttpMethods.IsOptions(context.Request.Method))
         {
-            return RequestFrame.AnswerNotFound(context);
+            throw new ProblemException(ErrorMiddleware.NotFound(context));
         }
 
         context.Response.Headers.Allow = "DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT";

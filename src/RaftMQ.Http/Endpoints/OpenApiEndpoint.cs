@@ -16,7 +16,8 @@ internal sealed class OpenApiEndpoint(HttpService service)
     private readonly Lazy<byte[]> _document = new(() => Read(service.Version));
 
     public void Map(IEndpointRouteBuilder routes) =>
-        routes.MapRead("/v1/openapi.json", context => JsonAnswer.SendAsync(context, 0, _document.Value));
+        routes.MapRead("/v1/openapi.json", context => JsonAnswer.SendAsync(context, 0, _document.Value))
+            .Requires(Requirement.Anyone);
 
     private static byte[] Read(string version)
     {

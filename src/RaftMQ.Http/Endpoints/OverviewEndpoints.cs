@@ -35,14 +35,14 @@ internal sealed class OverviewEndpoints(HttpService service)
         {
             QueryFields.Read(context.Request);
             await JsonAnswer.Write(context, (await _sampler.GetAsync()).For(context.Caller()), OverviewJson.Default.Overview);
-        });
-        routes.MapGet("/v1/events", StreamAsync);
+        }).Requires(Requirement.User with { NeedsNoLeader = true });
+        routes.MapGet("/v1/events", StreamAsync).Requires(Requirement.User with { NeedsNoLeader = true });
     }
 
     private async Task StreamAsync(HttpContext context)
     {
-        var query = QueryFields.Read(context.Request, "queue", VirtualHost.Parameter);
-        string host = query.Text(VirtualHost.Parameter) is { } named ? Encoding.UTF8.GetString(named) : "/";
+        var query = QueryFields.Read(context.Request, "queue", RoutePaths.VirtualHost);
+        string host = query.Text(RoutePaths.VirtualHost) is { } named ? Encoding.UTF8.GetString(named) : "/";
         QueueName? queue = query.Text("queue") is { } name ? await FindAsync(context, Encoding.UTF8.GetString(name), host) : null;
         string user = context.Caller().Login.User;
         Open(user, context.Caller().Role >= UserRole.Monitor ? MaxStreams : MaxStreams - ReservedStreams);
@@ -59,7 +59,7 @@ internal sealed class OverviewEndpoints(HttpService service)
         }
     }
 
-    /// <summary>Unlike <see cref="VirtualHostLookup"/>, this needs no leader.</summary>
+    /// <summary>This needs no leader.</summary>
     private async Task<QueueName> FindAsync(HttpContext context, string queue, string hostName)
     {
         uint host = hostName == "/" ? 0

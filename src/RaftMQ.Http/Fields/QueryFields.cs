@@ -26,7 +26,7 @@ internal sealed class QueryFields : IFields
     {
         foreach ((string name, StringValues values) in request.Query)
         {
-            IReadOnlyList<string> all = VirtualHost.IsAccepted(request.HttpContext) ? [.. known, VirtualHost.Parameter] : known;
+            IReadOnlyList<string> all = known;
             if (!all.Contains(name))
             {
                 string advice = all.Count == 0 ? "this request has none" : $"the parameters are {string.Join(", ", all)}";

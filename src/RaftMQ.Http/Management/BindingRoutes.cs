@@ -12,27 +12,27 @@ internal sealed class BindingRoutes(HttpService service)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/bindings", context => ListAsync(context, _ => true));
-        routes.MapRead("/bindings/{vhost}", context => ListAsync(context, _ => true));
+        routes.MapRead("/bindings", context => ListAsync(context, _ => true)).Requires(Requirement.User);
+        routes.MapRead("/bindings/{vhost}", context => ListAsync(context, _ => true)).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/queues/{vhost}/{queue}/bindings", async context =>
         {
             QueueName name = await context.QueueAsync();
             await ListAsync(context, binding => !binding.ToExchange && binding.Target.Bytes.Span.SequenceEqual(name.Utf8.Span));
-        });
+        }).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/exchanges/{vhost}/{exchange}/bindings/source", context =>
         {
             Utf8Text name = ExchangeRoutes.NameOf(context);
             return ListAsync(context, binding => binding.Exchange == name);
-        });
+        }).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/exchanges/{vhost}/{exchange}/bindings/destination", context =>
         {
             Utf8Text name = ExchangeRoutes.NameOf(context);
             return ListAsync(context, binding => binding.ToExchange && binding.Target == name);
-        });
-        routes.MapRead(Between, context => ListAsync(context, FilterOf(context)));
-        routes.MapPost(Between, PostAsync);
-        routes.MapRead(Between + "/{key}", GetAsync);
-        routes.MapDelete(Between + "/{key}", DeleteAsync);
+        }).Requires(Requirement.SeesVirtualHost);
+        routes.MapRead(Between, context => ListAsync(context, FilterOf(context))).Requires(Requirement.SeesVirtualHost);
+        routes.MapPost(Between, PostAsync).Requires(Requirement.UsesVirtualHost);
+        routes.MapRead(Between + "/{key}", GetAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapDelete(Between + "/{key}", DeleteAsync).Requires(Requirement.UsesVirtualHost);
     }
 
     /// <summary>Whether the path names an exchange as the target, and not a queue.</summary>
@@ -46,7 +46,7 @@ internal sealed class BindingRoutes(HttpService service)
     private static Func<BindingInfo, bool> FilterOf(HttpContext context)
     {
         Utf8Text source = ExchangeRoutes.NameOf(context, "source");
-        var target = Utf8Text.Of(ExactPaths.TextOf(context, "target"));
+        var target = Utf8Text.Of(context.RouteText("target"));
         bool toExchange = IsToExchange(context);
         return binding => binding.Exchange == source && binding.Target == target && binding.ToExchange == toExchange;
     }
@@ -63,7 +63,7 @@ internal sealed class BindingRoutes(HttpService service)
         VirtualHostInfo host = await context.HostAsync();
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         string key = fields.Text("routing_key") ?? "";
-        string target = ExactPaths.TextOf(context, "target");
+        string target = context.RouteText("target");
         var bind = new Binding(host.Number, ExchangeRoutes.NameOf(context, "source"), Utf8Text.Of(target), Utf8Text.Of(key))
         {
             ToExchange = IsToExchange(context),
@@ -86,7 +86,7 @@ internal sealed class BindingRoutes(HttpService service)
         // The arguments may have 100 KB as JSON.
         await service.Lists.EnterAsync(context);
         await JsonAnswer.SendAsync(
-            context, 0, ManagementAnswer.Encode(QueueJson.Of(binding, ExactPaths.TextOf(context, "vhost"))).ToArray());
+            context, 0, ManagementAnswer.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
     }
 
     private async Task DeleteAsync(HttpContext context)
@@ -98,7 +98,7 @@ internal sealed class BindingRoutes(HttpService service)
     /// <summary>Clients encode the key once or twice.</summary>
     private Task<BindingInfo> FindByKeyAsync(HttpContext context)
     {
-        string key = ExactPaths.TextOf(context, "key");
+        string key = context.RouteText("key");
         return FindAsync(context, binding =>
             QueueJson.KeyOf(binding) == key || (binding.Arguments.IsEmpty && binding.RoutingKey.ToString() == key));
     }

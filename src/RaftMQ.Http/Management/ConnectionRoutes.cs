@@ -16,31 +16,32 @@ internal sealed class ConnectionRoutes(ClusterState cluster)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/connections", context => ListAsync(context, Clients.All));
+        routes.MapRead("/connections", context => ListAsync(context, Clients.All)).Requires(Requirement.Monitor);
         routes.MapRead("/vhosts/{vhost}/connections", async context =>
         {
             uint host = (await cluster.HostAsync(context)).Number;
             await ListAsync(context, Clients.All.Where(client => client.VirtualHost.Number == host));
-        });
+        }).Requires(Requirement.Monitor);
         routes.MapRead("/connections/{connection}", context =>
         {
             ManagementAnswer.Write(context, Describe(Find(context)));
             return Task.CompletedTask;
-        });
+        }).Requires(Requirement.Monitor);
         routes.MapDelete("/connections/{connection}", context =>
         {
             string reason = context.Request.Headers["X-Reason"].ToString();
             Find(context).Close(reason.Length > 0 ? reason : "Closed via management plugin");
             ManagementAnswer.Done(context);
             return Task.CompletedTask;
-        });
-        routes.MapRead("/channels", context => ListChannelsAsync(context, Clients.All));
-        routes.MapRead("/connections/{connection}/channels", context => ListChannelsAsync(context, [Find(context)]));
+        }).Requires(Requirement.Operator with { IsAudited = true });
+        routes.MapRead("/channels", context => ListChannelsAsync(context, Clients.All)).Requires(Requirement.Monitor);
+        routes.MapRead("/connections/{connection}/channels", context => ListChannelsAsync(context, [Find(context)]))
+            .Requires(Requirement.Monitor);
     }
 
     private IListedClient Find(HttpContext context)
     {
-        string name = ExactPaths.TextOf(context, "connection");
+        string name = context.RouteText("connection");
         return Clients.Find(name) ?? throw ClusterState.NotFound($"no connection '{name}' on this node");
     }
 

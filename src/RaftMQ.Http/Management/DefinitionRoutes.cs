@@ -1,10 +1,11 @@
-using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Contracts;
 using RaftMQ.Http.Answers;
-using RaftMQ.Http.Endpoints;
 using RaftMQ.Http.Fields;
+using RaftMQ.Http.Policies;
+using RaftMQ.Http.Queues;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 
@@ -27,10 +28,10 @@ internal sealed class DefinitionRoutes(HttpService service)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/definitions", ExportAsync);
-        routes.MapRead("/definitions/{vhost}", ExportAsync);
-        routes.MapPost("/definitions", ImportAsync);
-        routes.MapPost("/definitions/{vhost}", ImportAsync);
+        routes.MapRead("/definitions", ExportAsync).Requires(Requirement.Monitor);
+        routes.MapRead("/definitions/{vhost}", ExportAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapPost("/definitions", ImportAsync).Requires(Requirement.Admin);
+        routes.MapPost("/definitions/{vhost}", ImportAsync).Requires(Requirement.Admin);
     }
 
     private async Task ExportAsync(HttpContext context)
@@ -96,24 +97,15 @@ internal sealed class DefinitionRoutes(HttpService service)
         JsonObject described = PolicyRoutes.Describe(policy, host);
         if (policy.Kind == PolicyKind.Native)
         {
-            described[NativeField] = ObjectOf(writer => PolicyEndpoints.WriteFields(writer, policy));
+            JsonObject native = ObjectOf(PolicyEndpoints.ResponseOf(policy));
+            native.Remove("policy");
+            described[NativeField] = native;
         }
 
         return described;
     }
 
-    private static JsonNode? ObjectOf(Action<Utf8JsonWriter> writeFields)
-    {
-        var json = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(json))
-        {
-            writer.WriteStartObject();
-            writeFields(writer);
-            writer.WriteEndObject();
-        }
-
-        return JsonNode.Parse(json.WrittenSpan);
-    }
+    private static JsonObject ObjectOf<T>(T value) => JsonSerializer.SerializeToNode(value, HttpJson.TypeOf<T>())!.AsObject();
 
     private static JsonObject DescribeQueue(QueueInfo queue, string host)
     {
@@ -128,7 +120,7 @@ internal sealed class DefinitionRoutes(HttpService service)
         };
         if (queue.Declaration.Type == QueueType.Native)
         {
-            described[NativeField] = ObjectOf(writer => QueueFields.Write(writer, queue.Declaration));
+            described[NativeField] = ObjectOf(SettingValues.Of(queue.Declaration.Settings, queue.Declaration.Sets));
             if (arguments.ContainsKey("x-delivery-limit") || arguments.ContainsKey("x-dead-letter-strategy"))
             {
                 // RabbitMQ has these for quorum queues only.
@@ -145,7 +137,7 @@ internal sealed class DefinitionRoutes(HttpService service)
     /// </summary>
     private async Task ImportAsync(HttpContext context)
     {
-        string? only = context.HasHost() ? ExactPaths.TextOf(context, "vhost") : null;
+        string? only = context.HasHost() ? context.RouteText("vhost") : null;
         ManagementFields all = await ManagementFields.ReadAsync(service, context, isImport: true);
         WarnOfSkipped(context, all, isWhole: only is null);
         BrokerSession session = context.Session();
@@ -186,8 +178,8 @@ internal sealed class DefinitionRoutes(HttpService service)
     }
 
     private Task SetPolicyAsync(HttpContext context, uint host, string name, ManagementFields policy) =>
-        policy.NativeObject(NativeField, PolicyEndpoints.Names) is { } native
-            ? context.Session().SetPolicyAsync(PolicyEndpoints.Read(host, name, native))
+        policy.NativeObject<SetPolicyRequest>(NativeField) is { } native
+            ? context.Session().SetPolicyAsync(PolicyEndpoints.PolicyOf(host, name, native))
             : new PolicyRoutes(service, isOperator: false).SetAsync(context, host, name, policy, isImport: true);
 
     private static void WarnOfSkipped(HttpContext context, ManagementFields all, bool isWhole)

@@ -9,17 +9,17 @@ internal sealed class ExchangeRoutes(HttpService service)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/exchanges", ListAsync);
-        routes.MapRead("/exchanges/{vhost}", ListAsync);
-        routes.MapRead("/exchanges/{vhost}/{exchange}", GetAsync);
-        routes.MapPut("/exchanges/{vhost}/{exchange}", PutAsync);
-        routes.MapDelete("/exchanges/{vhost}/{exchange}", DeleteAsync);
+        routes.MapRead("/exchanges", ListAsync).Requires(Requirement.User);
+        routes.MapRead("/exchanges/{vhost}", ListAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapRead("/exchanges/{vhost}/{exchange}", GetAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapPut("/exchanges/{vhost}/{exchange}", PutAsync).Requires(Requirement.UsesVirtualHost);
+        routes.MapDelete("/exchanges/{vhost}/{exchange}", DeleteAsync).Requires(Requirement.UsesVirtualHost);
     }
 
     /// <summary>The exchange in the path. The default one has a name there.</summary>
     public static Utf8Text NameOf(HttpContext context, string parameter = "exchange")
     {
-        string name = ExactPaths.TextOf(context, parameter);
+        string name = context.RouteText(parameter);
         return Utf8Text.Of(name == QueueJson.DefaultExchange ? "" : name);
     }
 

@@ -23,15 +23,20 @@ internal sealed class LimitRoutes(HttpService service)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/vhost-limits", context => ListHostsAsync(context, Describe));
-        routes.MapRead("/vhost-limits/{vhost}", context => ListHostsAsync(context, Describe));
-        routes.MapPut("/vhost-limits/{vhost}/{limit}", context => ChangeHostAsync(context, removes: false));
-        routes.MapDelete("/vhost-limits/{vhost}/{limit}", context => ChangeHostAsync(context, removes: true));
-        routes.MapRead("/user-limits", ListUsersAsync);
-        routes.MapRead("/user-limits/{user}", ListUsersAsync);
-        routes.MapPut("/user-limits/{user}/{limit}", context => ChangeUserAsync(context, removes: false));
-        routes.MapDelete("/user-limits/{user}/{limit}", context => ChangeUserAsync(context, removes: true));
-        routes.MapRead("/parameters", context => ListHostsAsync(context, ParameterOf));
+        routes.MapRead("/vhost-limits", context => ListHostsAsync(context, Describe)).Requires(Requirement.User);
+        routes.MapRead("/vhost-limits/{vhost}", context => ListHostsAsync(context, Describe))
+            .Requires(Requirement.SeesVirtualHost);
+        routes.MapPut("/vhost-limits/{vhost}/{limit}", context => ChangeHostAsync(context, removes: false))
+            .Requires(Requirement.Admin);
+        routes.MapDelete("/vhost-limits/{vhost}/{limit}", context => ChangeHostAsync(context, removes: true))
+            .Requires(Requirement.Admin);
+        routes.MapRead("/user-limits", ListUsersAsync).Requires(Requirement.User);
+        routes.MapRead("/user-limits/{user}", ListUsersAsync).Requires(Requirement.Monitor);
+        routes.MapPut("/user-limits/{user}/{limit}", context => ChangeUserAsync(context, removes: false))
+            .Requires(Requirement.Admin);
+        routes.MapDelete("/user-limits/{user}/{limit}", context => ChangeUserAsync(context, removes: true))
+            .Requires(Requirement.Admin);
+        routes.MapRead("/parameters", context => ListHostsAsync(context, ParameterOf)).Requires(Requirement.User);
     }
 
     /// <summary>For example <c>{"max-queues": 10}</c>.</summary>
@@ -103,7 +108,7 @@ internal sealed class LimitRoutes(HttpService service)
     /// <summary>A user without a role sees only its own limits.</summary>
     private async Task ListUsersAsync(HttpContext context)
     {
-        string? only = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user") : null;
+        string? only = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
         (string User, ResourceLimits Limits)[] users = await context.Session().ListUserLimitsAsync(only);
         ManagementAnswer.Write(context, new JsonArray(
         [
@@ -122,7 +127,7 @@ internal sealed class LimitRoutes(HttpService service)
 
     private async Task ChangeUserAsync(HttpContext context, bool removes)
     {
-        string name = ExactPaths.UserOf(context);
+        string name = RoutePaths.UserName(context.RouteText("user"));
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfUser, removes);
         await context.Session().SetUserAsync(name, new UserChanges { Limits = changes }, UserCondition.IfExists);
         ManagementAnswer.Done(context);
@@ -131,7 +136,7 @@ internal sealed class LimitRoutes(HttpService service)
     /// <summary>As in RabbitMQ, removing a limit that does not exist succeeds.</summary>
     private async Task<ResourceLimits> ReadAsync(HttpContext context, IReadOnlyList<ResourceRow> rows, bool removes)
     {
-        string name = ExactPaths.TextOf(context, "limit");
+        string name = context.RouteText("limit");
         return removes && rows.All(row => NameOf(row) != name) ? ResourceLimits.None : ResourceLimits.None.With(
             RowOf(rows, name).Resource,
             removes ? null : ValueOf(await ManagementFields.ReadAsync(service, context), "value"));

@@ -32,6 +32,6 @@ internal static class ManagementApi
         new PolicyRoutes(service, isOperator: true).Map(api);
         new ConnectionRoutes(cluster).Map(api);
         new DefinitionRoutes(service).Map(api);
-        api.Map("/{**path}", ManagementFrame.AnswerNotFound);
+        api.Map("/{**path}", ManagementFrame.AnswerNotFound).Requires(Requirement.User);
     }
 }

@@ -89,8 +89,9 @@ internal readonly struct ManagementFields(JsonElement json)
 
     /// <summary>An object in the format of <c>/v1</c>; null if it is missing.</summary>
     /// <exception cref="ProblemException">It is something else, or has an unknown field.</exception>
-    public JsonFields? NativeObject(string name, IReadOnlyList<string> known) =>
-        Find(name) is { } value ? JsonFields.Of(value, $"\"{name}\"", Example, known) : null;
+    public T? NativeObject<T>(string name)
+        where T : class =>
+        Find(name) is { } value ? JsonBody.Bind<T>(value, $"\"{name}\"", Example) : null;
 
     /// <summary>The names of the fields that are lists with at least one item.</summary>
     public IEnumerable<string> NamesOfLists() => json.ValueKind != JsonValueKind.Object ? [] : json.EnumerateObject()

@@ -13,7 +13,7 @@ internal static class ManagementPaths
     /// <exception cref="ProblemException">The virtual host does not exist.</exception>
     public static async Task<VirtualHostInfo> HostAsync(this HttpContext context)
     {
-        string name = ExactPaths.TextOf(context, "vhost");
+        string name = context.RouteText("vhost");
         return await context.Session().FindVirtualHostAsync(name) ?? throw NotFound($"no vhost '{name}'");
     }
 
@@ -35,5 +35,5 @@ internal static class ManagementPaths
     public static bool HasHost(this HttpContext context) => context.Request.RouteValues.ContainsKey("vhost");
 
     public static async Task<QueueName> QueueAsync(this HttpContext context) =>
-        QueueName.Of(ExactPaths.TextOf(context, "queue"), (await context.HostAsync()).Number);
+        QueueName.Of(context.RouteText("queue"), (await context.HostAsync()).Number);
 }

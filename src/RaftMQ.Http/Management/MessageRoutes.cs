@@ -21,8 +21,8 @@ internal sealed class MessageRoutes(HttpService service)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapPost("/exchanges/{vhost}/{exchange}/publish", PublishAsync);
-        routes.MapPost("/queues/{vhost}/{queue}/get", GetAsync);
+        routes.MapPost("/exchanges/{vhost}/{exchange}/publish", PublishAsync).Requires(Requirement.UsesVirtualHost);
+        routes.MapPost("/queues/{vhost}/{queue}/get", GetAsync).Requires(Requirement.UsesVirtualHost);
     }
 
     private async Task PublishAsync(HttpContext context)

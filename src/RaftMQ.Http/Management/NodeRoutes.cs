@@ -45,29 +45,33 @@ internal sealed class NodeRoutes(ClusterState cluster)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/overview", OverviewAsync);
-        routes.MapRead("/cluster-name", context => Answer(context, new JsonObject { ["name"] = ClusterName() }));
+        routes.MapRead("/overview", OverviewAsync).Requires(Requirement.User);
+        routes.MapRead("/cluster-name", context => Answer(context, new JsonObject { ["name"] = ClusterName() }))
+            .Requires(Requirement.User);
         routes.MapRead(
-            "/nodes", context => ManagementAnswer.SendAsync(context, Nodes(), node => (string)node["name"]!, node => node));
-        routes.MapRead("/nodes/{node}", GetNode);
+            "/nodes", context => ManagementAnswer.SendAsync(context, Nodes(), node => (string)node["name"]!, node => node))
+            .Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        routes.MapRead("/nodes/{node}", GetNode).Requires(Requirement.Monitor with { NeedsNoLeader = true });
         routes.MapRead("/feature-flags", context => Answer(context, new JsonArray(
-            [.. _features.Select(name => new JsonObject { ["name"] = name, ["state"] = "enabled", ["stability"] = "stable" })])));
+            [.. _features.Select(name => new JsonObject { ["name"] = name, ["state"] = "enabled", ["stability"] = "stable" })])))
+            .Requires(Requirement.User);
         routes.MapRead("/aliveness-test/{vhost}", async context =>
         {
             await cluster.HostAsync(context);
             await CheckHealth(context);
-        });
-        routes.MapRead("/healthchecks/node", CheckHealth);
-        routes.MapRead("/health/checks/alarms", CheckAlarmsAsync);
-        routes.MapRead("/health/checks/certificate-expiration/{count}/{unit}", CheckCertificates);
+        }).Requires(Requirement.SeesVirtualHost);
+        routes.MapRead("/healthchecks/node", CheckHealth).Requires(Requirement.User with { NeedsNoLeader = true });
+        routes.MapRead("/health/checks/alarms", CheckAlarmsAsync).Requires(Requirement.User with { NeedsNoLeader = true });
+        routes.MapRead("/health/checks/certificate-expiration/{count}/{unit}", CheckCertificates)
+            .Requires(Requirement.User with { NeedsNoLeader = true });
         foreach (string check in _checks)
         {
-            routes.MapRead("/health/checks/" + check, CheckHealth);
+            routes.MapRead("/health/checks/" + check, CheckHealth).Requires(Requirement.User with { NeedsNoLeader = true });
         }
 
         foreach (string path in _empty)
         {
-            routes.MapRead("/" + path, context => Answer(context, new JsonArray()));
+            routes.MapRead("/" + path, context => Answer(context, new JsonArray())).Requires(Requirement.User);
         }
     }
 
@@ -114,7 +118,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
 
     private Task CheckCertificates(HttpContext context)
     {
-        int unitDays = ExactPaths.TextOf(context, "unit") switch
+        int unitDays = context.RouteText("unit") switch
         {
             "days" => 1,
             "weeks" => 7,
@@ -122,7 +126,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
             "years" => 365,
             _ => 0,
         };
-        if (unitDays == 0 || !ushort.TryParse(ExactPaths.TextOf(context, "count"), out ushort count))
+        if (unitDays == 0 || !ushort.TryParse(context.RouteText("count"), out ushort count))
         {
             throw new ProblemException(Problem.Of(
                 Contracts.Reason.BadValue, "the time is wrong", "write a number, then days, weeks, months or years"));
@@ -191,7 +195,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
 
     private Task GetNode(HttpContext context)
     {
-        string name = ExactPaths.TextOf(context, "node");
+        string name = context.RouteText("node");
         JsonObject node = Nodes().FirstOrDefault(node => (string)node["name"]! == name)
             ?? throw ClusterState.NotFound($"no node '{name}'; GET /api/nodes lists them");
         return Answer(context, node);

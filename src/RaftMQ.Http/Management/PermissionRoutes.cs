@@ -19,13 +19,15 @@ internal sealed class PermissionRoutes(HttpService service)
         foreach (string path in new[] { "/permissions", "/users/{user}/permissions", "/vhosts/{vhost}/permissions" })
         {
             routes.MapRead(path, async context =>
-                await ManagementAnswer.SendAsync(context, await FindAsync(context), each => (string)each["user"]!, each => each));
+                await ManagementAnswer.SendAsync(context, await FindAsync(context), each => (string)each["user"]!, each => each))
+                .Requires(Requirement.Admin);
         }
 
         routes.MapRead(OfOneUser, async context => ManagementAnswer.Write(
-            context, (await FindAsync(context)).FirstOrDefault() ?? throw ManagementPaths.NotFound("no such permission")));
-        routes.MapPut(OfOneUser, PutAsync);
-        routes.MapDelete(OfOneUser, DeleteAsync);
+            context, (await FindAsync(context)).FirstOrDefault() ?? throw ManagementPaths.NotFound("no such permission")))
+            .Requires(Requirement.Admin);
+        routes.MapPut(OfOneUser, PutAsync).Requires(Requirement.Admin);
+        routes.MapDelete(OfOneUser, DeleteAsync).Requires(Requirement.Admin);
     }
 
     /// <summary>
@@ -35,7 +37,7 @@ internal sealed class PermissionRoutes(HttpService service)
     {
         HashSet<uint> wanted = [.. (await context.HostsAsync()).Select(host => host.Number)];
         (Accounts accounts, Dictionary<uint, string> hosts) = await context.Session().GetAccountsWithHostsAsync();
-        string? user = context.Request.RouteValues.ContainsKey("user") ? ExactPaths.TextOf(context, "user") : null;
+        string? user = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
         if (user is not null && accounts.FindUser(user) is null && !IsGuest(context, user))
         {
             throw new ProblemException(Outcomes.NoSuchUser(user));
@@ -60,7 +62,7 @@ internal sealed class PermissionRoutes(HttpService service)
         uint host = (await context.HostAsync()).Number;
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         var permission = new Permission(
-            ExactPaths.TextOf(context, "user"), host, fields.Required("configure"), fields.Required("write"),
+            context.RouteText("user"), host, fields.Required("configure"), fields.Required("write"),
             fields.Required("read"));
         if (IsGuest(context, permission.User) && permission is { Configure: AllNames, Write: AllNames, Read: AllNames })
         {
@@ -75,7 +77,7 @@ internal sealed class PermissionRoutes(HttpService service)
 
     private async Task DeleteAsync(HttpContext context)
     {
-        string name = ExactPaths.UserOf(context);
+        string name = RoutePaths.UserName(context.RouteText("user"));
         await context.Session().DeletePermissionAsync(name, (await context.HostAsync()).Number);
         ManagementAnswer.Done(context);
     }

@@ -21,11 +21,11 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
     public void Map(IEndpointRouteBuilder routes)
     {
         string path = isOperator ? "/operator-policies" : "/policies";
-        routes.MapRead(path, ListAsync);
-        routes.MapRead(path + "/{vhost}", ListAsync);
-        routes.MapRead(path + "/{vhost}/{policy}", GetAsync);
-        routes.MapPut(path + "/{vhost}/{policy}", PutAsync);
-        routes.MapDelete(path + "/{vhost}/{policy}", DeleteAsync);
+        routes.MapRead(path, ListAsync).Requires(Requirement.User);
+        routes.MapRead(path + "/{vhost}", ListAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapRead(path + "/{vhost}/{policy}", GetAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapPut(path + "/{vhost}/{policy}", PutAsync).Requires(isOperator ? Requirement.Admin : Requirement.Operator);
+        routes.MapDelete(path + "/{vhost}/{policy}", DeleteAsync).Requires(isOperator ? Requirement.Admin : Requirement.Operator);
     }
 
     /// <summary>A policy as it was written. The pattern of a policy of <c>/v1</c> is translated.</summary>
@@ -107,7 +107,7 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
     private async Task GetAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        string name = ExactPaths.TextOf(context, "policy");
+        string name = context.RouteText("policy");
         Policy policy = await FindAsync(context, host, name) ?? throw ManagementPaths.NotFound($"no policy '{name}'");
         ManagementAnswer.Write(context, Describe(policy, host.Name.ToString()));
     }
@@ -115,7 +115,7 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
     private async Task PutAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        string name = ExactPaths.TextOf(context, "policy");
+        string name = context.RouteText("policy");
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         bool isNew = await FindAsync(context, host, name) is null;
         await SetAsync(context, host.Number, name, fields, isImport: false);
@@ -125,7 +125,7 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
     private async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        string name = ExactPaths.TextOf(context, "policy");
+        string name = context.RouteText("policy");
         await context.Session().DeletePolicyAsync(host.Number, name, isOperator);
         ManagementAnswer.Done(context);
     }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Fields;
+using RaftMQ.Http.Queues;
 using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
@@ -18,12 +19,12 @@ internal sealed class QueueRoutes(HttpService service)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/queues", ListAsync);
-        routes.MapRead("/queues/{vhost}", ListAsync);
-        routes.MapRead("/queues/{vhost}/{queue}", GetAsync);
-        routes.MapPut("/queues/{vhost}/{queue}", PutAsync);
-        routes.MapDelete("/queues/{vhost}/{queue}", DeleteAsync);
-        routes.MapDelete("/queues/{vhost}/{queue}/contents", PurgeAsync);
+        routes.MapRead("/queues", ListAsync).Requires(Requirement.User);
+        routes.MapRead("/queues/{vhost}", ListAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapRead("/queues/{vhost}/{queue}", GetAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapPut("/queues/{vhost}/{queue}", PutAsync).Requires(Requirement.UsesVirtualHost);
+        routes.MapDelete("/queues/{vhost}/{queue}", DeleteAsync).Requires(Requirement.UsesVirtualHost);
+        routes.MapDelete("/queues/{vhost}/{queue}/contents", PurgeAsync).Requires(Requirement.UsesVirtualHost);
     }
 
     /// <summary>Creates the queue that an object describes, or confirms its settings.</summary>
@@ -31,10 +32,10 @@ internal sealed class QueueRoutes(HttpService service)
     public static async Task<bool> DeclareAsync(
         HttpContext context, VirtualHostInfo host, string queue, ManagementFields fields, bool isImport)
     {
-        if (isImport && fields.NativeObject(DefinitionRoutes.NativeField, QueueFields.Names) is { } settings)
+        if (isImport && fields.NativeObject<QueueSettingValues>(DefinitionRoutes.NativeField) is { } settings)
         {
             return await context.Session().DeclareQueueAsync(
-                QueueName.Of(queue, host.Number), QueueDeclaration.Of(QueueFields.Read(settings)));
+                QueueName.Of(queue, host.Number), QueueDeclaration.Of(SettingValues.ToChanges(settings)));
         }
 
         FieldTable arguments = fields.Table("arguments");
@@ -71,7 +72,7 @@ internal sealed class QueueRoutes(HttpService service)
         QueueName name = await context.QueueAsync();
         QueueWithPolicies queue =
             await context.Session().FindQueueWithPoliciesAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'");
-        JsonObject described = Describe(queue, ExactPaths.TextOf(context, "vhost"));
+        JsonObject described = Describe(queue, context.RouteText("vhost"));
         ManagementAnswer.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
@@ -81,7 +82,7 @@ internal sealed class QueueRoutes(HttpService service)
     private async Task PutAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        string name = ExactPaths.TextOf(context, "queue");
+        string name = context.RouteText("queue");
         if (name.StartsWith("amq.", StringComparison.Ordinal))
         {
             throw new ProblemException(Problem.Of(Reason.BadValue, $"queue name '{name}' contains reserved prefix 'amq.*'"));

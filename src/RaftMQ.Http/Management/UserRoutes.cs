@@ -23,12 +23,13 @@ internal sealed class UserRoutes(HttpService service)
             Caller caller = context.Caller();
             ManagementAnswer.Write(context, Describe(caller.Login.User, caller.Role ?? UserRole.None, caller.Tags));
             return Task.CompletedTask;
-        });
+        }).Requires(Requirement.User);
         routes.MapRead("/users", async context =>
-            await ManagementAnswer.SendAsync(context, await AllAsync(context), user => user.Name, Describe));
-        routes.MapRead("/users/{user}", GetAsync);
-        routes.MapPut("/users/{user}", PutAsync);
-        routes.MapDelete("/users/{user}", DeleteAsync);
+            await ManagementAnswer.SendAsync(context, await AllAsync(context), user => user.Name, Describe))
+            .Requires(Requirement.Admin);
+        routes.MapRead("/users/{user}", GetAsync).Requires(Requirement.Admin);
+        routes.MapPut("/users/{user}", PutAsync).Requires(Requirement.Admin);
+        routes.MapDelete("/users/{user}", DeleteAsync).Requires(Requirement.Admin);
     }
 
     private async Task<IEnumerable<User>> AllAsync(HttpContext context)
@@ -41,14 +42,14 @@ internal sealed class UserRoutes(HttpService service)
 
     private async Task GetAsync(HttpContext context)
     {
-        string name = ExactPaths.TextOf(context, "user");
+        string name = context.RouteText("user");
         User? user = (await AllAsync(context)).FirstOrDefault(each => each.Name == name);
         ManagementAnswer.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
     }
 
     private async Task PutAsync(HttpContext context)
     {
-        string name = ExactPaths.UserOf(context);
+        string name = RoutePaths.UserName(context.RouteText("user"));
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         string? hash = fields.Text("password_hash");
         string? password = fields.Text("password") ?? (hash is null or "" ? hash : throw new ProblemException(Problem.Of(
@@ -82,7 +83,7 @@ internal sealed class UserRoutes(HttpService service)
 
     private async Task DeleteAsync(HttpContext context)
     {
-        string name = ExactPaths.UserOf(context);
+        string name = RoutePaths.UserName(context.RouteText("user"));
         await context.Session().DeleteUserAsync(name);
         ManagementAnswer.Done(context);
     }

@@ -14,10 +14,10 @@ internal sealed class VirtualHostRoutes(HttpService service)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/vhosts", ListAsync);
-        routes.MapRead("/vhosts/{vhost}", GetAsync);
-        routes.MapPut("/vhosts/{vhost}", PutAsync);
-        routes.MapDelete("/vhosts/{vhost}", DeleteAsync);
+        routes.MapRead("/vhosts", ListAsync).Requires(Requirement.User);
+        routes.MapRead("/vhosts/{vhost}", GetAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapPut("/vhosts/{vhost}", PutAsync).Requires(Requirement.Admin);
+        routes.MapDelete("/vhosts/{vhost}", DeleteAsync).Requires(Requirement.Admin);
     }
 
     /// <summary>The default queue type in a request or a file; null for none. An export has the type in its metadata.</summary>
@@ -45,7 +45,7 @@ internal sealed class VirtualHostRoutes(HttpService service)
 
     private async Task PutAsync(HttpContext context)
     {
-        string name = ExactPaths.TextOf(context, "vhost");
+        string name = context.RouteText("vhost");
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         bool isNew = await context.Session().CreateVirtualHostAsync(name, ReadQueueType(fields));
         ManagementAnswer.Done(context, isNew);

@@ -9,7 +9,8 @@ namespace RaftMQ.Http.Metrics;
 /// <param name="service">The node.</param>
 internal sealed class MetricsEndpoint(HttpService service)
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapRead("/metrics", GetAsync);
+    public void Map(IEndpointRouteBuilder routes) => routes.MapRead("/metrics", GetAsync)
+                                                         .Requires(Requirement.Monitor with { NeedsNoLeader = true });
 
     private async Task GetAsync(HttpContext context)
     {

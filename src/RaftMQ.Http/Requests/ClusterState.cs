@@ -87,7 +87,7 @@ internal sealed class ClusterState(HttpService service)
     }
 
     /// <summary>The virtual host in the path.</summary>
-    public Task<VirtualHostInfo> HostAsync(HttpContext context) => HostAsync(context, ExactPaths.TextOf(context, "vhost"));
+    public Task<VirtualHostInfo> HostAsync(HttpContext context) => HostAsync(context, context.RouteText("vhost"));
 
     /// <summary>A virtual host that must exist.</summary>
     public async Task<VirtualHostInfo> HostAsync(HttpContext context, string name)

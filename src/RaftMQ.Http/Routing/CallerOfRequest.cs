@@ -1,17 +1,12 @@
-using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Http.Routing;
 
-/// <summary>The client of a request, after <see cref="LoginCheck"/> has logged it in.</summary>
+/// <summary>The client of a request, after its login.</summary>
 internal static class CallerOfRequest
 {
-    public static BrokerSession Session(this HttpContext context) => context.Features.GetRequiredFeature<BrokerSession>();
-
-    public static Caller Caller(this HttpContext context) => context.Features.GetRequiredFeature<Caller>();
-
     /// <summary>Carries out a request to the queues, if the client may do that.</summary>
     /// <exception cref="ProblemException">It may not.</exception>
     public static ValueTask<OperationResult> SubmitAsync(this HttpContext context, QueueRequest request) =>
@@ -21,6 +16,6 @@ internal static class CallerOfRequest
     public static QueueRequest FromConnection(this HttpContext context, in QueueRequest request) => request with
     {
         Client = new RequestClient(
-            request.Client.VirtualHost is not 0 and var named ? named : VirtualHost.NumberOf(context), context.Connection.Id),
+            request.Client.VirtualHost is not 0 and var named ? named : context.Session().VirtualHost.Number, context.Connection.Id),
     };
 }

@@ -20,9 +20,8 @@ public static class ConsolePages
             return next(context);
         }
 
-        // ExactPaths adds a space after a slash at the end.
         string path = request.Path.Value!;
-        return path is Path or Path + "/ " ? SendAsync(context, _site.Value.Page, "no-cache")
+        return path is Path or Path + "/" ? SendAsync(context, _site.Value.Page, "no-cache")
             : _site.Value.Find(path) is { } file ? SendAsync(context, file, "public, max-age=31536000, immutable")
             : next(context);
     }

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using RaftMQ.Broker;
-using RaftMQ.Http.Fields;
+using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Configuration;
 

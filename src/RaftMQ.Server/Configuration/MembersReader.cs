@@ -1,7 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Consensus;
-using RaftMQ.Http.Fields;
+using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Configuration;
 

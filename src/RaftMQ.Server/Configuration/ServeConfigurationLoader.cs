@@ -1,5 +1,5 @@
 using System.Text.Json;
-using RaftMQ.Http.Fields;
+using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Configuration;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using RaftMQ.Http.Fields;
+using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Configuration;
 

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Contracts;
+using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Server.Hosting;
@@ -62,7 +63,7 @@ internal sealed class ClientListener : IAsyncDisposable
                 listen.Use(connections.Bound);
                 listen.Use(HalfClosedConnection.Serve);
             });
-        builder.Services.AddRoutingCore();
+        builder.Services.AddHttpApi();
         builder.WebHost.ConfigureKestrel(kestrel => SetLimits(kestrel, connections.Options));
 
         WebApplication app = builder.Build();

@@ -1,5 +1,5 @@
 using RaftMQ.Cli.Queues;
-using RaftMQ.Http.Fields;
+using RaftMQ.Http.Queues;
 
 namespace RaftMQ.Server.Tests.Commands;
 
@@ -26,7 +26,7 @@ public sealed class QueueCommandTests
 
     [Fact]
     public void Every_setting_of_a_queue_has_an_option() =>
-        QueueFields.Names.Except(FieldTable.QueueSettings().Select(field => field.Name)).ShouldBeEmpty();
+        SettingValues.Names.Except(FieldTable.QueueSettings().Select(field => field.Name)).ShouldBeEmpty();
 
     [Fact]
     public async Task A_refusal_is_one_line_with_code_6()

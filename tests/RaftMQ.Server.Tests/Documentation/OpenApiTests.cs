@@ -1,7 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Fields;
+using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Server.Tests.Http;
 using ClusterLimits = RaftMQ.Broker.ClusterLimits;
@@ -118,9 +118,9 @@ public sealed class OpenApiTests : IAsyncLifetime
         schemas.GetProperty("Problem").GetProperty("properties").GetProperty("code").GetProperty("enum").EnumerateArray()
             .Select(code => code.GetString()).ShouldBe(Reason.All.Select(reason => reason.Token));
         JsonElement settings = schemas.GetProperty("QueueSettings").GetProperty("properties");
-        settings.EnumerateObject().Select(setting => setting.Name).ShouldBe(QueueFields.Names);
+        settings.EnumerateObject().Select(setting => setting.Name).ShouldBe(SettingValues.Names);
         foreach (QueueSetting setting in Enum.GetValues<QueueSetting>()
-            .Where(each => QueueFields.Names.Contains(SettingText.NameOf(each)) && QueueSettings.RangeOf(each).Max > 3))
+            .Where(each => SettingValues.Names.Contains(SettingText.NameOf(each)) && QueueSettings.RangeOf(each).Max > 3))
         {
             ShouldHaveRange(settings.GetProperty(SettingText.NameOf(setting)), QueueSettings.RangeOf(setting));
             settings.GetProperty(SettingText.NameOf(setting)).GetProperty("default").GetRawText()

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Http.Fields;
+using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Server.Configuration;
 
@@ -83,7 +83,7 @@ public sealed partial class ReferencePageTests
     {
         string[] page = Page("queues.md");
         foreach (QueueSetting setting
-            in Enum.GetValues<QueueSetting>().Where(each => QueueFields.Names.Contains(SettingText.NameOf(each))))
+            in Enum.GetValues<QueueSetting>().Where(each => SettingValues.Names.Contains(SettingText.NameOf(each))))
         {
             string row = page.First(line => line.StartsWith($"| `{SettingText.NameOf(setting)}` |", StringComparison.Ordinal));
             ValueRange range = QueueSettings.RangeOf(setting);

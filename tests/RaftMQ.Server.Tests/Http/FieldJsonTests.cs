@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using RaftMQ.Http.Answers;
+using RaftMQ.Http.Pipeline;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Server.Tests.Http;

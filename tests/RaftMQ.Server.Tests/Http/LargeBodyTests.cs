@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Requests;
+using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Tests.Http;
 

@@ -1,11 +1,10 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.DependencyInjection;
 using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
-using RaftMQ.Http.Routing;
+using RaftMQ.Http.Pipeline;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 
@@ -26,7 +25,7 @@ internal static class Routes
     private static (string Method, string Path)[] Find(Action<IEndpointRouteBuilder, HttpService> map)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddRoutingCore();
+        builder.Services.AddHttpApi();
         builder.WebHost.UseKestrelCore();
         IEndpointRouteBuilder routes = builder.Build();
         var options = new NodeOptions { Node = new NodeId(1), Members = [] };
@@ -36,7 +35,7 @@ internal static class Routes
         return
         [
             .. routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()
-                .SelectMany(route => RouteMethods.MethodsOf(route).Select(method => (method, RouteMethods.PathOf(route))))
+                .SelectMany(route => RouteConventions.MethodsOf(route).Select(method => (method, RouteConventions.PathOf(route))))
                 .Where(route => route.method is not ("HEAD" or "OPTIONS")),
         ];
     }

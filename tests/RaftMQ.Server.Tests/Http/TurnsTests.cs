@@ -1,5 +1,4 @@
 using RaftMQ.Broker;
-using RaftMQ.Http.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 

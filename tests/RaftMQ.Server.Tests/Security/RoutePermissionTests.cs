@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using RaftMQ.Broker.Security;
-using RaftMQ.Http.Routing;
+using RaftMQ.Http.Pipeline;
 using RaftMQ.Server.Tests.Http;
 
 namespace RaftMQ.Server.Tests.Security;
@@ -51,14 +51,10 @@ public sealed partial class RoutePermissionTests
         ["GET", .. _routes.Where(route => !route.StartsWith("GET ", StringComparison.Ordinal))];
 
     [Fact]
-    public void The_test_and_the_table_have_exactly_the_routes_of_a_node()
-    {
-        ExpectedAccess.Routes.Keys.ShouldBe(_routes, ignoreOrder: true);
-        PermissionTable.Routes.Keys.Where(route => route[0] != '*').ShouldBe(_routes, ignoreOrder: true);
-    }
+    public void The_test_has_exactly_the_routes_of_a_node() => ExpectedAccess.Routes.Keys.ShouldBe(_routes, ignoreOrder: true);
 
     [Fact]
-    public void A_node_with_a_route_that_the_table_lacks_does_not_start()
+    public void A_node_with_a_route_without_a_requirement_does_not_start()
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddRoutingCore();
@@ -66,7 +62,7 @@ public sealed partial class RoutePermissionTests
         using WebApplication app = builder.Build();
         app.MapRead("/v1/new", _ => Task.CompletedTask);
 
-        Should.Throw<InvalidOperationException>(() => RouteRequirements.RequireRows(app))
+        Should.Throw<InvalidOperationException>(() => app.Complete())
             .Message.ShouldContain("GET /v1/new");
     }
 

@@ -79,7 +79,8 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
     {
         try
         {
-            await Access.LogInAsync(new Credentials(IPAddress.Parse(address)) { User = user, Secret = secret }, default);
+            var credentials = new Credentials(IPAddress.Parse(address)) { User = user, Secret = secret };
+            await Access.LogInAsync(credentials, CancellationToken.None);
             return "ok";
         }
         catch (Broker.ProblemException refused)

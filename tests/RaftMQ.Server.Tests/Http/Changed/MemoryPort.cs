@@ -16,7 +16,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
-using RaftMQ.Http.Routing;
+using RaftMQ.Http.Pipeline;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Server.Configuration;
@@ -71,7 +71,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
             port.Routes =
             [
                 .. app.ApplicationServices.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
-                    .SelectMany(route => RouteMethods.MethodsOf(route).Select(method => (method, route.RoutePattern.RawText!)))
+                    .SelectMany(route => RouteConventions.MethodsOf(route).Select(method => (method, route.RoutePattern.RawText!)))
                     .Where(route => route.method is not ("HEAD" or "OPTIONS")),
             ];
         }

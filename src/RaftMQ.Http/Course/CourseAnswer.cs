@@ -1,0 +1,72 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Course;
+
+/// <summary>The answers of the course API, to the byte.</summary>
+internal static class CourseAnswer
+{
+    private const int TopicsInAPiece = 32;
+
+    private static ReadOnlySpan<byte> MessageBegin => "{\"success\":true,\"message\":\""u8;
+
+    private static ReadOnlySpan<byte> MessageEnd => "\"}"u8;
+
+    private static ReadOnlySpan<byte> TopicsBegin => """{"success":true,"topics":["""u8;
+
+    private static ReadOnlySpan<byte> TopicsEnd => "]}"u8;
+
+    /// <summary><c>{"success":true}</c></summary>
+    public static void Done(HttpResponse response, int status) => JsonAnswer.Write(response, status, """{"success":true}"""u8);
+
+    /// <summary><c>{"success":false}</c>. Clients poll empty topics all the time, so this costs no exception.</summary>
+    public static Task EmptyAsync(HttpContext context)
+    {
+        ProblemAnswer.Write(context, new Problem(Reason.Empty));
+        return Task.CompletedTask;
+    }
+
+    /// <summary><c>{"success":true,"message":M}</c></summary>
+    /// <returns>Ends when the answer is sent.</returns>
+    public static async Task MessageAsync(HttpContext context, ReadOnlyMemory<byte> message)
+    {
+        PipeWriter body = context.Response.BodyWriter;
+        int length = MessageBegin.Length + JsonText.EscapedLength(message.Span) + MessageEnd.Length;
+        JsonAnswer.Begin(context.Response, StatusCodes.Status200OK, length);
+        body.Write(MessageBegin);
+        await JsonAnswer.WriteTextAsync(context, message);
+        body.Write(MessageEnd);
+        await body.FlushAsync(context.RequestAborted);
+    }
+
+    /// <summary><c>{"success":true,"topics":[…]}</c></summary>
+    /// <returns>Ends when the client has taken all but the last pieces.</returns>
+    public static async Task TopicsAsync(HttpContext context, IReadOnlyList<QueueName> topics)
+    {
+        PipeWriter body = context.Response.BodyWriter;
+        int names = topics.Sum(topic => JsonText.EscapedLength(topic.Utf8.Span) + "\"\",".Length);
+        int length = TopicsBegin.Length + Math.Max(0, names - 1) + TopicsEnd.Length;
+        JsonAnswer.Begin(context.Response, StatusCodes.Status200OK, length);
+        body.Write(TopicsBegin);
+        for (int i = 0; i < topics.Count; i++)
+        {
+            body.Write(i == 0 ? "\""u8 : ",\""u8);
+            JsonText.WriteEscaped(body, topics[i].Utf8.Span);
+            body.Write("\""u8);
+            if (i % TopicsInAPiece == TopicsInAPiece - 1)
+            {
+                await body.FlushAsync(context.RequestAborted);
+            }
+        }
+
+        body.Write(TopicsEnd);
+        if (context.Response.HasStarted)
+        {
+            // The web server sends an answer at its end only if nothing of it was sent before.
+            await body.FlushAsync(context.RequestAborted);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using System.Text.Json;
+using System.Text.Unicode;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
+
+namespace RaftMQ.Http.Course;
+
+/// <summary>
+/// Reads <c>{"topic": T}</c> or <c>{"topic": T, "message": M}</c> in one pass. Unlike <see cref="JsonBody"/>, it skips unknown
+/// fields, as the assignment requires.
+/// </summary>
+internal static class CourseBody
+{
+    private static readonly JsonReaderOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+
+    /// <returns>The topic, whose name is not checked yet, and the message in UTF-8, which is empty in a body without one.</returns>
+    /// <exception cref="ProblemException">The body is not such an object.</exception>
+    public static (string Topic, byte[] Message) Read(ReadOnlySpan<byte> body, bool hasMessage)
+    {
+        string example = hasMessage ? """{"topic": "…", "message": "…"}""" : """{"topic": "…"}""";
+        if (body.IndexOfAnyExcept(" \t\r\n"u8) < 0)
+        {
+            throw Refused(Reason.BadJson, "the body is empty", $"send {example}");
+        }
+
+        if (body.StartsWith("\uFEFF"u8))
+        {
+            throw Refused(
+                Reason.BadJson, "the body begins with a byte order mark, which JSON does not allow", $"send {example} without it");
+        }
+
+        try
+        {
+            return Utf8.IsValid(body) ? ReadObject(body, hasMessage, example) : throw Refused(Reason.BadJson, "the body is not UTF-8");
+        }
+        catch (JsonException wrong)
+        {
+            throw JsonErrors.Refused(wrong, example);
+        }
+        catch (InvalidOperationException)
+        {
+            // This is how the reader refuses "\ud800", which UTF-8 cannot encode.
+            throw Refused(
+                Reason.BadJson, "a string holds one half of a surrogate pair (\\ud800 to \\udfff), which is no character");
+        }
+    }
+
+    private static (string Topic, byte[] Message) ReadObject(ReadOnlySpan<byte> body, bool hasMessage, string example)
+    {
+        var reader = new Utf8JsonReader(body, _strict);
+        reader.Read();
+        if (reader.TokenType != JsonTokenType.StartObject)
+        {
+            throw Refused(
+                Reason.WrongType, $"the body is {JsonKind.Describe(reader.TokenType)}", $"it must be an object: {example}");
+        }
+
+        (Utf8String? topic, Utf8String? message) = (null, null);
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            if (reader.ValueTextEquals("topic"u8))
+            {
+                topic = ReadString(ref reader, "topic", topic, example);
+            }
+            else if (hasMessage && reader.ValueTextEquals("message"u8))
+            {
+                message = ReadString(ref reader, "message", message, example);
+            }
+            else
+            {
+                reader.Skip();
+            }
+        }
+
+        // The reader throws unless only white space follows.
+        reader.Read();
+        string? missing = topic is null ? "topic" : hasMessage && message is null ? "message" : null;
+        return missing is null ? ($"{topic}", message?.Bytes ?? [])
+            : throw Refused(Reason.MissingField, $"the field \"{missing}\" is missing", $"send {example}");
+    }
+
+    private static Utf8String ReadString(ref Utf8JsonReader reader, string field, Utf8String? earlier, string example)
+    {
+        reader.Read();
+        if (earlier is not null)
+        {
+            throw Refused(Reason.BadJson, $"the field \"{field}\" stands twice", $"send it once: {example}");
+        }
+
+        return reader.TokenType == JsonTokenType.String ? Utf8String.Read(ref reader) : throw Refused(
+            Reason.WrongType, $"the field \"{field}\" is {JsonKind.Describe(reader.TokenType)}", $"it must be a string: {example}");
+    }
+
+    private static ProblemException Refused(Reason reason, string what, string? advice = null) =>
+        new(Problem.Of(reason, what, advice));
+}

@@ -1,0 +1,98 @@
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+
+namespace RaftMQ.Http.Course;
+
+/// <summary>The API of the course assignment, to the letter (<c>docs/reference/course-api.md</c>). It ignores queries.</summary>
+internal static class CourseEndpoints
+{
+    public const string Tag = "Course API";
+
+    private static readonly PathString[] _roots = ["/topic", "/message", "/status"];
+
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapGroup("").WithTags(Tag);
+        api.MapPut("/topic", CreateTopicAsync).Requires(Requirement.UsesVirtualHost)
+            .WithMetadata(JsonBody.MetadataOf<CourseTopicRequest>()).Produces<CourseSuccessResponse>(StatusCodes.Status201Created);
+        api.MapGet("/topic", ListTopicsAsync).AndHead().Requires(Requirement.SeesVirtualHost).Produces<CourseTopicsResponse>();
+        api.MapPut("/message", PutMessageAsync).Requires(Requirement.UsesVirtualHost)
+            .WithMetadata(JsonBody.MetadataOf<CourseMessageRequest>()).Produces<CourseSuccessResponse>();
+        api.MapGet("/message/{topic}", PopMessageAsync).Requires(Requirement.UsesVirtualHost).Produces<CourseMessageResponse>();
+        api.MapGet("/status", GetStatus).AndHead().Requires(Requirement.User with { NeedsNoLeader = true })
+            .Produces<CourseStatusResponse>();
+    }
+
+    /// <summary>The paths of this API are exact, but the router ignores case and a final slash.</summary>
+    /// <exception cref="ProblemException">A path of this API has a capital in its fixed part, or a final slash.</exception>
+    public static Task RequireExactPathAsync(HttpContext context, RequestDelegate next)
+    {
+        PathString path = context.Request.Path;
+        foreach (PathString root in _roots)
+        {
+            if (path.StartsWithSegments(root) && (path.Value!.EndsWith('/') || !path.StartsWithSegments(root, StringComparison.Ordinal)))
+            {
+                throw new ProblemException(path.Value == "/message/" ? QueueNames.Check("")! : ErrorMiddleware.NotFound(context));
+            }
+        }
+
+        return next(context);
+    }
+
+    /// <summary>Create a topic.</summary>
+    internal static async Task CreateTopicAsync(HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
+    {
+        (QueueName topic, _) = await ReadAsync(context.Request, service, hasMessage: false);
+        await session.DeclareQueueAsync(topic, QueueDeclaration.Of(QueueSettings.Default), mustBeNew: true, key.Text);
+        CourseAnswer.Done(context.Response, StatusCodes.Status201Created);
+    }
+
+    /// <summary>List the topics in order of creation.</summary>
+    internal static async Task ListTopicsAsync(HttpContext context, BrokerSession session) =>
+        await CourseAnswer.TopicsAsync(context, await session.ListQueueNamesAsync(0));
+
+    /// <summary>Publish a message.</summary>
+    internal static async Task PutMessageAsync(HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
+    {
+        (QueueName topic, byte[] payload) = await ReadAsync(context.Request, service, hasMessage: true);
+        var message = new NewMessage(MessageContent.For(topic, payload)) { MustRoute = true };
+        if (await session.PublishAsync([message], key.Text) is [{ Problem: { } problem }])
+        {
+            throw new ProblemException(problem);
+        }
+
+        CourseAnswer.Done(context.Response, StatusCodes.Status200OK);
+    }
+
+    /// <summary>Receive the oldest message and remove it.</summary>
+    /// <remarks>With an idempotency key the message stays for a retry, until the cluster forgets the key.</remarks>
+    /// <param name="topic">The name of the topic.</param>
+    internal static Task PopMessageAsync(HttpContext context, BrokerSession session, string topic, IdempotencyKey key)
+    {
+        OtherSites.RequireKnownSender(context.Request.Headers);
+        return session.ReceiveAsync(
+            QueueName.Of(RoutePaths.NewName(topic)), new ReceiveOptions(MaxMessages: 1, LeaseMs: null),
+            messages => messages is [var message] ? CourseAnswer.MessageAsync(context, message.Content.Body)
+                : CourseAnswer.EmptyAsync(context),
+            key.Text);
+    }
+
+    /// <summary>Show the role and the term of this node. The request never waits.</summary>
+    internal static void GetStatus(HttpResponse response, HttpService service)
+    {
+        NodeStatus status = service.Queues.Status;
+        JsonAnswer.WriteRecord(response, StatusCodes.Status200OK, new CourseStatusResponse($"{status.Role}", status.Term.Value));
+    }
+
+    private static async ValueTask<(QueueName Topic, byte[] Message)> ReadAsync(
+        HttpRequest request, HttpService service, bool hasMessage)
+    {
+        MediaType.RequireJson(request);
+        using RequestBody body = await service.Bodies.ReadAsync(request, service.MaxJsonBytes);
+        (string topic, byte[] message) = CourseBody.Read(body.Bytes, hasMessage);
+        return (QueueName.Of(RoutePaths.NewName(topic)), message);
+    }
+}

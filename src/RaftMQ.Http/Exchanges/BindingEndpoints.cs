@@ -1,0 +1,146 @@
+using System.ComponentModel.DataAnnotations;
+using System.Globalization;
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Messages;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Http.Exchanges;
+
+/// <summary>Bindings lead messages from an exchange to queues and to other exchanges.</summary>
+internal static class BindingEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Exchanges").InVirtualHost();
+        Requirement sees = Requirement.SeesVirtualHost;
+        api.MapGet("/v1/bindings", ListBindingsAsync).AndHead().Requires(sees);
+        api.MapGet("/v1/queues/{queue}/bindings", ListBindingsOfQueueAsync).AndHead().Requires(sees);
+        api.MapGet("/v1/exchanges/{exchange}/bindings", ListBindingsOfExchangeAsync).AndHead().Requires(sees);
+        api.MapPost("/v1/exchanges/{exchange}/bindings", BindAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapDelete("/v1/bindings/{binding}", UnbindAsync).Requires(Requirement.UsesVirtualHost);
+    }
+
+    /// <summary>List all bindings, the oldest first.</summary>
+    /// <param name="search">A part of the exchange, of the target or of the routing key.</param>
+    /// <param name="offset">How many bindings to skip.</param>
+    /// <param name="limit">The most bindings.</param>
+    internal static async Task<Ok<BindingListResponse>> ListBindingsAsync(
+        BrokerSession session, string? search, [Range(0, int.MaxValue)] int offset = 0, [Range(1, 1_000)] int limit = 100)
+    {
+        ReadOnlyMemory<byte> part = Utf8Text.Of(search ?? "").Bytes;
+        BindingInfo[] found = await session.ListBindingsAsync(
+            session.VirtualHost.Number, binding => HasPart(binding.Exchange) || HasPart(binding.Target) || HasPart(binding.RoutingKey));
+        BindingInfo[] page = [.. found.OrderBy(binding => binding.Number).Skip(offset).Take(limit)];
+        return TypedResults.Ok(new BindingListResponse(page.Select(ResponseOf), found.Length));
+
+        bool HasPart(Utf8Text text) => text.Bytes.Span.IndexOf(part.Span) >= 0;
+    }
+
+    /// <summary>Show which exchanges lead to a queue.</summary>
+    internal static async Task<Ok<BindingListResponse>> ListBindingsOfQueueAsync(BrokerSession session, string queue)
+    {
+        QueueName name = session.QueueNamed(queue);
+        BindingInfo[] found = await session.ListBindingsAsync(
+            name.VirtualHost, binding => !binding.ToExchange && binding.Target == new Utf8Text(name.Utf8));
+        return found.Length == 0 && await session.FindQueueAsync(name) is null
+            ? throw new ProblemException(Outcomes.NoSuchQueue(queue))
+            : TypedResults.Ok(new BindingListResponse(found.Select(ResponseOf)));
+    }
+
+    /// <summary>List the bindings of an exchange.</summary>
+    internal static async Task<Ok<BindingListResponse>> ListBindingsOfExchangeAsync(BrokerSession session, string exchange)
+    {
+        (uint host, Utf8Text name) = (session.VirtualHost.Number, RoutePaths.ExistingName(exchange));
+        BindingInfo[] found = await session.ListBindingsAsync(host, binding => binding.Exchange == name);
+        return found.Length == 0 && await session.FindExchangeAsync(host, name) is null
+            ? throw new ProblemException(Outcomes.NoSuchExchange(exchange))
+            : TypedResults.Ok(new BindingListResponse(found.Select(ResponseOf)));
+    }
+
+    /// <summary>Lead messages to a queue, or to another exchange.</summary>
+    /// <response code="201">The binding was added.</response>
+    /// <response code="200">An equal binding exists.</response>
+    internal static async Task<Results<Created<CreateBindingResponse>, Ok<CreateBindingResponse>>> BindAsync(
+        BrokerSession session, string exchange, JsonBody<CreateBindingRequest> body, IdempotencyKey key)
+    {
+        Binding binding = BindingOf(session.VirtualHost.Number, RoutePaths.ExistingName(exchange), body.Value);
+        BindResult bound = await session.BindAsync(binding, key.Text);
+        var response = new CreateBindingResponse(bound.Id, bound.IsNew);
+        return bound.IsNew ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
+    }
+
+    /// <summary>Remove a binding.</summary>
+    /// <param name="binding">The id of the binding.</param>
+    internal static async Task<Ok<EmptyResponse>> UnbindAsync(BrokerSession session, string binding, IdempotencyKey key)
+    {
+        // No binding has the id 0.
+        uint id = uint.TryParse(binding, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) ? number : 0;
+        await session.UnbindAsync(session.VirtualHost.Number, id, key.Text);
+        return TypedResults.Ok(new EmptyResponse());
+    }
+
+    private static Binding BindingOf(uint host, Utf8Text exchange, CreateBindingRequest request)
+    {
+        var target = Utf8Text.Of(
+            request.ToExchange ?? request.Queue ?? throw JsonBody.Missing("queue", JsonBody.ExampleOf<CreateBindingRequest>()));
+        if (request is { ToExchange: not null, Queue: not null })
+        {
+            throw Refused("toExchange", "there are both queue and toExchange", "send one of them");
+        }
+
+        var routingKey = Utf8Text.Of(request.RoutingKey);
+        if (Math.Max(target.Bytes.Length, routingKey.Bytes.Length) > FieldBounds.MaxTextBytes)
+        {
+            throw Refused(null, "a name or the routing key is too long", $"{FieldBounds.MaxTextBytes} bytes are allowed");
+        }
+
+        return new Binding(host, exchange, target, routingKey)
+        {
+            ToExchange = request.ToExchange is not null,
+            Arguments = ArgumentsOf(request),
+        };
+    }
+
+    private static FieldTable ArgumentsOf(CreateBindingRequest request)
+    {
+        if (request.Headers is not { } json)
+        {
+            return request.Match is null ? default : throw Refused("match", "match needs headers", "send both, or a routingKey");
+        }
+
+        FieldTable headers = HeaderTable.Read(json, JsonBody.ExampleOf<CreateBindingRequest>());
+        FieldTable matching = FieldTable.Of([new("x-match", request.Match ?? "all")]);
+        var arguments = new FieldTable((byte[])[.. matching.Encoded.Span, .. headers.Encoded.Span]);
+        return arguments.Encoded.Length <= Binding.MaxArgumentBytes ? arguments
+            : throw Refused("headers", "the headers are too large", $"{Binding.MaxArgumentBytes} bytes are allowed");
+    }
+
+    private static BindingResponse ResponseOf(BindingInfo binding)
+    {
+        var response = new BindingResponse
+        {
+            Id = binding.Number,
+            Exchange = $"{binding.Exchange}",
+            Queue = binding.ToExchange ? null : $"{binding.Target}",
+            ToExchange = binding.ToExchange ? $"{binding.Target}" : null,
+            RoutingKey = $"{binding.RoutingKey}",
+        };
+        if (binding.Arguments.IsEmpty)
+        {
+            return response;
+        }
+
+        ILookup<bool, Field> isMatch = ((List<Field>)[.. binding.Arguments]).ToLookup(each => each.Name.Span.SequenceEqual("x-match"u8));
+        return response with
+        {
+            Headers = FieldJson.ToElement(FieldTable.Join([.. isMatch[false]])),
+            Match = isMatch[true].Select(match => match.ToObject()).OfType<string>().LastOrDefault() ?? "all",
+        };
+    }
+
+    private static ProblemException Refused(string? field, string what, string advice) =>
+        FieldRule.Refused(field, Reason.BadValue, what, advice);
+}

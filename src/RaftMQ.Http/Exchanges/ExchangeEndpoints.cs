@@ -1,0 +1,78 @@
+using System.ComponentModel.DataAnnotations;
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Exchanges;
+
+/// <summary>Exchanges (<c>docs/reference/exchanges.md</c>).</summary>
+internal static class ExchangeEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Exchanges").InVirtualHost();
+        api.MapGet("/v1/exchanges", ListExchangesAsync).AndHead().Requires(Requirement.SeesVirtualHost);
+        api.MapPut("/v1/exchanges/{exchange}", CreateExchangeAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapGet("/v1/exchanges/{exchange}", GetExchangeAsync).AndHead().Requires(Requirement.SeesVirtualHost);
+        api.MapDelete("/v1/exchanges/{exchange}", DeleteExchangeAsync).Requires(Requirement.UsesVirtualHost);
+    }
+
+    /// <summary>List exchanges by name.</summary>
+    /// <param name="search">A part of the name.</param>
+    /// <param name="limit">The most exchanges.</param>
+    /// <param name="after">Only exchanges after this name.</param>
+    internal static async Task<Ok<ExchangeListResponse>> ListExchangesAsync(
+        BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null)
+    {
+        var query = new PageQuery(limit) { Search = Utf8Text.Of(search ?? "").Bytes, After = Utf8Text.Of(after ?? "").Bytes };
+        ListPage<ExchangeInfo> page = await session.ListExchangesAsync(session.VirtualHost.Number, query);
+        return TypedResults.Ok(new ExchangeListResponse([.. page.Items.Select(ResponseOf)], page.Next));
+    }
+
+    /// <summary>Create an exchange, or confirm its settings.</summary>
+    /// <response code="201">The exchange was created.</response>
+    /// <response code="200">The exchange exists with the same settings.</response>
+    internal static async Task<Results<Created<CreateExchangeResponse>, Ok<CreateExchangeResponse>>> CreateExchangeAsync(
+        BrokerSession session, string exchange, JsonBody<CreateExchangeRequest> body, IdempotencyKey key)
+    {
+        var name = Utf8Text.Of(RoutePaths.NewName(exchange));
+        CreateExchangeRequest request = body.Value;
+        if (request.AlternateExchange is { } alternate && QueueNames.Check(alternate) is { } problem)
+        {
+            throw new ProblemException(problem with { Field = "alternateExchange" });
+        }
+
+        var settings = new ExchangeSettings(Enum.Parse<ExchangeType>(request.Type, ignoreCase: true))
+        {
+            AutoDelete = request.AutoDelete,
+            IsInternal = request.Internal,
+            Alternate = Utf8Text.Of(request.AlternateExchange ?? ""),
+        };
+        bool isNew = await session.DeclareExchangeAsync(session.VirtualHost.Number, name, settings, key.Text);
+        var response = new CreateExchangeResponse(exchange, isNew);
+        return isNew ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
+    }
+
+    /// <summary>Show the settings of an exchange.</summary>
+    internal static async Task<Ok<ExchangeResponse>> GetExchangeAsync(BrokerSession session, string exchange)
+    {
+        ExchangeInfo? found = await session.FindExchangeAsync(session.VirtualHost.Number, RoutePaths.ExistingName(exchange));
+        return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchExchange(exchange))));
+    }
+
+    /// <summary>Delete an exchange with its bindings.</summary>
+    /// <param name="ifUnused">Only if no binding leads from the exchange.</param>
+    internal static async Task<Ok<DeleteExchangeResponse>> DeleteExchangeAsync(
+        BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false) =>
+        TypedResults.Ok(new DeleteExchangeResponse(
+            await session.DeleteExchangeAsync(session.VirtualHost.Number, RoutePaths.ExistingName(exchange), ifUnused, key.Text)));
+
+    private static ExchangeResponse ResponseOf(ExchangeInfo exchange)
+    {
+        ExchangeSettings settings = exchange.Settings;
+        return new ExchangeResponse(
+            $"{exchange.Name}", $"{settings.Type}".ToLowerInvariant(), settings.Alternate.IsEmpty ? null : $"{settings.Alternate}",
+            settings.AutoDelete, settings.IsInternal);
+    }
+}

@@ -1,0 +1,68 @@
+using System.Text;
+using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>The headers of a message or of a binding, which are stored as an AMQP field table.</summary>
+internal static class HeaderTable
+{
+    private const string Field = "headers";
+
+    /// <summary>Reads a JSON object of strings, numbers, true and false.</summary>
+    /// <param name="example">A correct body.</param>
+    /// <exception cref="ProblemException">A name or a value is not allowed.</exception>
+    public static FieldTable Read(JsonElement headers, string example)
+    {
+        var values = new Dictionary<string, object?>();
+        try
+        {
+            foreach (JsonProperty header in headers.EnumerateObject())
+            {
+                string name = header.Name;
+                if (Encoding.UTF8.GetByteCount(name) > FieldBounds.MaxTextBytes || !values.TryAdd(name, ValueOf(name, header.Value)))
+                {
+                    throw FieldRule.Refused(
+                        Field, Reason.BadValue, $"\"{name}\" in \"{Field}\" is there twice or too long",
+                        $"use different names of at most {FieldBounds.MaxTextBytes} bytes");
+                }
+            }
+        }
+        catch (InvalidOperationException)
+        {
+            throw BoundedJson.NotUnicode(example);
+        }
+
+        return FieldTable.Of(values);
+    }
+
+    /// <summary>Reads the headers <c>RaftMQ-Header-NAME</c> of a raw message; null if there are none.</summary>
+    /// <exception cref="ProblemException">A name is too long.</exception>
+    public static FieldTable? Read(IHeaderDictionary headers)
+    {
+        List<KeyValuePair<string, object?>> values = [];
+        foreach (string key in headers.Keys.Where(key => key.StartsWith(HeaderNames.MessageHeader, StringComparison.OrdinalIgnoreCase)))
+        {
+            string name = key[HeaderNames.MessageHeader.Length..];
+            int bytes = Encoding.UTF8.GetByteCount(name);
+            values.Add(bytes <= FieldBounds.MaxTextBytes ? new(name, headers[key].ToString()) : throw FieldRule.Refused(
+                Field, Reason.BadValue, $"the name of a header has {bytes} bytes", $"{FieldBounds.MaxTextBytes} are allowed"));
+        }
+
+        return values.Count == 0 ? null : FieldTable.Of(values);
+    }
+
+    private static object ValueOf(string name, JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.String => Encoding.UTF8.GetString(BoundedJson.Utf8Of(value)),
+        JsonValueKind.Number when value.TryGetInt64(out long number) => number,
+        JsonValueKind.Number when double.IsFinite(value.GetDouble()) => value.GetDouble(),
+        JsonValueKind.True => true,
+        JsonValueKind.False => false,
+        _ => throw FieldRule.Refused(
+            Field, Reason.WrongType, $"\"{name}\" in \"{Field}\" is {JsonKind.Describe(value)}",
+            "it must be a string, a number, true or false"),
+    };
+}

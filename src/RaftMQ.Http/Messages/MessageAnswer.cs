@@ -1,0 +1,119 @@
+using System.Buffers;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Text;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>Sends messages to a client.</summary>
+internal static class MessageAnswer
+{
+    private const string UnknownType = "application/octet-stream";
+    private const int PieceBytes = 16 * 1024;
+
+    private static readonly SearchValues<char> TokenCharacters = SearchValues.Create(
+        "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
+
+    private static ReadOnlySpan<byte> ListBegin => """{"messages":["""u8;
+
+    private static ReadOnlySpan<byte> ListEnd => "]}"u8;
+
+    /// <summary>Sends a <see cref="ReceiveResponse"/>.</summary>
+    public static Task SendReceivedAsync(HttpContext context, QueueName queue, IReadOnlyList<TakenMessage> received) => SendAsync(
+        context,
+        [
+            .. received.Select(message => new MessageJson(
+                message, message.Content.Body, writer => writer.WriteString("receipt", ReceiptOf(queue, message)))),
+        ]);
+
+    /// <summary>Sends <c>{"messages":[…]}</c>.</summary>
+    public static async Task SendAsync(HttpContext context, IReadOnlyList<MessageJson> messages)
+    {
+        // Headers are encoded as a whole, and may take six times the memory that their message counts with.
+        if (messages.Any(message => message.HeadBytes > PieceBytes))
+        {
+            await ApiRequest.Of(context).ReserveResponseAsync();
+        }
+
+        PipeWriter body = context.Response.BodyWriter;
+        int commas = Math.Max(0, messages.Count - 1);
+        int length = ListBegin.Length + messages.Sum(message => message.Length) + commas + ListEnd.Length;
+        JsonAnswer.Begin(context.Response, StatusCodes.Status200OK, length);
+        body.Write(ListBegin);
+        for (int i = 0; i < messages.Count; i++)
+        {
+            body.Write(i == 0 ? ""u8 : ","u8);
+            await messages[i].WriteAsync(context);
+            if (body.CanGetUnflushedBytes && body.UnflushedBytes > PieceBytes)
+            {
+                await body.FlushAsync(context.RequestAborted);
+            }
+        }
+
+        body.Write(ListEnd);
+        await body.FlushAsync(context.RequestAborted);
+    }
+
+    /// <summary>Sends the body of one message as it is. Without a message the status is
+    /// 204.</summary>
+    /// <returns>Ends when the answer is sent.</returns>
+    public static async Task SendRawAsync(HttpContext context, QueueName queue, IReadOnlyList<TakenMessage> received)
+    {
+        HttpResponse response = context.Response;
+        response.Headers.CacheControl = "no-store";
+        if (received.Count == 0)
+        {
+            response.StatusCode = StatusCodes.Status204NoContent;
+            return;
+        }
+
+        TakenMessage message = received[0];
+        Message stored = message.Delivery.Message;
+        MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
+        response.ContentType = properties.ContentType is { } type && IsPrintable(type) ? type : UnknownType;
+        response.ContentLength = message.Content.Body.Length;
+        response.Headers[HeaderNames.Receipt] = ReceiptOf(queue, message);
+        response.Headers[HeaderNames.Id] = $"{stored.Entry}-{stored.Offset}";
+        response.Headers[HeaderNames.Failures] = stored.Failures.ToString(CultureInfo.InvariantCulture);
+        foreach ((string name, string value) in HeadersOf(properties))
+        {
+            response.Headers[HeaderNames.MessageHeader + name] = value;
+        }
+
+        await JsonAnswer.SendAsync(context, message.Content.Body);
+    }
+
+    /// <summary>The headers that HTTP can represent.</summary>
+    private static IEnumerable<(string Name, string Value)> HeadersOf(MessageProperties properties)
+    {
+        if (properties.Headers is not { } headers)
+        {
+            yield break;
+        }
+
+        foreach (Field field in headers)
+        {
+            string name = Encoding.UTF8.GetString(field.Name.Span);
+            string? value = field.ToObject() switch
+            {
+                bool flag => flag ? "true" : "false",
+                string text => text,
+                IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
+                _ => null,
+            };
+            if (value is not null && IsPrintable(value) && name.Length > 0 && !name.AsSpan().ContainsAnyExcept(TokenCharacters))
+            {
+                yield return (name, value);
+            }
+        }
+    }
+
+    private static bool IsPrintable(string text) => !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
+
+    private static string ReceiptOf(QueueName queue, in TakenMessage message) =>
+        ReceiptText.Of(queue, message.Delivery.Queue, message.Receipt);
+}

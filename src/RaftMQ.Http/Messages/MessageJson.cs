@@ -1,0 +1,133 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Unicode;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>
+/// A message as JSON, in two parts: everything before the body, and the body, which may be large
+/// and is never copied.
+/// </summary>
+internal sealed class MessageJson
+{
+    /// <summary>A larger head is encoded again when it is sent, so that only one is in memory at a time.</summary>
+    private const int MaxKeptHeadBytes = 512;
+
+    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private readonly TakenMessage _message;
+    private readonly Action<Utf8JsonWriter> _writeFirst;
+    private readonly byte[]? _head;
+    private readonly ReadOnlyMemory<byte> _body;
+    private readonly bool _isText;
+
+    /// <summary>Prepares a message.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="body">Its body, or the part of it that is sent.</param>
+    /// <param name="writeFirst">Writes the first fields.</param>
+    public MessageJson(in TakenMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter> writeFirst)
+    {
+        (_message, _writeFirst, _body, _isText) = (message, writeFirst, body, Utf8.IsValid(body.Span));
+        ReadOnlySpan<byte> head = EncodeHead();
+        (HeadBytes, _head) = (head.Length, head.Length <= MaxKeptHeadBytes ? head.ToArray() : null);
+    }
+
+    private static ReadOnlySpan<byte> End => "\"}"u8;
+
+    /// <summary>The number of bytes before the body.</summary>
+    public int HeadBytes { get; }
+
+    /// <summary>The number of bytes.</summary>
+    public int Length => HeadBytes + End.Length
+        + (_isText ? JsonText.EscapedLength(_body.Span) : Base64.GetMaxEncodedToUtf8Length(_body.Length));
+
+    /// <summary>Writes the message, as fast as the client reads it.</summary>
+    public async ValueTask WriteAsync(HttpContext context)
+    {
+        context.Response.BodyWriter.Write(_head ?? EncodeHead());
+        await (_isText ? JsonAnswer.WriteTextAsync(context, _body) : JsonAnswer.WriteBase64Async(context, _body));
+        context.Response.BodyWriter.Write(End);
+    }
+
+    private ReadOnlySpan<byte> EncodeHead()
+    {
+        var head = new ArrayBufferWriter<byte>(256);
+        using (var writer = new Utf8JsonWriter(head, Readable))
+        {
+            writer.WriteStartObject();
+            _writeFirst(writer);
+            WriteFields(writer, _message);
+        }
+
+        head.Write(_isText ? ",\"body\":\""u8 : ",\"bodyBase64\":\""u8);
+        return head.WrittenSpan;
+    }
+
+    private static void WriteFields(Utf8JsonWriter writer, in TakenMessage message)
+    {
+        Message stored = message.Delivery.Message;
+        writer.WriteString("id", $"{stored.Entry}-{stored.Offset}");
+        writer.WriteNumber("publishedMs", stored.PublishedMs);
+        writer.WriteNumber("failures", stored.Failures);
+        writer.WriteBoolean("redelivered", stored.IsRedelivered);
+        if (message.Delivery.Origin is { Exchange.IsEmpty: false } origin)
+        {
+            writer.WriteString("exchange", origin.Exchange.ToString());
+            writer.WriteString("routingKey", origin.RoutingKey.ToString());
+        }
+
+        if (MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties))
+        {
+            WriteProperties(writer, properties);
+        }
+
+        if (message.Delivery.Origin is { Deaths: { Count: > 0 } deaths })
+        {
+            WriteDeaths(writer, deaths);
+        }
+    }
+
+    private static void WriteProperties(Utf8JsonWriter writer, MessageProperties properties)
+    {
+        WriteIfSet("contentType", properties.ContentType);
+        if (properties.Headers is { } headers)
+        {
+            writer.WritePropertyName("headers");
+            FieldJson.Write(writer, RoutingHeaders.WithoutHidden(headers));
+        }
+
+        WriteIfSet("messageId", properties.MessageId);
+        WriteIfSet("correlationId", properties.CorrelationId);
+        WriteIfSet("replyTo", properties.ReplyTo);
+        WriteIfSet("type", properties.Type);
+
+        void WriteIfSet(string name, string? value)
+        {
+            if (value is not null)
+            {
+                writer.WriteString(name, value);
+            }
+        }
+    }
+
+    private static void WriteDeaths(Utf8JsonWriter writer, IReadOnlyList<Death> deaths)
+    {
+        writer.WriteStartArray("deaths");
+        foreach (Death death in deaths)
+        {
+            writer.WriteStartObject();
+            writer.WriteString("queue", death.Queue.ToString());
+            writer.WriteString("reason", JsonNamingPolicy.KebabCaseLower.ConvertName(death.Reason.ToString()));
+            writer.WriteNumber("count", death.Count);
+            writer.WriteNumber("firstMs", death.FirstSeconds * 1_000);
+            writer.WriteEndObject();
+        }
+
+        writer.WriteEndArray();
+    }
+}

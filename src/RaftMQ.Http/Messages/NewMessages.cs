@@ -1,0 +1,156 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Node.Telemetry;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>Makes the messages for one queue or one exchange out of a request.</summary>
+/// <param name="name">The name of the queue or exchange.</param>
+/// <param name="example">A correct body.</param>
+internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Utf8Text name, bool isExchange, string example)
+{
+    private static readonly string[] _notInQuery = ["body", "bodyBase64", "contentType", "headers"];
+
+    /// <summary>Whether the body of a request is the payload itself, and the query has the other fields.</summary>
+    public static bool IsRaw(HttpRequest request) =>
+        (request.QueryString.HasValue && request.Query["raw"] == "true") || !MediaType.MayBeJson(request);
+
+    /// <summary>The fields of a message that the query of a raw request may have.</summary>
+    public static ExtraParameters RawParameters<T>()
+        where T : MessageRequest => new(
+        new(() =>
+        [
+            .. FieldRule.FieldsOf(typeof(T)).Where(rule => !_notInQuery.Contains(rule.Name))
+                .Select(rule => rule with { Description = "Of a raw body." }),
+        ]),
+        IsRaw);
+
+    /// <exception cref="ProblemException">A field is wrong, or the message is too large.</exception>
+    public NewMessage FromJson(MessageRequest message)
+    {
+        if (message is { Body: not null, BodyBase64: not null })
+        {
+            throw Refused("bodyBase64", "there are both body and bodyBase64", "send one of them");
+        }
+
+        byte[] payload = message.Body?.Bytes ?? Decode(message.BodyBase64 ?? throw JsonBody.Missing("body", example));
+        return Of(message, payload, message.Headers is { } headers ? HeaderTable.Read(headers, example) : null);
+    }
+
+    /// <summary>Reads the other fields from the headers, and from the query, which <see cref="QueryCheck"/> has checked.</summary>
+    /// <exception cref="ProblemException">A header is wrong, or the message is too large.</exception>
+    public NewMessage FromRaw(byte[] payload)
+    {
+        FieldTable? headers = HeaderTable.Read(http.Headers);
+        if (Encoding.UTF8.GetByteCount(http.ContentType ?? "") is > FieldBounds.MaxTextBytes and var bytes)
+        {
+            throw Refused("contentType", $"the contentType has {bytes} bytes", $"{FieldBounds.MaxTextBytes} are allowed");
+        }
+
+        IQueryCollection query = http.Query;
+        var message = new ExchangeMessageRequest
+        {
+            ContentType = http.ContentType,
+            MessageId = query["messageId"],
+            CorrelationId = query["correlationId"],
+            ReplyTo = query["replyTo"],
+            Type = query["type"],
+            Priority = (int?)Number(query["priority"]),
+            DelayMs = Number(query["delayMs"]),
+            TimeToLiveMs = Number(query["timeToLiveMs"]),
+            DeduplicationId = query["deduplicationId"],
+            RoutingKey = query["routingKey"],
+            MustRoute = query["mustRoute"] != "false",
+        };
+        return Of(message, payload, headers);
+
+        static long? Number(string? text) => text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
+    }
+
+    private NewMessage Of(MessageRequest message, byte[] payload, FieldTable? headers)
+    {
+        var properties = new MessageProperties
+        {
+            ContentType = message.ContentType,
+            Headers = headers,
+            MessageId = message.MessageId,
+            CorrelationId = message.CorrelationId,
+            ReplyTo = message.ReplyTo,
+            Type = message.Type,
+        };
+        byte[] encoded = properties.Encode();
+        if (encoded.Length > MessageContent.MaxPropertyBytes)
+        {
+            throw Refused("headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
+        }
+
+        QueueName queue = isExchange ? default : new QueueName(name.Bytes, session.VirtualHost.Number);
+        if (payload.Length > session.Limits.MaxMessageBytes)
+        {
+            throw new ProblemException(Outcomes.MessageTooLarge(session.Limits.MaxMessageBytes, queue));
+        }
+
+        MessageContent content = MessageContent.For(queue, payload) with { Properties = WithTrace(properties) ?? encoded };
+        ExchangeMessageRequest? routed = isExchange ? (ExchangeMessageRequest)message : null;
+        return new NewMessage(
+            routed is null ? content : content with { Exchange = name.Bytes, RoutingKey = Utf8Text.Of(routed.RoutingKey ?? "").Bytes })
+        {
+            VirtualHost = session.VirtualHost.Number,
+            Priority = (byte)(message.Priority ?? 0),
+            DelayMs = message.DelayMs ?? 0,
+            TimeToLiveMs = message.TimeToLiveMs,
+            Id = Encoding.UTF8.GetBytes(message.DeduplicationId ?? ""),
+            MustRoute = routed?.MustRoute ?? true,
+        };
+    }
+
+    /// <summary>
+    /// The encoded properties with the W3C trace context of the request; null to leave the properties alone. A request with an
+    /// idempotency key gets no context: its retry has another span, and would be refused as a different request.
+    /// </summary>
+    private byte[]? WithTrace(MessageProperties properties)
+    {
+        string? parent = http.Headers.TraceParent;
+        if (!TraceHeaders.IsParent(parent) || http.Headers.ContainsKey(HeaderNames.IdempotencyKey))
+        {
+            return null;
+        }
+
+        List<Field> own = [.. properties.Headers ?? default];
+        if (own.Exists(header => header.Name.Span.SequenceEqual("traceparent"u8) || header.Name.Span.SequenceEqual("tracestate"u8)))
+        {
+            return null;
+        }
+
+        List<KeyValuePair<string, object?>> added = [new(TraceHeaders.Parent, parent)];
+        string? state = http.Headers.TraceState;
+        if (TraceHeaders.IsState(state))
+        {
+            added.Add(new(TraceHeaders.State, state));
+        }
+
+        byte[] encoded = (properties with { Headers = FieldTable.Join([.. own, .. FieldTable.Of(added)]) }).Encode();
+        return encoded.Length <= MessageContent.MaxPropertyBytes ? encoded : null;
+    }
+
+    private static byte[] Decode(Utf8String base64)
+    {
+        if (!Base64.IsValid(base64.Bytes, out int length))
+        {
+            throw Refused("bodyBase64", "the field \"bodyBase64\" is not Base64", "send the body as RFC 4648, section 4, says");
+        }
+
+        byte[] bytes = new byte[length];
+        Base64.DecodeFromUtf8(base64.Bytes, bytes, out _, out _);
+        return bytes;
+    }
+
+    private static ProblemException Refused(string field, string what, string advice) =>
+        FieldRule.Refused(field, Reason.BadValue, what, advice);
+}

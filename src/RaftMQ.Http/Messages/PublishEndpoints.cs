@@ -1,0 +1,124 @@
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization.Metadata;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>Publishes a raw payload, one message in JSON, or a list. The media type decides, so the handlers read the body.</summary>
+internal static class PublishEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost();
+        api.MapPost("/v1/queues/{queue}/messages", PublishAsync).Requires(Requirement.UsesVirtualHost)
+            .WithMetadata(JsonBody.MetadataOf<QueuePublishRequest>(), NewMessages.RawParameters<MessageRequest>())
+            .Produces<PublishResponse>().Produces<EmptyResponse>(StatusCodes.Status202Accepted);
+        api.MapPost("/v1/exchanges/{exchange}/messages", PublishToExchangeAsync).Requires(Requirement.UsesVirtualHost)
+            .WithMetadata(JsonBody.MetadataOf<ExchangePublishRequest>(), NewMessages.RawParameters<ExchangeMessageRequest>())
+            .Produces<PublishResponse>().Produces<EmptyResponse>(StatusCodes.Status202Accepted);
+    }
+
+    /// <summary>Publish a message, or a list.</summary>
+    /// <remarks>If some messages of a list are refused, the problem has the result of each message.</remarks>
+    /// <param name="confirm">With none the node responds at once, without a guarantee.</param>
+    /// <param name="raw">The body is the payload, even if it is JSON.</param>
+    /// <response code="200">All messages are published.</response>
+    /// <response code="202">With confirm=none: the node has the messages. They may still be lost.</response>
+    internal static async Task PublishAsync(
+        HttpContext context, BrokerSession session, string queue, IdempotencyKey key,
+        [AllowedValues("committed", "none")] string confirm = "committed", bool raw = false)
+    {
+        NewMessage[] messages = await ReadAsync<QueuePublishRequest>(context, queue, raw, request => request.Messages);
+        await SubmitAsync(context, session, messages, key, confirm);
+    }
+
+    /// <summary>Publish a message, or a list, to the queues that match.</summary>
+    /// <remarks>If some messages of a list are refused, the problem has the result of each message.</remarks>
+    /// <param name="confirm">With none the node responds at once, without a guarantee.</param>
+    /// <param name="raw">The body is the payload, even if it is JSON.</param>
+    /// <response code="200">All messages are published.</response>
+    /// <response code="202">With confirm=none: the node has the messages. They may still be lost.</response>
+    internal static async Task PublishToExchangeAsync(
+        HttpContext context, BrokerSession session, string exchange, IdempotencyKey key,
+        [AllowedValues("committed", "none")] string confirm = "committed", bool raw = false)
+    {
+        NewMessage[] messages = await ReadAsync<ExchangePublishRequest>(context, exchange, raw, request => request.Messages);
+        await SubmitAsync(context, session, messages, key, confirm);
+    }
+
+    public static string IdOf(PublishResult result) => $"{result.Id.Entry}-{result.Id.Offset}";
+
+    private static async ValueTask<NewMessage[]> ReadAsync<T>(
+        HttpContext context, string target, bool raw, Func<T, IReadOnlyList<MessageRequest>?> listOf)
+        where T : MessageRequest
+    {
+        BrokerSession session = context.Session();
+        bool isExchange = typeof(T) == typeof(ExchangePublishRequest);
+        var messages = new NewMessages(context.Request, session, RoutePaths.ExistingName(target), isExchange, JsonBody.ExampleOf<T>());
+        if (raw || !MediaType.MayBeJson(context.Request))
+        {
+            MediaType.RequireNotEncoded(context.Request);
+            using RequestBody body =
+                await ApiRequest.Of(context).Service.Bodies.ReadAsync(context.Request, session.Limits.MaxMessageBytes);
+            return [messages.FromRaw(body.Bytes.ToArray())];
+        }
+
+        T request = await JsonBody.ReadAsync<T>(context);
+        if (listOf(request) is not { } list)
+        {
+            return [messages.FromJson(request)];
+        }
+
+        foreach (JsonPropertyInfo field in HttpJson.TypeOf<T>().Properties)
+        {
+            if (field.Name != "messages" && field.Get!(request) is not null)
+            {
+                throw FieldRule.Refused(
+                    null, Reason.UnknownField, $"\"{field.Name}\" conflicts with \"messages\"", "give it to each message of the list");
+            }
+        }
+
+        return [.. list.Select(message => messages.FromJson(message))];
+    }
+
+    private static async Task SubmitAsync(
+        HttpContext context, BrokerSession session, NewMessage[] messages, IdempotencyKey key, string confirm)
+    {
+        if (confirm == "none")
+        {
+            await session.PublishUnconfirmedAsync(messages, key.Text);
+            JsonAnswer.Write(context.Response, StatusCodes.Status202Accepted, "{}"u8);
+            return;
+        }
+
+        PublishResult[] results = await session.PublishAsync(messages, key.Text);
+        if (results is [{ Problem: { } only }])
+        {
+            throw new ProblemException(only);
+        }
+
+        bool isExchange = !messages[0].Content.Exchange.IsEmpty;
+        PublishedMessageResponse[] each = Array.ConvertAll(results, result => result.Problem is { } problem
+            ? new PublishedMessageResponse(Error: ProblemAnswer.BodyOf(context, problem))
+            : new PublishedMessageResponse(IdOf(result), result.IsDuplicate, isExchange ? result.Queues : null));
+        if (SummaryOf(results) is { } summary)
+        {
+            ProblemAnswer.WriteWithParts(context, summary, body => body with { Messages = each });
+        }
+        else
+        {
+            JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, new PublishResponse(each));
+        }
+    }
+
+    /// <summary>The problem of a whole list; null if all messages are published. An unknown outcome outweighs refusals.</summary>
+    private static Problem? SummaryOf(PublishResult[] results)
+    {
+        Problem[] refused = [.. results.Select(result => result.Problem).OfType<Problem>()];
+        return refused.Length == 0 ? null
+            : refused.FirstOrDefault(problem => problem.Reason == Reason.OutcomeUnknown)
+                ?? (refused.Length == results.Length ? refused[0]
+                : new Problem(Reason.PartlyDone, $"{refused.Length} of {results.Length} messages were refused"));
+    }
+}

@@ -1,0 +1,98 @@
+using System.ComponentModel.DataAnnotations;
+using System.Text.Unicode;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>Receives messages, or peeks at them. <see cref="MessageAnswer"/> streams them, so no record is serialized.</summary>
+internal static class ReceiveEndpoints
+{
+    /// <summary>The most bytes of the messages of one peek, even if the response cuts them. A single message may be larger.</summary>
+    private const int MaxPeekBytes = 1024 * 1024;
+
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost();
+        api.MapPost("/v1/queues/{queue}/receive", ReceiveAsync).Requires(Requirement.UsesVirtualHost)
+            .Produces<ReceiveResponse>().Produces(StatusCodes.Status204NoContent);
+        api.MapGet("/v1/queues/{queue}/messages", PeekMessagesAsync).AndHead().Requires(Requirement.ReadsQueue)
+            .Produces<PeekResponse>();
+    }
+
+    /// <summary>Receive messages for a limited time.</summary>
+    /// <param name="raw">
+    /// Receive one payload as it is, with the headers Content-Type, RaftMQ-Receipt, RaftMQ-Id, RaftMQ-Failures and
+    /// RaftMQ-Header-NAME.
+    /// </param>
+    /// <response code="204">With raw=true: there is no message.</response>
+    internal static Task ReceiveAsync(
+        HttpContext context, HttpService service, BrokerSession session, string queue, JsonBody<ReceiveMessagesRequest> body,
+        IdempotencyKey key, bool raw = false)
+    {
+        QueueName name = session.QueueNamed(queue);
+        ReceiveMessagesRequest request = body.Value;
+        if (raw)
+        {
+            FieldRule.Number("maxMessages", new ValueRange(1, 1)).RequireNumber("field", request.MaxMessages);
+        }
+
+        var options = new ReceiveOptions(request.MaxMessages, request.AutoAccept ? null : request.VisibilityTimeoutMs)
+        {
+            WaitMs = request.WaitMs,
+            StopWaiting = service.Connections.Draining,
+        };
+        return session.ReceiveAsync(
+            name, options,
+            messages => raw ? MessageAnswer.SendRawAsync(context, name, messages)
+                : MessageAnswer.SendReceivedAsync(context, name, messages),
+            key.Text);
+    }
+
+    /// <summary>Look at messages and leave them where they are.</summary>
+    /// <param name="state">Which messages.</param>
+    /// <param name="limit">The most messages.</param>
+    /// <param name="maxBodyBytes">Longer payloads are cut.</param>
+    internal static async Task PeekMessagesAsync(
+        HttpContext context, BrokerSession session, string queue,
+        [AllowedValues("ready", "held", "delayed", "parked")] string state = "ready", [Range(1, 100)] int limit = 10,
+        [Range(0, MaxPeekBytes)] int maxBodyBytes = 1024)
+    {
+        (TakenMessage Message, StoredMessage Stored)[] found = await session.PeekAsync(
+            session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true), limit, MaxPeekBytes);
+        await MessageAnswer.SendAsync(context, [.. found.Select(each => Show(each.Message, each.Stored, state, maxBodyBytes))]);
+    }
+
+    private static MessageJson Show(TakenMessage message, StoredMessage stored, string state, int maxBodyBytes)
+    {
+        ReadOnlyMemory<byte> payload = message.Content.Body;
+        ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];
+        return new MessageJson(message, shown, writer =>
+        {
+            writer.WriteString("state", state);
+            if (stored.UntilMs is > 0 and < long.MaxValue)
+            {
+                writer.WriteNumber("untilMs", stored.UntilMs);
+            }
+
+            if (shown.Length < payload.Length)
+            {
+                writer.WriteNumber("bodyBytes", payload.Length);
+            }
+        });
+    }
+
+    /// <summary>Where to cut a payload without splitting a character.</summary>
+    private static int CutAt(ReadOnlySpan<byte> payload, int maxBytes)
+    {
+        int end = maxBytes;
+        while (end > 0 && (payload[end] & 0xC0) == 0x80)
+        {
+            end--;
+        }
+
+        return Utf8.IsValid(payload[..end]) ? end : maxBytes;
+    }
+}

@@ -1,0 +1,109 @@
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>Settles received messages, alone or in a transaction with new messages.</summary>
+internal static class SettleEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost();
+        api.MapPost("/v1/queues/{queue}/settle", SettleAsync).Requires(Requirement.ReadsQueue).Produces<SettleResponse>();
+        api.MapPost("/v1/transactions", CommitAsync).Requires(Requirement.UsesVirtualHost).Produces<PublishResponse>();
+    }
+
+    /// <summary>Say what became of received messages.</summary>
+    /// <remarks>If some receipts are no longer valid, the others are settled, and the problem has the result of each.</remarks>
+    /// <response code="200">All messages are settled.</response>
+    internal static async Task SettleAsync(
+        HttpContext context, BrokerSession session, string queue, JsonBody<SettleMessagesRequest> body)
+    {
+        Settlement settlement = SettlementOf(session.QueueNamed(queue), body.Value);
+        SettleResult[] settled = await session.SettleAsync(settlement);
+        string[] results = Array.ConvertAll(settled, result => result.ToString().ToLowerInvariant());
+
+        // Accepting is idempotent: a message that no longer exists was accepted before.
+        int failed = settled.Count(result =>
+            result != SettleResult.Done && !(result == SettleResult.Gone && settlement.Outcome == SettleOutcome.Accept));
+        if (failed > 0)
+        {
+            var stale = new Problem(Reason.StaleReceipt, $"{failed} of {settled.Length} receipts");
+            ProblemAnswer.WriteWithParts(context, stale, problem => problem with { Results = results });
+        }
+        else
+        {
+            JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, new SettleResponse(results));
+        }
+    }
+
+    /// <summary>Settle messages and publish others, all or none.</summary>
+    internal static async Task CommitAsync(
+        HttpContext context, BrokerSession session, JsonBody<TransactionRequest> body, IdempotencyKey key)
+    {
+        if (body.Value is { Settle: null, Publish: null })
+        {
+            throw JsonBody.Missing("publish", JsonBody.ExampleOf<TransactionRequest>());
+        }
+
+        uint host = session.VirtualHost.Number;
+        PublishResult[] results = await session.CommitAsync(
+            [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle))],
+            [.. (body.Value.Publish ?? []).Select(publish => MessageOf(context.Request, session, publish))],
+            key.Text);
+        var response = new PublishResponse(
+            Array.ConvertAll(results, result => new PublishedMessageResponse(PublishEndpoints.IdOf(result), result.IsDuplicate)));
+        JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, response);
+    }
+
+    private static Settlement SettlementOf(QueueName queue, SettleMessagesRequest request)
+    {
+        SettleOutcome outcome = Enum.Parse<SettleOutcome>(request.Outcome, ignoreCase: true);
+        if (request.DelayMs is not null && outcome is not (SettleOutcome.Release or SettleOutcome.Fail))
+        {
+            throw new ProblemException(Problem.Of(Reason.BadValue, "delayMs is only for release and fail"));
+        }
+
+        if (request.VisibilityTimeoutMs is not null && outcome != SettleOutcome.Extend)
+        {
+            throw new ProblemException(Problem.Of(Reason.BadValue, "visibilityTimeoutMs is only for extend"));
+        }
+
+        (uint Queue, Receipt Receipt)[] receipts =
+        [
+            .. request.Receipts.Select((text, place) => ReceiptText.Read(queue, text)
+                ?? throw new ProblemException(new Problem(Reason.BadReceipt, $"receipts[{place}] is not one of \"{queue}\""))),
+        ];
+        return new Settlement(queue, outcome, receipts)
+        {
+            DelayMs = outcome != SettleOutcome.Extend ? request.DelayMs
+                : request.VisibilityTimeoutMs ?? ReceiveMessagesRequest.DefaultVisibilityTimeoutMs,
+        };
+    }
+
+    private static NewMessage MessageOf(HttpRequest http, BrokerSession session, TransactionPublishRequest message)
+    {
+        string example = JsonBody.ExampleOf<TransactionRequest>();
+        string name = message.Exchange ?? message.Queue ?? throw JsonBody.Missing("queue", example);
+        string field = message.Exchange is null ? "queue" : "exchange";
+        string? conflicting = message switch
+        {
+            { Exchange: not null, Queue: not null } => "queue",
+            { Exchange: null, RoutingKey: not null } => "routingKey",
+            { Exchange: null, MustRoute: not null } => "mustRoute",
+            _ => null,
+        };
+        if (conflicting is not null)
+        {
+            throw FieldRule.Refused(
+                conflicting, Reason.BadValue, $"{conflicting} conflicts with {field}",
+                "name a queue, or an exchange with a routingKey");
+        }
+
+        return QueueNames.CheckExisting(name) is { } problem ? throw new ProblemException(problem with { Field = field })
+            : new NewMessages(http, session, Utf8Text.Of(name), message.Exchange is not null, example).FromJson(message);
+    }
+}

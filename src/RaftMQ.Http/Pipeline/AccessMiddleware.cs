@@ -1,0 +1,110 @@
+using Microsoft.AspNetCore.Http.Features;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Management;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>Logs in the client and checks the <see cref="Requirement"/> of the route, before the body is read.</summary>
+internal sealed class AccessMiddleware(HttpService service)
+{
+    public async Task HandleAsync(HttpContext context, RequestDelegate next)
+    {
+        // Without a route there is no requirement, and the response is 404 or 405.
+        if (context.GetEndpoint()?.Metadata.GetMetadata<Requirement>() is not { Role: { } role } requirement)
+        {
+            await next(context);
+            return;
+        }
+
+        ApiRequest request = ApiRequest.Of(context);
+        BrokerSession session = request.Session = await service.Access.LogInAsync(ReadCredentials(context, requirement), request);
+        bool isAdmin = session.Caller.Role == UserRole.Admin;
+        if (!isAdmin)
+        {
+            service.Connections.Users.Count(context, session.Caller.Login.User);
+        }
+
+        RoutePaths.DecodeValues(context);
+        if (VirtualHostInQuery(context) is { } host)
+        {
+            await session.UseVirtualHostAsync(host);
+        }
+
+        if (!isAdmin)
+        {
+            await PermitAsync(context, session, requirement, role);
+        }
+
+        await (requirement.IsAudited ? AuditAsync(context, session.Caller, next) : next(context));
+    }
+
+    /// <summary><see cref="QueryCheck"/> later refuses a parameter that is there twice.</summary>
+    private static string? VirtualHostInQuery(HttpContext context) =>
+        context.Request.QueryString.HasValue && context.Request.Query[RoutePaths.VirtualHost] is [var name]
+        && context.GetEndpoint()!.Metadata.Contains(ExtraParameters.VirtualHost) ? name : null;
+
+    private static async Task PermitAsync(HttpContext context, BrokerSession session, Requirement requirement, UserRole role)
+    {
+        Caller caller = session.Caller;
+        if (requirement.OrVirtualHost && !(caller.Role >= role))
+        {
+            uint host = context.Request.RouteValues[RoutePaths.VirtualHost] is not string name ? session.VirtualHost.Number
+                : (await session.FindVirtualHostAsync(name))?.Number
+                    ?? throw new ProblemException(Problem.Of(Reason.NotFound, $"no vhost '{name}'"));
+            await caller.RequireVirtualHostAsync(host, context.RequestAborted);
+        }
+        else
+        {
+            await caller.RequireAsync(role, context.RequestAborted);
+        }
+
+        if (requirement.NeedsRead)
+        {
+            await caller.RequireReadAsync(session.QueueNamed(context.RouteText("queue")), context.RequestAborted);
+        }
+    }
+
+    private Credentials ReadCredentials(HttpContext context, Requirement requirement)
+    {
+        try
+        {
+            // Some of RabbitMQ's clients send their credentials only after a 401.
+            Credentials shown = AuthorizationHeader.Read(context) with { NeedsNoLeader = requirement.NeedsNoLeader };
+            return shown is { Secret: null, Certificate: null } && ManagementApi.Handles(context)
+                ? throw new ProblemException(new Problem(Reason.NotAuthenticated, "the request has no credentials"))
+                : shown;
+        }
+        catch (ProblemException refused)
+        {
+            var client = new Credentials(context.Connection.RemoteIpAddress);
+            service.Access.Audit.RecordRefusal(null, client.Address, refused.Problem);
+            throw;
+        }
+    }
+
+    private async Task AuditAsync(HttpContext context, Caller caller, RequestDelegate next)
+    {
+        string outcome = "unknown";
+        try
+        {
+            await next(context);
+            outcome = context.RequestAborted.IsCancellationRequested ? outcome
+                : context.Response.StatusCode < StatusCodes.Status300MultipleChoices ? "done"
+                : context.Response.Headers[HeaderNames.Reason].FirstOrDefault() ?? Reason.NotLeader.Token;
+        }
+        catch (ProblemException refused)
+        {
+            outcome = refused.Problem.Reason.Token;
+            throw;
+        }
+        finally
+        {
+            // Without the query, where a client might put a secret.
+            string target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?')[0];
+            service.Access.Audit.Record(caller, context.Request.Method, target, outcome);
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Management;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>The scoped service behind a handler's parameters <see cref="BrokerSession"/> and <see cref="HttpService"/>.</summary>
+internal sealed class ApiRequest : IClientConnection
+{
+    private HttpContext _context = null!;
+
+    public HttpService Service { get; private set; } = null!;
+
+    /// <summary>Null before the login, and on a route that needs no login.</summary>
+    public BrokerSession? Session { get; set; }
+
+    public string Protocol => "http";
+
+    // A publish without a confirm outlives its request and its context, so these two values are copied.
+    public object Id { get; private set; } = "";
+
+    public CancellationToken Aborted { get; private set; }
+
+    public static ApiRequest Of(HttpContext context) => context.Features.GetRequiredFeature<ApiRequest>();
+
+    /// <summary>Fills the scope of a new request, and arranges for the headers that all responses share.</summary>
+    public static void Begin(HttpContext context, HttpService service)
+    {
+        ApiRequest request = context.RequestServices.GetRequiredService<ApiRequest>();
+        (request._context, request.Service) = (context, service);
+        (request.Id, request.Aborted) = (context.Connection.Id, context.RequestAborted);
+        context.Features.Set(request);
+        context.Response.OnStarting(static state => ((ApiRequest)state).AddHeaders(), request);
+    }
+
+    public Task ReserveResponseAsync() => Service.Lists.EnterAsync(_context);
+
+    private Task AddHeaders()
+    {
+        IHeaderDictionary headers = _context.Response.Headers;
+        if (Service.Connections.IsDraining)
+        {
+            headers.Connection = "close";
+        }
+
+        if (Session is { LastIndex: not 0 and var index } && !ManagementApi.Handles(_context))
+        {
+            headers[HeaderNames.Index] = index.ToString(CultureInfo.InvariantCulture);
+        }
+
+        // TypedResults adds a charset, which JSON does not have (RFC 8259, section 11).
+        if (headers.ContentType == "application/json; charset=utf-8" && headers.CacheControl.Count == 0)
+        {
+            (headers.ContentType, headers.CacheControl) = (MediaType.Json, "no-store");
+        }
+
+        return Task.CompletedTask;
+    }
+}
+
+/// <summary>The logged-in client, for code that has no typed parameters.</summary>
+internal static class SessionOfRequest
+{
+    public static BrokerSession Session(this HttpContext context) =>
+        ApiRequest.Of(context).Session ?? throw new InvalidOperationException("the route needs no login, so it has no session");
+
+    public static Caller Caller(this HttpContext context) => context.Session().Caller;
+}

@@ -1,0 +1,47 @@
+using System.Buffers.Text;
+using System.Text;
+using Microsoft.Extensions.Primitives;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>Reads the credentials of a request: Basic (RFC 7617) or Bearer (RFC 6750).</summary>
+internal static class AuthorizationHeader
+{
+    private const string Basic = "Basic ";
+    private const string Bearer = "Bearer ";
+
+    /// <summary>The credentials of the header, or without one those of the connection.</summary>
+    /// <exception cref="ProblemException">The header has another form.</exception>
+    public static Credentials Read(HttpContext context)
+    {
+        var client = new Credentials(context.Connection.RemoteIpAddress) { NamesForeignHost = IsForeign(context.Request) };
+        StringValues values = context.Request.Headers.Authorization;
+        if (values.Count == 0)
+        {
+            return client with { Certificate = context.Features.Get<CertificateLogin>() };
+        }
+
+        string header = values.Count == 1 ? values[0]! : "";
+        if (header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase))
+        {
+            return client with { Secret = header[Bearer.Length..].Trim() };
+        }
+
+        return header.StartsWith(Basic, StringComparison.OrdinalIgnoreCase) && Base64.IsValid(header.AsSpan(Basic.Length))
+            && Encoding.UTF8.GetString(Convert.FromBase64String(header[Basic.Length..])).Split(':', 2) is [var user, var password]
+                ? client with { User = user, Secret = password }
+                : throw new ProblemException(new Problem(
+                    Reason.NotAuthenticated, "the header Authorization must be there once, with the scheme Basic or Bearer"));
+    }
+
+    /// <summary>Nobody can register an IP address, a name without a dot, or localhost.</summary>
+    private static bool IsForeign(HttpRequest request)
+    {
+        ReadOnlySpan<char> host = request.Headers.Host.ToString();
+        host = host.IndexOf(':') is >= 0 and var colon ? host[..colon] : host;
+        return host.Contains('.') && host.ContainsAnyExcept("0123456789.") && !host.EndsWith(".localhost");
+    }
+}

@@ -1,0 +1,118 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>The first middleware. Turns exceptions into error responses, and frees what a request has reserved.</summary>
+/// <param name="logger">Gets internal errors.</param>
+internal sealed partial class ErrorMiddleware(HttpService service, ILogger logger)
+{
+    /// <summary>The routes of the course API, for a path that does not exist.</summary>
+    private const string Known = "PUT /topic, GET /topic, PUT /message, GET /message/{topic}, GET /status";
+
+    public async Task HandleAsync(HttpContext context, RequestDelegate next)
+    {
+        ApiRequest.Begin(context, service);
+        try
+        {
+            RoutePaths.UseEncodedPath(context);
+            await next(context);
+            if (context.Response is { StatusCode: StatusCodes.Status405MethodNotAllowed, HasStarted: false })
+            {
+                ProblemAnswer.Write(context, MethodNotAllowed(context));
+            }
+        }
+        catch (ProblemException refused)
+        {
+            Refuse(context, refused.Problem);
+        }
+        catch (BadHttpRequestException wrong)
+        {
+            int rate = service.Connections.Options.MinDataBytesPerSecond;
+            Refuse(context, wrong.StatusCode == StatusCodes.Status408RequestTimeout
+                ? new Problem(Reason.RequestTimeout, $"fewer than {rate} bytes a second (http.minDataBytesPerSecond)")
+                : new Problem(Reason.BadRequest, wrong.Message.TrimEnd('.')));
+        }
+        catch (IOException wrong) when (wrong.InnerException is OverflowException)
+        {
+            // Kestrel reports only this error of a chunked body with another type.
+            Refuse(context, new Problem(Reason.BadRequest, "a chunk of the body is too large"));
+        }
+        catch (OperationCanceledException cancelled) when (cancelled.CancellationToken == context.RequestAborted)
+        {
+            // The request has no result. Without this, Kestrel would send an empty response with the status 200.
+            context.Abort();
+        }
+        catch (Exception end) when (end is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested)
+        {
+            // The client has disconnected.
+        }
+        catch (OperationCanceledException closed) when (closed.InnerException is ConnectionAbortedException)
+        {
+            // The node has closed the connection of a slow client. RequestAborted says so only later.
+        }
+        catch (Exception error)
+        {
+            LogInternalError(logger, error, context.Request.Method);
+            Refuse(context, new Problem(Reason.Internal));
+        }
+        finally
+        {
+            ListPlace.Release(context);
+            RequestReader.Release(context);
+        }
+
+        CloseIfAnonymous(context);
+        await UnreadBody.DropAsync(context);
+    }
+
+    /// <summary>The problem of a request whose path does not exist.</summary>
+    public static Problem NotFound(HttpContext context) => context.Request.Path.StartsWithSegments("/v1")
+        ? new Problem(Reason.NotFound, TargetOf(context)) { Advice = "GET /v1/openapi.json describes all paths" }
+        : new Problem(Reason.NotFound, $"{TargetOf(context)} is none of {Known}")
+        {
+            Advice = "the web console is at /console, and GET /v1/openapi.json describes all paths",
+        };
+
+    private static Problem MethodNotAllowed(HttpContext context) => Problem.Of(
+        Reason.MethodNotAllowed, $"{TargetOf(context)} does not know {Shown(context.Request.Method)}",
+        $"it knows {context.Response.Headers.Allow}");
+
+    /// <summary>Closes a remote connection after a request without a login, so that strangers cannot occupy a node.</summary>
+    private static void CloseIfAnonymous(HttpContext context)
+    {
+        if (ApiRequest.Of(context).Session is null && context.Connection.RemoteIpAddress is { } address
+            && !IPAddress.IsLoopback(address))
+        {
+            context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        }
+    }
+
+    private static void Refuse(HttpContext context, Problem problem)
+    {
+        if (context.Response.HasStarted)
+        {
+            context.Abort();
+            return;
+        }
+
+        context.Response.Clear();
+        ProblemAnswer.Write(context, problem);
+    }
+
+    private static string TargetOf(HttpContext context) =>
+        Shown(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
+
+    private static string Shown(string text) => text.Length <= 100 ? text : text[..100] + "…";
+
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        EventName = "RequestFailed",
+        Message = "a {Method} request failed with an internal error, please report it")]
+    private static partial void LogInternalError(ILogger logger, Exception error, string method);
+}

@@ -1,0 +1,90 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>Writes headers, which AMQP clients may nest, as JSON.</summary>
+internal static class FieldJson
+{
+    /// <summary>What is nested deeper is left out.</summary>
+    private const int MaxLevels = 16;
+
+    /// <summary>Writes a value, as <see cref="Field.ToObject"/> returns it.</summary>
+    public static void Write(Utf8JsonWriter writer, object? value) => Write(writer, value, MaxLevels);
+
+    public static JsonObject ToNode(FieldTable table) => (JsonObject)JsonNode.Parse(Encode(table))!;
+
+    public static JsonElement ToElement(FieldTable table) => JsonElement.Parse(Encode(table));
+
+    private static ReadOnlySpan<byte> Encode(FieldTable table)
+    {
+        var json = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(json))
+        {
+            Write(writer, table);
+        }
+
+        return json.WrittenSpan;
+    }
+
+    /// <summary>
+    /// The first field of a name wins. Names are compared as text, because different invalid bytes
+    /// become the same character.
+    /// </summary>
+    private static void WriteTable(Utf8JsonWriter writer, FieldTable table, int levels)
+    {
+        HashSet<string> names = [];
+        writer.WriteStartObject();
+        foreach (Field field in table)
+        {
+            string name = Encoding.UTF8.GetString(field.Name.Span);
+            if (names.Add(name))
+            {
+                writer.WritePropertyName(name);
+                Write(writer, field.ToObject(), levels - 1);
+            }
+        }
+
+        writer.WriteEndObject();
+    }
+
+    private static void Write(Utf8JsonWriter writer, object? value, int levels)
+    {
+        switch (value)
+        {
+            case bool flag:
+                writer.WriteBooleanValue(flag);
+                break;
+            case long number:
+                writer.WriteNumberValue(number);
+                break;
+            case double number when double.IsFinite(number):
+                writer.WriteNumberValue(number);
+                break;
+            case string text:
+                writer.WriteStringValue(text);
+                break;
+            case byte[] bytes:
+                writer.WriteBase64StringValue(bytes);
+                break;
+            case FieldTable table when levels > 0:
+                WriteTable(writer, table, levels);
+                break;
+            case IReadOnlyList<object?> list when levels > 0:
+                writer.WriteStartArray();
+                foreach (object? item in list)
+                {
+                    Write(writer, item, levels - 1);
+                }
+
+                writer.WriteEndArray();
+                break;
+            default:
+                writer.WriteNullValue();
+                break;
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>The JSON options of all requests and responses. Only source-generated types work; there is no reflection.</summary>
+internal static partial class HttpJson
+{
+    /// <summary>The options of ASP.NET's results, for code that serializes by itself.</summary>
+    public static JsonSerializerOptions Options { get; } = Configure(new JsonSerializerOptions());
+
+    public static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
+
+    public static JsonSerializerOptions Configure(JsonSerializerOptions options)
+    {
+        options.PropertyNamingPolicy = JsonNamingPolicy.CamelCase;
+        options.PropertyNameCaseInsensitive = false;
+        options.NumberHandling = JsonNumberHandling.Strict;
+        options.Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping;
+        options.TypeInfoResolver = JsonTypeInfoResolver.Combine(
+            ContractJson.Default.WithAddedModifier(OmitOptionalNulls),
+            ClusterReportJson.Default,
+            OverviewJson.Default,
+            FrameworkJson.Default);
+        return options;
+    }
+
+    public static bool IsRequired(JsonPropertyInfo property) =>
+        property.IsRequired || property.AssociatedParameter is { HasDefaultValue: false, IsMemberInitializer: false };
+
+    /// <summary>The options of a generated context do not apply when it is combined with other contexts.</summary>
+    private static void OmitOptionalNulls(JsonTypeInfo type)
+    {
+        foreach (JsonPropertyInfo property in type.Properties.Where(property => !IsRequired(property)))
+        {
+            property.ShouldSerialize = static (_, value) => value is not null;
+        }
+    }
+
+    /// <summary>The generated request delegates ask for this type.</summary>
+    [JsonSerializable(typeof(object))]
+    private sealed partial class FrameworkJson : JsonSerializerContext;
+}

@@ -1,0 +1,105 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.Unicode;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>
+/// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the
+/// tokens are counted first.
+/// </summary>
+internal static class BoundedJson
+{
+    /// <summary>More than any name needs. Errors repeat names, and the parser decodes them in pooled buffers.</summary>
+    private const int MaxNameBytes = 4 * 1024;
+
+    private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
+
+    /// <summary>Parses a body that is small, or whose tokens are counted.</summary>
+    /// <param name="body">The body.</param>
+    /// <param name="example">A correct body.</param>
+    /// <exception cref="ProblemException">It is not JSON.</exception>
+    public static JsonElement Parse(ReadOnlySpan<byte> body, string example)
+    {
+        try
+        {
+            return JsonElement.Parse(body, _strict);
+        }
+        catch (JsonException wrong)
+        {
+            throw JsonErrors.Refused(wrong, example);
+        }
+    }
+
+    /// <summary>Checks all names and strings of a parsed body. The parser does not.</summary>
+    /// <exception cref="ProblemException">One of them is not valid Unicode.</exception>
+    public static void RequireUnicode(ReadOnlySpan<byte> body, string example)
+    {
+        bool isValid = Utf8.IsValid(body);
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });
+        try
+        {
+            while (isValid && reader.Read())
+            {
+                _ = reader.ValueIsEscaped ? reader.CopyString(new byte[reader.ValueSpan.Length]) : 0;
+            }
+        }
+        catch (InvalidOperationException)
+        {
+            isValid = false;
+        }
+
+        if (!isValid)
+        {
+            throw NotUnicode(example);
+        }
+    }
+
+    public static ProblemException NotUnicode(string example) =>
+        new(Problem.Of(Reason.BadJson, "a string is not valid Unicode", $"send {example}"));
+
+    /// <summary>A string in UTF-8. Unlike <see cref="JsonElement.GetString"/>, this leaves no large buffer in a pool.</summary>
+    /// <exception cref="InvalidOperationException">It is not valid Unicode.</exception>
+    public static byte[] Utf8Of(JsonElement text)
+    {
+        var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(text));
+        reader.Read();
+        return Utf8String.Read(ref reader).Bytes;
+    }
+
+    /// <summary>Counts the names, values and brackets of a body.</summary>
+    /// <exception cref="ProblemException">It is not JSON, or has too many tokens.</exception>
+    public static int CountTokens(ReadOnlySpan<byte> body, string example, int maxTokens)
+    {
+        var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });
+        int tokens = 0;
+        try
+        {
+            while (reader.Read())
+            {
+                if (++tokens > maxTokens)
+                {
+                    Problem problem = Problem.Of(
+                        Reason.BodyTooLarge, $"the body has more than {maxTokens} JSON tokens (names, values and brackets)",
+                        "split it into several requests");
+                    throw new ProblemException(problem with { Limit = maxTokens });
+                }
+
+                if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueSpan.Length > MaxNameBytes)
+                {
+                    throw new ProblemException(
+                        Problem.Of(Reason.BadJson, $"a name has more than {MaxNameBytes} bytes", $"send {example}"));
+                }
+            }
+        }
+        catch (JsonException wrong)
+        {
+            throw JsonErrors.Refused(wrong, example);
+        }
+
+        return tokens;
+    }
+}

@@ -1,0 +1,147 @@
+using System.Collections.Concurrent;
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+using System.Globalization;
+using System.Reflection;
+using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Queues;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Pipeline;
+
+internal enum FieldKind
+{
+    Number,
+    Flag,
+    Text,
+
+    /// <summary>A string that may have many megabytes, so it is decoded only once.</summary>
+    Payload,
+
+    /// <summary>An object with any fields. <see cref="Messages.HeaderTable"/> checks them.</summary>
+    Headers,
+
+    Object,
+    List,
+}
+
+/// <summary>
+/// What a field of a body or a parameter of a query may be. The rule comes from the C# type and its data annotations, or from a
+/// row of a table of settings or limits.
+/// </summary>
+internal sealed record FieldRule(string Name, FieldKind Kind)
+{
+    private static readonly ConcurrentDictionary<Type, FieldRule[]> _fieldsOfTypes = [];
+
+    /// <summary>The lowest number, or the least elements of a list.</summary>
+    public long Min { get; init; }
+
+    /// <summary>The highest number, the most bytes of a text, or the most elements of a list.</summary>
+    public long Max { get; init; } = long.MaxValue;
+
+    /// <summary>The allowed texts; empty for any text.</summary>
+    public IReadOnlyList<string> Words { get; init; } = [];
+
+    public bool IsRequired { get; init; }
+
+    public bool AcceptsNull { get; init; }
+
+    /// <summary>The fields of an object.</summary>
+    public IReadOnlyList<FieldRule> Fields { get; init; } = [];
+
+    /// <summary>The rule for each element of a list.</summary>
+    public FieldRule? Element { get; init; }
+
+    /// <summary>For the OpenAPI document, if the field has no XML comment.</summary>
+    public string? Description { get; init; }
+
+    /// <summary>For the OpenAPI document: a number, a flag or a text; null for none.</summary>
+    public object? Default { get; init; }
+
+    public static FieldRule Number(string name, ValueRange range) =>
+        new(name, FieldKind.Number) { Min = range.Min, Max = range.Max, AcceptsNull = range.MayBeNull };
+
+    /// <summary>The fields of a body that a table defines; null if the type is an ordinary record.</summary>
+    public static FieldRule[]? FieldsOfTable(Type type) =>
+        type == typeof(QueueSettingValues) ? SettingValues.Rules()
+        : type == typeof(VirtualHostLimitChanges) ? LimitRules(ResourceRow.OfVirtualHost)
+        : type == typeof(UserLimitChanges) ? LimitRules(ResourceRow.OfUser)
+        : type == typeof(ClusterLimitValues) ?
+            [.. ClusterLimits.All.Select(limit => Number(ClusterLimits.NameOf(limit), ClusterLimits.RangeOf(limit)))]
+        : null;
+
+    public static FieldRule[] FieldsOf(Type type) => _fieldsOfTypes.GetOrAdd(type, static type => FieldsOfTable(type) ??
+    [
+        .. HttpJson.Options.GetTypeInfo(type).Properties.Select(property =>
+            Of(property.Name, property.PropertyType, property.AttributeProvider) with
+            {
+                IsRequired = HttpJson.IsRequired(property),
+            }),
+    ]);
+
+    public static FieldRule Of(string name, Type type, ICustomAttributeProvider? member)
+    {
+        FieldRule rule = OfType(name, Nullable.GetUnderlyingType(type) ?? type);
+        foreach (object attribute in member?.GetCustomAttributes(inherit: true) ?? [])
+        {
+            rule = attribute switch
+            {
+                RangeAttribute range => rule with { Min = Whole(range.Minimum), Max = Whole(range.Maximum) },
+                LengthAttribute length => rule with { Min = length.MinimumLength, Max = length.MaximumLength },
+                MaxLengthAttribute length => rule with { Max = length.Length },
+                AllowedValuesAttribute words => rule with { Words = [.. words.Values.Cast<string>()] },
+                AcceptsNullAttribute => rule with { AcceptsNull = true },
+                DefaultValueAttribute usual => rule with { Default = usual.Value },
+                _ => rule,
+            };
+        }
+
+        return rule;
+
+        static long Whole(object bound) => Convert.ToInt64(bound, CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>The refusal of a request because of one field or parameter.</summary>
+    public static ProblemException Refused(string? field, Reason reason, string what, string? advice = null) =>
+        new(Problem.Of(reason, what, advice) with { Field = field });
+
+    /// <param name="noun">"field" or "parameter".</param>
+    /// <param name="number">Null if the value is no whole number.</param>
+    public void RequireNumber(string noun, long? number)
+    {
+        if (!(number >= Min && number <= Max))
+        {
+            throw Refused(Name, Reason.BadValue, $"the {noun} \"{Name}\" must be a whole number from {Min} to {Max}");
+        }
+    }
+
+    /// <param name="noun">"field" or "parameter".</param>
+    public void RequireText(string noun, Utf8String text)
+    {
+        if (Words.Count > 0 && !Words.Contains(text.ToString()))
+        {
+            throw Refused(Name, Reason.BadValue, $"the {noun} \"{Name}\" must be one of {string.Join(", ", Words)}");
+        }
+
+        if (text.Bytes.Length > Max)
+        {
+            throw Refused(Name, Reason.BadValue, $"the {Name} has {text.Bytes.Length} bytes", $"{Max} are allowed");
+        }
+    }
+
+    private static FieldRule[] LimitRules(IEnumerable<ResourceRow> rows) =>
+        [.. rows.Select(row => Number(row.LimitName, ResourceLimits.Range))];
+
+    private static FieldRule OfType(string name, Type type) =>
+        type == typeof(bool) ? new(name, FieldKind.Flag)
+        : type == typeof(string) ? new(name, FieldKind.Text)
+        : type == typeof(Utf8String) ? new(name, FieldKind.Payload)
+        : type == typeof(JsonElement) ? new(name, FieldKind.Headers)
+        : type == typeof(int) ? new(name, FieldKind.Number) { Max = int.MaxValue }
+        : type == typeof(uint) ? new(name, FieldKind.Number) { Max = uint.MaxValue }
+        : type == typeof(long) ? new(name, FieldKind.Number)
+        : type.IsGenericType ? new(name, FieldKind.List) { Element = OfType(name, type.GenericTypeArguments[0]) }
+        : new(name, FieldKind.Object) { Fields = FieldsOf(type) };
+}

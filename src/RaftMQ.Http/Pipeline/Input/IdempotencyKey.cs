@@ -1,0 +1,30 @@
+using Microsoft.Extensions.Primitives;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>A handler's parameter for the header <c>Idempotency-Key</c>, by which the cluster recognises a retry.</summary>
+/// <param name="Text">Null if the request has no key.</param>
+internal sealed record IdempotencyKey(string? Text)
+{
+    private static readonly IdempotencyKey _none = new(Text: null);
+
+    /// <exception cref="ProblemException">The header is malformed.</exception>
+    public static ValueTask<IdempotencyKey?> BindAsync(HttpContext context)
+    {
+        if (!context.Request.Headers.TryGetValue(HeaderNames.IdempotencyKey, out StringValues values))
+        {
+            return new(_none);
+        }
+
+        string text = values[0] ?? "";
+        int wrong = text.AsSpan().IndexOfAnyExceptInRange('!', '~');
+        string? fault = values.Count != 1 ? $"the header stands {values.Count} times"
+            : text.Length is 0 or > FieldBounds.MaxTextBytes ? $"it has {text.Length} characters"
+            : wrong >= 0 ? $"it holds {(text[wrong] == ' ' ? "a space" : $"U+{(int)text[wrong]:X4}")}"
+            : null;
+        return fault is null ? new(new IdempotencyKey(text))
+            : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, fault));
+    }
+}

@@ -1,0 +1,196 @@
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Microsoft.AspNetCore.Http.Metadata;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>
+/// A handler's parameter for a JSON body. Unlike ASP.NET's own binding, it bounds the memory of all bodies together, and its
+/// errors name the field and the allowed values. An empty body is an object without fields.
+/// </summary>
+/// <typeparam name="T">A record of Contracts with an <see cref="ExampleAttribute"/>.</typeparam>
+internal sealed class JsonBody<T>(T value) : IEndpointParameterMetadataProvider
+{
+    public T Value => value;
+
+    /// <exception cref="ProblemException">The body breaks a <see cref="FieldRule"/> of its type, or is too large.</exception>
+    public static async ValueTask<JsonBody<T>?> BindAsync(HttpContext context) => new(await JsonBody.ReadAsync<T>(context));
+
+    public static void PopulateMetadata(ParameterInfo parameter, EndpointBuilder builder) =>
+        builder.Metadata.Add(JsonBody.MetadataOf<T>());
+}
+
+/// <summary>Endpoint metadata: a lower limit for a <see cref="JsonBody{T}"/> than the one that messages need.</summary>
+internal sealed record BodyLimit(int Bytes);
+
+/// <summary>Checks JSON against the rules of a record, and deserializes it.</summary>
+internal static class JsonBody
+{
+    private static readonly JsonElement _empty = JsonElement.Parse("{}");
+    private static readonly JsonSerializerOptions _options = new(HttpJson.Options) { Converters = { new UnpooledStrings() } };
+
+    /// <summary>Names the body's type for OpenAPI. With a media type, the router would refuse other ones without a text.</summary>
+    public static IAcceptsMetadata MetadataOf<T>() => new AcceptsMetadata([], typeof(T));
+
+    /// <exception cref="ProblemException">The body breaks a rule, or is too large.</exception>
+    public static async ValueTask<T> ReadAsync<T>(HttpContext context)
+    {
+        HttpService service = ApiRequest.Of(context).Service;
+        MediaType.RequireJson(context.Request);
+        int maxBytes = context.GetEndpoint()!.Metadata.GetMetadata<BodyLimit>()?.Bytes ?? service.MaxJsonBytes;
+        JsonElement json;
+        using (RequestBody body = await service.Bodies.ReadAsync(context.Request, maxBytes))
+        {
+            json = body.Bytes.IsEmpty ? _empty
+                : await service.Bodies.ParseAsync(context.Request, body, Example<T>.Json, service.Bodies.MaxJsonTokens);
+        }
+
+        return Bind<T>(json, "the body", Example<T>.Json);
+    }
+
+    /// <param name="place">Names the value in errors.</param>
+    /// <param name="example">A correct body.</param>
+    /// <exception cref="ProblemException">The value breaks a rule.</exception>
+    public static T Bind<T>(JsonElement json, string place, string example)
+    {
+        try
+        {
+            new Check(example).RequireObject(json, place, FieldRule.FieldsOf(typeof(T)));
+            return json.Deserialize((JsonTypeInfo<T>)_options.GetTypeInfo(typeof(T)))!;
+        }
+        catch (Exception wrong) when (wrong is JsonException or InvalidOperationException)
+        {
+            // The parser accepts invalid UTF-8 and half of a surrogate pair ("\ud800"). Only decoding a string refuses them.
+            throw BoundedJson.NotUnicode(example);
+        }
+    }
+
+    /// <summary>A correct body of a type.</summary>
+    public static string ExampleOf<T>() => Example<T>.Json;
+
+    /// <summary>The refusal of a body that lacks a field.</summary>
+    public static ProblemException Missing(string field, string example) =>
+        FieldRule.Refused(field, Reason.MissingField, $"the field \"{field}\" is missing", $"send {example}");
+
+    /// <summary>The refusal of a field with a wrong JSON type.</summary>
+    private static ProblemException WrongType(string? field, string place, JsonElement value, string due, string example) =>
+        FieldRule.Refused(field, Reason.WrongType, $"{place} is {JsonKind.Describe(value)}", $"it must be {due}: {example}");
+
+    private static class Example<T>
+    {
+        public static readonly string Json = typeof(T).GetCustomAttribute<ExampleAttribute>()!.Json;
+    }
+
+    private readonly struct Check(string example)
+    {
+        public void RequireObject(JsonElement json, string place, IReadOnlyList<FieldRule> rules)
+        {
+            if (json.ValueKind != JsonValueKind.Object)
+            {
+                throw WrongType(null, place, json, "an object", example);
+            }
+
+            var values = new JsonElement[rules.Count];
+            foreach (JsonProperty field in json.EnumerateObject())
+            {
+                string name = field.Name;
+                int index = IndexOf(rules, name);
+                values[index] = values[index].ValueKind == JsonValueKind.Undefined ? field.Value : throw FieldRule.Refused(
+                    name, Reason.BadJson, $"the field \"{name}\" is there twice", $"send it once: {example}");
+            }
+
+            for (int i = 0; i < values.Length; i++)
+            {
+                if (values[i].ValueKind != JsonValueKind.Undefined)
+                {
+                    RequireValue(values[i], rules[i], null);
+                }
+                else if (rules[i].IsRequired)
+                {
+                    throw Missing(rules[i].Name, example);
+                }
+            }
+        }
+
+        private static int IndexOf(IReadOnlyList<FieldRule> rules, string name)
+        {
+            for (int i = 0; i < rules.Count; i++)
+            {
+                if (rules[i].Name == name)
+                {
+                    return i;
+                }
+            }
+
+            string known = string.Join(", ", rules.Select(rule => rule.Name));
+            throw FieldRule.Refused(name, Reason.UnknownField, $"there is no field \"{name}\"", $"the fields are {known}");
+        }
+
+        /// <param name="element">The place of a list element, for example <c>messages[3]</c>; null for a field.</param>
+        private void RequireValue(JsonElement value, FieldRule rule, string? element)
+        {
+            switch (rule.Kind, value.ValueKind)
+            {
+                case (_, JsonValueKind.Null) when rule.AcceptsNull:
+                case (FieldKind.Flag, JsonValueKind.True or JsonValueKind.False):
+                case (FieldKind.Payload, JsonValueKind.String):
+                case (FieldKind.Headers, JsonValueKind.Object):
+                    break;
+                case (FieldKind.Number, JsonValueKind.Number):
+                    rule.RequireNumber("field", value.TryGetInt64(out long number) ? number : null);
+                    break;
+                case (FieldKind.Text, JsonValueKind.String):
+                    rule.RequireText("field", new Utf8String(BoundedJson.Utf8Of(value)));
+                    break;
+                case (FieldKind.Object, _):
+                    RequireObject(value, element ?? $"\"{rule.Name}\"", rule.Fields);
+                    break;
+                case (FieldKind.List, JsonValueKind.Array):
+                    RequireList(value, rule);
+                    break;
+                default:
+                    throw WrongType(rule.Name, element ?? $"the field \"{rule.Name}\"", value, Describe(rule.Kind), example);
+            }
+        }
+
+        private void RequireList(JsonElement list, FieldRule rule)
+        {
+            int count = list.GetArrayLength();
+            if (count < rule.Min || count > rule.Max)
+            {
+                string advice = $"{rule.Min} to {rule.Max} are allowed";
+                throw FieldRule.Refused(rule.Name, Reason.BadValue, $"the list \"{rule.Name}\" has {count} elements", advice);
+            }
+
+            int index = 0;
+            foreach (JsonElement element in list.EnumerateArray())
+            {
+                RequireValue(element, rule.Element!, $"{rule.Name}[{index++}]");
+            }
+        }
+
+        private static string Describe(FieldKind kind) => kind switch
+        {
+            FieldKind.Number => "a number",
+            FieldKind.Flag => "true or false",
+            FieldKind.Text or FieldKind.Payload => "a string",
+            FieldKind.Headers or FieldKind.Object => "an object",
+            FieldKind.List => "a list",
+            _ => throw new ArgumentOutOfRangeException(nameof(kind)),
+        };
+    }
+
+    /// <summary>The usual converter would leave a buffer as large as the longest escaped string in the shared pool.</summary>
+    private sealed class UnpooledStrings : JsonConverter<string>
+    {
+        public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            Utf8String.Read(ref reader).ToString();
+
+        public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value);
+    }
+}

@@ -1,0 +1,29 @@
+using System.Text.Json;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>The names of JSON types in error messages.</summary>
+public static class JsonKind
+{
+    /// <summary>The type of a value in a document.</summary>
+    public static string Describe(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => "an object",
+        JsonValueKind.Array => "a list",
+        JsonValueKind.String => "a string",
+        JsonValueKind.Number => "a number",
+        JsonValueKind.True or JsonValueKind.False => "a true or false",
+        _ => "null",
+    };
+
+    /// <summary>The type of the value that a reader stands at.</summary>
+    internal static string Describe(JsonTokenType token) => token switch
+    {
+        JsonTokenType.StartObject => "an object",
+        JsonTokenType.StartArray => "a list",
+        JsonTokenType.String => "a string",
+        JsonTokenType.Number => "a number",
+        JsonTokenType.True or JsonTokenType.False => "true or false",
+        _ => "null",
+    };
+}

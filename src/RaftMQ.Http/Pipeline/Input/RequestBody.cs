@@ -1,0 +1,56 @@
+using System.Buffers;
+using System.IO.Pipelines;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>
+/// A whole body. A small body stays in the buffer of the connection if it is in one piece.
+/// Otherwise it is copied to a rented buffer. Dispose it after the last use of <see cref="Bytes"/>.
+/// </summary>
+internal struct RequestBody : IDisposable
+{
+    private readonly LargeBody? _large;
+    private PipeReader? _reader;
+    private byte[]? _rented;
+    private ReadOnlySequence<byte> _buffer;
+
+    /// <summary>A large body.</summary>
+    public RequestBody(LargeBody large) => _large = large;
+
+    /// <summary>A small body.</summary>
+    public RequestBody(PipeReader reader, ReadOnlySequence<byte> buffer)
+    {
+        (_reader, _buffer) = (reader, buffer);
+        if (!buffer.IsSingleSegment)
+        {
+            _rented = ArrayPool<byte>.Shared.Rent((int)buffer.Length);
+            buffer.CopyTo(_rented);
+        }
+    }
+
+    /// <summary>The body.</summary>
+    public readonly ReadOnlySpan<byte> Bytes =>
+        _large is not null ? _large.Bytes
+        : _rented is null ? _buffer.FirstSpan
+        : _rented.AsSpan(0, (int)_buffer.Length);
+
+    /// <summary>The share of a large body, which the caller must then dispose; null for a small body.</summary>
+    public readonly BodyMemory.Share? KeepShare() => _large?.KeepShare();
+
+    public void Dispose()
+    {
+        _large?.Dispose();
+        if (_rented is not null)
+        {
+            ArrayPool<byte>.Shared.Return(_rented);
+            _rented = null;
+        }
+
+        if (_reader is not null)
+        {
+            _reader.AdvanceTo(_buffer.End);
+            _reader = null;
+            _buffer = default;
+        }
+    }
+}

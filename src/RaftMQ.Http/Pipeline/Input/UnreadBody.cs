@@ -1,0 +1,82 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>
+/// Receives and drops what is left of a body after the answer. A connection that is closed while
+/// the client still sends is reset, and then many clients never read why they were refused.
+/// </summary>
+internal static class UnreadBody
+{
+    /// <summary>
+    /// For how long. The web server waits for 5 seconds more, and closes the connection then.
+    /// </summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// Completes the answer if the body is not received yet, and drops the rest of the body.
+    /// </summary>
+    public static async Task DropAsync(HttpContext context)
+    {
+        if (context.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: true })
+        {
+            return;
+        }
+
+        try
+        {
+            // With the header Expect, the client has not sent the body. Reading would ask for it.
+            PipeReader body = context.Request.BodyReader;
+            if (context.Request.Headers.Expect.Count == 0 && IsReceived(body))
+            {
+                return;
+            }
+
+            if (!context.Response.HasStarted)
+            {
+                // The client may stop here: it is told that the connection ends.
+                context.Response.Headers.Connection = "close";
+            }
+
+            await context.Response.CompleteAsync();
+            using var limit = new CancellationTokenSource(Patience);
+            ReadResult read;
+            do
+            {
+                read = await body.ReadAsync(limit.Token);
+                body.AdvanceTo(read.Buffer.End);
+            }
+            while (!read.IsCompleted);
+        }
+        catch (IOException) when (context.Response.HasStarted)
+        {
+            // The body has ended early, and the response is sent. Kestrel would log an error if it read the body again.
+            context.Abort();
+        }
+        catch (Exception end) when (end is IOException or OperationCanceledException)
+        {
+            // The client has closed the connection, or takes too long.
+        }
+        catch (InvalidOperationException)
+        {
+            // A trailer is not UTF-8. Kestrel would log an error if it read the body again.
+            await context.Response.CompleteAsync();
+            context.Abort();
+        }
+    }
+
+    private static bool IsReceived(PipeReader body)
+    {
+        while (body.TryRead(out ReadResult read))
+        {
+            body.AdvanceTo(read.Buffer.End);
+            if (read.IsCompleted)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

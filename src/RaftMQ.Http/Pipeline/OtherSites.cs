@@ -1,0 +1,46 @@
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>
+/// Refuses requests that a page of another web site sends from the browser of a user. The page
+/// cannot read the answers, but it could publish messages, and remove them with a GET.
+/// </summary>
+internal static class OtherSites
+{
+    /// <summary>Passes on all other requests.</summary>
+    /// <exception cref="ProblemException">Another site has sent the request.</exception>
+    public static Task HandleAsync(HttpContext context, RequestDelegate next) =>
+        IsForeign(context.Request.Headers) ? throw new ProblemException(new Problem(Reason.CrossSite)) : next(context);
+
+    /// <summary>
+    /// Protects a GET that changes something. Without TLS, a browser does not say which site has
+    /// sent a GET. It may also add a password that it remembers, so a login proves nothing.
+    /// </summary>
+    /// <exception cref="ProblemException">Another site may have sent the request.</exception>
+    public static void RequireKnownSender(IHeaderDictionary headers)
+    {
+        // A page can hide Referer and change Accept, but not the user agent. Every browser has
+        // "Gecko" in it. PowerShell and other programs have only "Mozilla".
+        if (headers.UserAgent.ToString().Contains("Gecko", StringComparison.Ordinal) && !headers.ContainsKey("Sec-Fetch-Site"))
+        {
+            throw new ProblemException(new Problem(Reason.CrossSite, "without TLS, a browser does not name the site")
+            {
+                Advice = "send the request from a program, or use TLS or localhost",
+            });
+        }
+    }
+
+    /// <summary>
+    /// Browsers send <c>Sec-Fetch-Site</c> only over TLS and to localhost. Elsewhere they send
+    /// <c>Origin</c>, with every method but GET and HEAD.
+    /// </summary>
+    private static bool IsForeign(IHeaderDictionary headers) => headers["Sec-Fetch-Site"].ToString() switch
+    {
+        "cross-site" or "same-site" => true,
+        "" => headers.Origin.Count > 0
+            && !headers.Origin.ToString().EndsWith($"://{headers.Host}", StringComparison.OrdinalIgnoreCase),
+        _ => false,
+    };
+}

@@ -1,0 +1,44 @@
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>
+/// Endpoint metadata: what a client needs before its request body is read. <see cref="BrokerSession"/> checks each operation
+/// again, with the names that the operation really has.
+/// </summary>
+/// <param name="Role">The role that is enough; null if the route needs no login.</param>
+internal sealed record Requirement(UserRole? Role)
+{
+    public static Requirement Anyone { get; } = new(Role: null);
+
+    public static Requirement User { get; } = new(UserRole.None);
+
+    public static Requirement Monitor { get; } = new(UserRole.Monitor);
+
+    public static Requirement Operator { get; } = new(UserRole.Operator);
+
+    public static Requirement Admin { get; } = new(UserRole.Admin);
+
+    /// <summary>The role monitor, or any permission in the virtual host of the request.</summary>
+    public static Requirement SeesVirtualHost { get; } = Monitor with { OrVirtualHost = true };
+
+    /// <summary>The role admin, or any permission in the virtual host of the request.</summary>
+    public static Requirement UsesVirtualHost { get; } = Admin with { OrVirtualHost = true };
+
+    /// <summary>As <see cref="UsesVirtualHost"/>, and the read permission for the queue in the path.</summary>
+    public static Requirement ReadsQueue { get; } = UsesVirtualHost with { NeedsRead = true };
+
+    /// <summary>Whether any permission in the virtual host of the request is enough, too.</summary>
+    public bool OrVirtualHost { get; private init; }
+
+    /// <summary>Whether the client also needs the read permission for the queue in the path.</summary>
+    public bool NeedsRead { get; private init; }
+
+    /// <summary>See <see cref="Credentials.NeedsNoLeader"/>.</summary>
+    public bool NeedsNoLeader { get; init; }
+
+    /// <summary>Whether the request goes into the audit log. The session audits operations on the queues by itself.</summary>
+    public bool IsAudited { get; init; }
+}

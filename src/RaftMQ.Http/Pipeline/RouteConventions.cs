@@ -1,0 +1,66 @@
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>What a feature can say about its routes.</summary>
+internal static class RouteConventions
+{
+    private static readonly string[] _getAndHead = [HttpMethods.Get, HttpMethods.Head];
+
+    /// <summary>Begins the routes of a feature of <c>/v1</c>. Their query may have only the parameters of their handler.</summary>
+    /// <param name="tag">The heading in the OpenAPI document.</param>
+    public static RouteGroupBuilder MapFeature(this IEndpointRouteBuilder routes, string tag)
+    {
+        RouteGroupBuilder group = routes.MapGroup("").WithTags(tag);
+        ((IEndpointConventionBuilder)group).Add(endpoint => endpoint.Metadata.Add(new QueryCheck()));
+        return group;
+    }
+
+    /// <summary>Lets the query parameter <c>vhost</c> choose the virtual host of the session.</summary>
+    public static RouteGroupBuilder InVirtualHost(this RouteGroupBuilder group) => group.WithMetadata(ExtraParameters.VirtualHost);
+
+    /// <summary>Says who may use a route. A node with a route that does not say this does not start.</summary>
+    public static T Requires<T>(this T route, Requirement requirement)
+        where T : IEndpointConventionBuilder => route.WithMetadata(requirement);
+
+    /// <summary>Lets a <c>GET</c> route serve <c>HEAD</c>, too. Only for a request that changes nothing.</summary>
+    public static T AndHead<T>(this T route)
+        where T : IEndpointConventionBuilder => route.WithMetadata(new HttpMethodMetadata(_getAndHead));
+
+    /// <summary>Maps <c>GET</c> and <c>HEAD</c> to a handler without typed parameters.</summary>
+    public static IEndpointConventionBuilder MapRead(this IEndpointRouteBuilder routes, string path, RequestDelegate handler) =>
+        routes.MapMethods(path, _getAndHead, handler);
+
+    /// <summary>Call this after all routes are mapped. Checks their requirements, and adds <c>OPTIONS</c> to each path.</summary>
+    /// <exception cref="InvalidOperationException">A route has no <see cref="Requirement"/>.</exception>
+    public static void Complete(this IEndpointRouteBuilder routes)
+    {
+        RouteEndpoint[] all = [.. routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()];
+        if (Array.Find(all, route => route.Metadata.GetMetadata<Requirement>() is null) is { } open)
+        {
+            throw new InvalidOperationException(
+                $"{MethodsOf(open).FirstOrDefault() ?? "*"} {PathOf(open)} lacks a call of {nameof(Requires)}");
+        }
+
+        foreach (IGrouping<string, RouteEndpoint> path in all.GroupBy(PathOf))
+        {
+            string[] methods = [.. path.SelectMany(MethodsOf)];
+            if (methods.Length > 0 && !methods.Contains(HttpMethods.Options))
+            {
+                string allowed = string.Join(", ", methods.Append(HttpMethods.Options).Order(StringComparer.Ordinal));
+                routes.MapMethods(path.Key, [HttpMethods.Options], context =>
+                {
+                    context.Response.Headers.Allow = allowed;
+                    context.Response.StatusCode = StatusCodes.Status204NoContent;
+                    return Task.CompletedTask;
+                }).Requires(Requirement.Anyone);
+            }
+        }
+    }
+
+    /// <summary>The path of a route, without the slash that a group adds.</summary>
+    public static string PathOf(RouteEndpoint route) =>
+        route.RoutePattern.RawText is "/" ? "/" : route.RoutePattern.RawText!.TrimEnd('/');
+
+    /// <summary>The methods of an endpoint; none if it accepts all methods.</summary>
+    public static IReadOnlyList<string> MethodsOf(Endpoint endpoint) =>
+        endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? [];
+}

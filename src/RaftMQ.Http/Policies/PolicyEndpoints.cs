@@ -1,0 +1,62 @@
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Queues;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Policies;
+
+/// <summary>A policy gives settings to all queues whose names match its pattern.</summary>
+internal static class PolicyEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Policies").InVirtualHost();
+        api.MapGet("/v1/policies", ListPoliciesAsync).AndHead().Requires(Requirement.SeesVirtualHost);
+        api.MapPut("/v1/policies/{policy}", SetPolicyAsync).Requires(Requirement.Operator);
+        api.MapGet("/v1/policies/{policy}", GetPolicyAsync).AndHead().Requires(Requirement.SeesVirtualHost);
+        api.MapDelete("/v1/policies/{policy}", DeletePolicyAsync).Requires(Requirement.Operator);
+    }
+
+    /// <exception cref="ProblemException">The dead-letter settings are not allowed.</exception>
+    public static Policy PolicyOf(uint host, string name, SetPolicyRequest request) =>
+        new(host, Utf8Text.Of(name), Utf8Text.Of(request.Pattern), request.Priority, SettingValues.ToChanges(request.Settings));
+
+    public static PolicyResponse ResponseOf(Policy policy) => new()
+    {
+        Policy = $"{policy.Name}",
+        Pattern = $"{policy.Pattern}",
+        IsRegex = policy.Kind == PolicyKind.Native ? null : true,
+        Priority = (int)policy.Priority,
+        Settings = SettingValues.Of(EffectiveSettings.Of(QueueDeclaration.Default, policy, null), policy.Settings.Names),
+    };
+
+    /// <summary>List the policies.</summary>
+    internal static async Task<Ok<PolicyListResponse>> ListPoliciesAsync(BrokerSession session)
+    {
+        Policy[] policies = await session.ListPoliciesAsync(session.VirtualHost.Number);
+        return TypedResults.Ok(new PolicyListResponse([.. policies.Where(policy => !policy.IsOperator).Select(ResponseOf)]));
+    }
+
+    /// <summary>Create or replace a policy.</summary>
+    internal static async Task<Ok<SetPolicyResponse>> SetPolicyAsync(
+        BrokerSession session, string policy, JsonBody<SetPolicyRequest> body, IdempotencyKey key)
+    {
+        await session.SetPolicyAsync(PolicyOf(session.VirtualHost.Number, RoutePaths.NewName(policy), body.Value), key.Text);
+        return TypedResults.Ok(new SetPolicyResponse(policy));
+    }
+
+    /// <summary>Show a policy.</summary>
+    internal static async Task<Ok<PolicyResponse>> GetPolicyAsync(BrokerSession session, string policy)
+    {
+        Policy? found = await session.FindPolicyAsync(session.VirtualHost.Number, RoutePaths.NewName(policy));
+        return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(new Problem(Reason.NoSuchPolicy, $"\"{policy}\""))));
+    }
+
+    /// <summary>Delete a policy. The queues get their own settings back.</summary>
+    internal static async Task<Ok<EmptyResponse>> DeletePolicyAsync(BrokerSession session, string policy, IdempotencyKey key)
+    {
+        await session.DeletePolicyAsync(session.VirtualHost.Number, RoutePaths.NewName(policy), key: key.Text);
+        return TypedResults.Ok(new EmptyResponse());
+    }
+}

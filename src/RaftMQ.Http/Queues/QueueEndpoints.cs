@@ -1,0 +1,141 @@
+using System.ComponentModel.DataAnnotations;
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Queues;
+
+/// <summary>Queues, their settings and their consumers (<c>docs/reference/queues.md</c>).</summary>
+internal static class QueueEndpoints
+{
+    private static readonly Dictionary<string, Func<MessageCounts, long>?> _sortKeys = new()
+    {
+        ["name"] = null,
+        ["ready"] = counts => counts.Ready,
+        ["held"] = counts => counts.Held,
+        ["delayed"] = counts => counts.Delayed,
+        ["parked"] = counts => counts.Parked,
+        ["bytes"] = counts => counts.Bytes,
+        ["consumers"] = counts => counts.Consumers,
+        ["published"] = counts => counts.Counters.Published,
+        ["accepted"] = counts => counts.Counters.Accepted,
+    };
+
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Queues").InVirtualHost();
+        api.MapGet("/v1/queues", ListQueuesAsync).AndHead().Requires(Requirement.SeesVirtualHost);
+        api.MapPut("/v1/queues/{queue}", CreateQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapGet("/v1/queues/{queue}", GetQueueAsync).AndHead().Requires(Requirement.SeesVirtualHost);
+        api.MapPatch("/v1/queues/{queue}", ChangeQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapDelete("/v1/queues/{queue}", DeleteQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapPost("/v1/queues/{queue}/purge", PurgeQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapPost("/v1/queues/{queue}/redrive", RedriveQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapGet("/v1/queues/{queue}/consumers", ListConsumersAsync).AndHead().Requires(Requirement.SeesVirtualHost);
+    }
+
+    /// <summary>List queues.</summary>
+    /// <param name="search">A part of the name.</param>
+    /// <param name="limit">The most queues.</param>
+    /// <param name="after">Only queues after this name.</param>
+    /// <param name="sort">What to sort by.</param>
+    /// <param name="order">The direction.</param>
+    /// <param name="offset">How many queues to skip.</param>
+    internal static async Task<Ok<QueueListResponse>> ListQueuesAsync(
+        BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
+        [AllowedValues("name", "ready", "held", "delayed", "parked", "bytes", "consumers", "published", "accepted")]
+        string sort = "name",
+        [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0)
+    {
+        if (!string.IsNullOrEmpty(after) && (sort, order) != ("name", "asc"))
+        {
+            throw FieldRule.Refused("after", Reason.BadValue, "\"after\" works only in the order of the names", "use \"offset\"");
+        }
+
+        var query = new PageQuery(limit)
+        {
+            Search = Utf8Text.Of(search ?? "").Bytes,
+            After = Utf8Text.Of(after ?? "").Bytes,
+            Offset = offset,
+            IsDescending = order == "desc",
+        };
+        ListPage<QueueInfo> page = await session.ListQueuesAsync(session.VirtualHost.Number, query, _sortKeys[sort]);
+        return TypedResults.Ok(new QueueListResponse([.. page.Items.Select(ResponseOf)], page.Next, page.Total));
+    }
+
+    /// <summary>Create a queue, or confirm its settings.</summary>
+    /// <response code="201">The queue was created.</response>
+    /// <response code="200">The queue exists with the same settings.</response>
+    internal static async Task<Results<Created<CreateQueueResponse>, Ok<CreateQueueResponse>>> CreateQueueAsync(
+        BrokerSession session, string queue, JsonBody<QueueSettingValues> body, IdempotencyKey key)
+    {
+        QueueName name = session.QueueNamed(RoutePaths.NewName(queue));
+        var declaration = QueueDeclaration.Of(SettingValues.ToChanges(body.Value).ApplyTo(QueueSettings.Default));
+        var response = new CreateQueueResponse(queue, await session.DeclareQueueAsync(name, declaration, key: key.Text));
+        return response.Created ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
+    }
+
+    /// <summary>Show the counts and settings of a queue.</summary>
+    internal static async Task<Ok<QueueResponse>> GetQueueAsync(BrokerSession session, string queue) => TypedResults.Ok(ResponseOf(
+        await session.FindQueueAsync(session.QueueNamed(queue)) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue))));
+
+    /// <summary>Change the settings that the body names.</summary>
+    internal static async Task<Ok<ChangeQueueResponse>> ChangeQueueAsync(
+        BrokerSession session, string queue, JsonBody<QueueSettingValues> body, IdempotencyKey key)
+    {
+        if (body.Value.Count == 0)
+        {
+            throw FieldRule.Refused(
+                null, Reason.MissingField, "the body changes nothing",
+                $"send at least one of {string.Join(", ", SettingValues.Names)}");
+        }
+
+        await session.ChangeQueueAsync(session.QueueNamed(queue), SettingValues.ToChanges(body.Value), key.Text);
+        return TypedResults.Ok(new ChangeQueueResponse(queue));
+    }
+
+    /// <summary>Delete a queue with its messages.</summary>
+    /// <param name="ifEmpty">Only if the queue has no messages.</param>
+    /// <param name="ifUnused">Only if the queue has no consumers.</param>
+    internal static async Task<Ok<MessageCountResponse>> DeleteQueueAsync(
+        BrokerSession session, string queue, IdempotencyKey key, bool ifEmpty = false, bool ifUnused = false) =>
+        Count(await session.DeleteQueueAsync(session.QueueNamed(queue), new DeleteQueueOptions(ifEmpty, ifUnused), key.Text));
+
+    /// <summary>Remove the messages that nobody has received.</summary>
+    /// <param name="parked">Also the parked messages.</param>
+    internal static async Task<Ok<MessageCountResponse>> PurgeQueueAsync(
+        BrokerSession session, string queue, IdempotencyKey key, bool parked = false) =>
+        Count(await session.PurgeAsync(session.QueueNamed(queue), parked, key.Text));
+
+    /// <summary>Make parked messages ready again, or send dead letters back.</summary>
+    /// <param name="toSource">Send the ready dead letters of this queue back to the queues that they came from.</param>
+    internal static async Task<Ok<MessageCountResponse>> RedriveQueueAsync(
+        BrokerSession session, string queue, IdempotencyKey key, bool toSource = false) =>
+        Count(await session.RedriveAsync(session.QueueNamed(queue), toSource, key.Text));
+
+    /// <summary>List the AMQP consumers of a queue on all nodes.</summary>
+    /// <param name="limit">The most consumers.</param>
+    internal static async Task<Ok<ConsumerListResponse>> ListConsumersAsync(
+        BrokerSession session, string queue, [Range(1, 1_000)] int limit = 100)
+    {
+        ListPage<ListedConsumer> page = await session.ListConsumersAsync(session.QueueNamed(queue), limit);
+        return TypedResults.Ok(new ConsumerListResponse([.. page.Items.Select(ResponseOf)], page.Total));
+    }
+
+    private static Ok<MessageCountResponse> Count(long messages) => TypedResults.Ok(new MessageCountResponse(messages));
+
+    private static QueueResponse ResponseOf(QueueInfo queue) => new(
+        $"{queue.Name}", queue.Ready + queue.Isolated, queue.Held, queue.Delayed, queue.Parked, queue.Bytes, queue.Subscribed,
+        queue.Counters.Published, queue.Counters.Accepted, queue.Counters.Expired, queue.Counters.Dropped, queue.Counters.Moved,
+        queue.Policy?.ToString(), SettingValues.Of(queue.Settings, _ => true));
+
+    private static ConsumerResponse ResponseOf(ListedConsumer listed)
+    {
+        (ConsumerInfo consumer, uint node) = listed;
+        return new ConsumerResponse(
+            $"{node}-{(uint)consumer.Id}", node, $"{node}-{(uint)consumer.Session}",
+            consumer.IsSubscribed ? "subscribed" : "cancelled", consumer.Held, consumer.Credit, consumer.Priority,
+            consumer.IsExclusive);
+    }
+}

@@ -1,0 +1,62 @@
+using System.Text;
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Users;
+
+/// <summary>Tokens, with which programs and browsers log in (<c>docs/reference/users.md</c>).</summary>
+internal static class TokenEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Users");
+        api.MapPost("/v1/login", LogInAsync).Requires(Requirement.User);
+        api.MapDelete("/v1/login", LogOutAsync).Requires(Requirement.User);
+        api.MapGet("/v1/tokens", ListTokensAsync).AndHead().Requires(Requirement.Admin);
+        api.MapPost("/v1/tokens", CreateTokenAsync).Requires(Requirement.Admin);
+        api.MapDelete("/v1/tokens/{id}", RevokeTokenAsync).Requires(Requirement.Admin);
+    }
+
+    /// <summary>Get a token for the password of this request. The token ends after 12 hours, or with the password.</summary>
+    internal static async Task<Ok<LoginResponse>> LogInAsync(BrokerSession session) =>
+        TypedResults.Ok(new LoginResponse(await session.CreateLoginTokenAsync()));
+
+    /// <summary>Revoke the token of this request, if it is from POST /v1/login.</summary>
+    internal static async Task<Ok<EmptyResponse>> LogOutAsync(BrokerSession session)
+    {
+        await session.RevokeLoginTokenAsync();
+        return TypedResults.Ok(new EmptyResponse());
+    }
+
+    /// <summary>List the tokens, without their secrets.</summary>
+    internal static async Task<Ok<TokenListResponse>> ListTokensAsync(BrokerSession session) =>
+        TypedResults.Ok(new TokenListResponse([.. (await session.GetAccountsAsync()).Tokens.Select(ResponseOf)]));
+
+    /// <summary>Create a token.</summary>
+    /// <response code="201">The token. Only this response has its secret.</response>
+    internal static async Task<Created<TokenResponse>> CreateTokenAsync(BrokerSession session, JsonBody<CreateTokenRequest> body)
+    {
+        (string user, string description, long expiresInMs) = body.Value;
+        if (Encoding.UTF8.GetByteCount(description) > FieldBounds.MaxTextBytes || description.Any(char.IsControl))
+        {
+            throw FieldRule.Refused(
+                "description", Reason.BadValue, "the description is not allowed", "use at most 255 bytes without control characters");
+        }
+
+        (Token token, string secret) =
+            await session.CreateTokenAsync(RoutePaths.UserName(user), description, TimeSpan.FromMilliseconds(expiresInMs));
+        return TypedResults.Created((string?)null, ResponseOf(token) with { Token = secret });
+    }
+
+    /// <summary>Revoke a token.</summary>
+    /// <param name="id">The id of the token.</param>
+    internal static async Task<Ok<EmptyResponse>> RevokeTokenAsync(BrokerSession session, string id)
+    {
+        await session.RevokeTokenAsync(RoutePaths.NewName(id));
+        return TypedResults.Ok(new EmptyResponse());
+    }
+
+    private static TokenResponse ResponseOf(Token token) => new(token.Id, token.User, token.Description, token.ExpiresMs);
+}

@@ -1,0 +1,98 @@
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Users;
+
+/// <summary>Users and their permissions (<c>docs/reference/users.md</c>).</summary>
+internal static class UserEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Users");
+        api.MapGet("/v1/whoami", WhoAmI).AndHead().Requires(Requirement.User with { NeedsNoLeader = true });
+        api.MapGet("/v1/users", ListUsersAsync).AndHead().Requires(Requirement.Admin);
+        api.MapGet("/v1/users/{user}", GetUserAsync).AndHead().Requires(Requirement.Admin);
+        api.MapPut("/v1/users/{user}", CreateUserAsync).Requires(Requirement.Admin);
+        api.MapPatch("/v1/users/{user}", ChangeUserAsync).Requires(Requirement.Admin);
+        api.MapDelete("/v1/users/{user}", DeleteUserAsync).Requires(Requirement.Admin);
+        api.MapPut("/v1/users/{user}/permissions/{vhost}", SetPermissionAsync).Requires(Requirement.Admin);
+        api.MapDelete("/v1/users/{user}/permissions/{vhost}", DeletePermissionAsync).Requires(Requirement.Admin);
+    }
+
+    /// <summary>Show the user of this request.</summary>
+    internal static Ok<WhoAmIResponse> WhoAmI(BrokerSession session) =>
+        TypedResults.Ok(new WhoAmIResponse(session.Caller.Login.User, UserRules.NameOf(session.Caller.Role ?? UserRole.None)));
+
+    /// <summary>List the users.</summary>
+    internal static async Task<Ok<UserListResponse>> ListUsersAsync(BrokerSession session)
+    {
+        (Accounts accounts, Dictionary<uint, string> hosts) = await session.GetAccountsWithHostsAsync();
+        ILookup<string, Permission> permissions = accounts.Permissions.ToLookup(permission => permission.User);
+        return TypedResults.Ok(
+            new UserListResponse([.. accounts.Users.Select(user => ResponseOf(user, permissions[user.Name], hosts))]));
+    }
+
+    /// <summary>Show a user.</summary>
+    internal static async Task<Ok<UserResponse>> GetUserAsync(BrokerSession session, string user) =>
+        TypedResults.Ok(await ReadAsync(session, RoutePaths.UserName(user)));
+
+    /// <summary>Create a user.</summary>
+    internal static async Task<Created<UserResponse>> CreateUserAsync(
+        BrokerSession session, string user, JsonBody<SetUserRequest> body)
+    {
+        await session.SetUserAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfNew);
+        return TypedResults.Created((string?)null, await ReadAsync(session, user));
+    }
+
+    /// <summary>Change the password or the role of a user.</summary>
+    internal static async Task<Ok<UserResponse>> ChangeUserAsync(BrokerSession session, string user, JsonBody<SetUserRequest> body)
+    {
+        await session.SetUserAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfExists);
+        return TypedResults.Ok(await ReadAsync(session, user));
+    }
+
+    /// <summary>Delete a user with its permissions and tokens.</summary>
+    internal static async Task<Ok<EmptyResponse>> DeleteUserAsync(BrokerSession session, string user)
+    {
+        await session.DeleteUserAsync(RoutePaths.UserName(user));
+        return TypedResults.Ok(new EmptyResponse());
+    }
+
+    /// <summary>Set what a user may do in a virtual host.</summary>
+    internal static async Task<Ok<UserResponse>> SetPermissionAsync(
+        BrokerSession session, string user, string vhost, JsonBody<SetPermissionRequest> body)
+    {
+        (string configure, string write, string read) = body.Value;
+        await session.SetPermissionAsync(
+            new Permission(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Number, configure, write, read));
+        return TypedResults.Ok(await ReadAsync(session, user));
+    }
+
+    /// <summary>Remove the access of a user to a virtual host.</summary>
+    internal static async Task<Ok<UserResponse>> DeletePermissionAsync(BrokerSession session, string user, string vhost)
+    {
+        await session.DeletePermissionAsync(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Number);
+        return TypedResults.Ok(await ReadAsync(session, user));
+    }
+
+    private static UserChanges ChangesOf(SetUserRequest request) => new()
+    {
+        Password = request.Password,
+        Role = request.Role is { } role ? Enum.Parse<UserRole>(role, ignoreCase: true) : null,
+    };
+
+    private static async Task<UserResponse> ReadAsync(BrokerSession session, string name)
+    {
+        (Accounts accounts, Dictionary<uint, string> hosts) = await session.GetAccountsWithHostsAsync();
+        User user = accounts.FindUser(name) ?? throw new ProblemException(Outcomes.NoSuchUser(name));
+        return ResponseOf(user, accounts.Permissions.Where(permission => permission.User == name), hosts);
+    }
+
+    private static UserResponse ResponseOf(User user, IEnumerable<Permission> permissions, Dictionary<uint, string> hosts) => new(
+        user.Name, UserRules.NameOf(user.Role), user.PasswordHash.Length > 0,
+        [.. permissions.Select(each => new PermissionResponse(hosts[each.VirtualHost], each.Configure, each.Write, each.Read))]);
+}

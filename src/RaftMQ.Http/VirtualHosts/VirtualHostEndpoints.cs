@@ -1,0 +1,46 @@
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.VirtualHosts;
+
+/// <summary>Virtual hosts separate queues and exchanges of the same name (<c>docs/reference/virtual-hosts.md</c>).</summary>
+internal static class VirtualHostEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Virtual hosts");
+        api.MapGet("/v1/vhosts", ListVirtualHostsAsync).AndHead().Requires(Requirement.User);
+        api.MapPut("/v1/vhosts/{vhost}", CreateVirtualHostAsync).Requires(Requirement.Admin);
+        api.MapDelete("/v1/vhosts/{vhost}", DeleteVirtualHostAsync).Requires(Requirement.Admin);
+    }
+
+    /// <summary>List the virtual hosts that the user may see.</summary>
+    internal static async Task<Ok<VirtualHostListResponse>> ListVirtualHostsAsync(BrokerSession session)
+    {
+        (VirtualHostInfo Host, long Queues)[] hosts = await session.ListVirtualHostsAsync();
+        return TypedResults.Ok(
+            new VirtualHostListResponse([.. hosts.Select(each => new VirtualHostResponse($"{each.Host.Name}", (int)each.Queues))]));
+    }
+
+    /// <summary>Create a virtual host.</summary>
+    /// <response code="201">The virtual host was created.</response>
+    /// <response code="200">The virtual host exists.</response>
+    internal static async Task<Results<Created<CreateVirtualHostResponse>, Ok<CreateVirtualHostResponse>>> CreateVirtualHostAsync(
+        BrokerSession session, string vhost, IdempotencyKey key)
+    {
+        var response = new CreateVirtualHostResponse(vhost, await session.CreateVirtualHostAsync(Valid(vhost), key: key.Text));
+        return response.Created ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
+    }
+
+    /// <summary>Delete a virtual host with all its contents, and close its connections.</summary>
+    /// <param name="ifEmpty">Only if the virtual host has no queues.</param>
+    internal static async Task<Ok<DeleteVirtualHostResponse>> DeleteVirtualHostAsync(
+        BrokerSession session, string vhost, IdempotencyKey key, bool ifEmpty = false) =>
+        TypedResults.Ok(new DeleteVirtualHostResponse(await session.DeleteVirtualHostAsync(Valid(vhost), ifEmpty, key.Text)));
+
+    private static string Valid(string name) => QueueName.Of(name).IsValid ? name : throw FieldRule.Refused(
+        RoutePaths.VirtualHost, Reason.BadValue, "the name of the virtual host is not allowed",
+        $"use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters");
+}
