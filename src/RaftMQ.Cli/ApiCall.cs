@@ -3,14 +3,11 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli;
 
-/// <summary>One run of a command that sends requests to a node.</summary>
-/// <param name="arguments">The command line.</param>
-/// <param name="api">The node.</param>
-/// <param name="isJson">Whether the output is JSON.</param>
-/// <param name="cancellation">Ends the command.</param>
+/// <summary>One invocation of a command that sends requests to a node.</summary>
 internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson, CancellationToken cancellation)
 {
     public ParseResult Arguments { get; } = arguments;
@@ -27,38 +24,29 @@ internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson,
     /// <inheritdoc cref="Get{T}(Argument{T})"/>
     public T? Get<T>(Option<T> option) => Arguments.GetValue(option);
 
-    /// <inheritdoc cref="ApiClient.SendAsync"/>
-    public Task<JsonElement> SendAsync(HttpMethod method, string path, JsonObject? body = null) =>
-        Api.SendAsync(method, path, body, Cancellation);
+    /// <summary>Prints a response as JSON, or else a text.</summary>
+    /// <exception cref="CommandFailedException">The request has failed.</exception>
+    public void Print(ApiReply reply, string text) => Print(reply.Required(), text);
 
-    /// <summary>Sends a POST request with a key, so that repeating it does no harm.</summary>
-    public async Task<JsonElement> PostOnceAsync(string path) =>
-        (await Api.AskAsync(new ApiRequest(HttpMethod.Post, path) { Key = ApiRequest.NewKey() }, Cancellation)).Required();
+    /// <summary>Prints JSON that the command has put together, or else a text.</summary>
+    public void Print(JsonObject json, string text) => Print(ApiJson.ElementOf(json), text);
 
-    /// <summary>Reads something that may not exist; then this returns null.</summary>
-    public async Task<JsonElement?> FindAsync(string path)
+    /// <summary>Prints a response as JSON, or else a table.</summary>
+    /// <param name="nothing">What a terminal shows if the table is empty.</param>
+    /// <exception cref="CommandFailedException">The request has failed.</exception>
+    public void Print(ApiReply reply, Table table, string nothing)
     {
-        ApiReply reply = await Api.AskAsync(new ApiRequest(HttpMethod.Get, path), Cancellation);
-        return reply.IsMissing ? null : reply.Required();
-    }
-
-    /// <summary>Prints an answer as JSON, or as one line of text.</summary>
-    public void Print(JsonElement answer, string text) => Console.Out.WriteLine(IsJson ? answer.GetRawText() : text);
-
-    /// <summary>Prints an answer as JSON, or as a table.</summary>
-    /// <param name="answer">The answer.</param>
-    /// <param name="table">The table.</param>
-    /// <param name="nothing">What a person reads if the table is empty.</param>
-    public void Print(JsonElement answer, Table table, string nothing)
-    {
+        JsonElement json = reply.Required();
         bool isTerminal = !Console.IsOutputRedirected;
         if (IsJson || !table.IsEmpty)
         {
-            Print(answer, table.Text(isTerminal));
+            Print(json, table.Text(isTerminal));
         }
         else if (isTerminal)
         {
             Console.Out.WriteLine(nothing);
         }
     }
+
+    private void Print(JsonElement json, string text) => Console.Out.WriteLine(IsJson ? json.GetRawText() : text);
 }

@@ -35,7 +35,7 @@ internal static class ApiCommand
         var login = new LoginOptions(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            using var api = new ApiClient(arguments.GetRequiredValue(url), login.Read(arguments), Console.Error.WriteLine)
+            using var api = new ApiClient([arguments.GetRequiredValue(url)], login.Read(arguments), Console.Error.WriteLine)
             {
                 VirtualHost = inVirtualHost ? arguments.GetValue(host) : null,
             };
@@ -49,12 +49,4 @@ internal static class ApiCommand
 
     /// <summary>The name of an exchange.</summary>
     public static Argument<string> Exchange() => new("EXCHANGE") { Description = "Name of the exchange." };
-
-    /// <summary>A name as a part of a path.</summary>
-    /// <exception cref="CommandFailedException">The name would change the path (RFC 3986, section
-    /// 5.2.4).</exception>
-    public static string SegmentOf(string name) => name is "." or ".."
-        ? throw new CommandFailedException(
-            ExitCode.Configuration, $"the name \"{name}\" is not allowed, because it has a meaning of its own in a path")
-        : Uri.EscapeDataString(name);
 }

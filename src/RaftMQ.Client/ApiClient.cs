@@ -1,93 +1,79 @@
 using System.Diagnostics;
 using System.Net.Http.Headers;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 
 /// <summary>
-/// Sends requests to a node. It repeats them for a while if the cluster is not ready, for example
-/// during an election.
+/// The client of <c>/v1</c>. It retries a request while the cluster is not ready, for example during an election. This file
+/// sends and retries; the other parts have one method for each request. An instance serves one caller at a time.
 /// </summary>
-/// <param name="url">The client address of the node.</param>
-/// <param name="credentials">The login.</param>
-/// <param name="print">Gets a line when a request is repeated.</param>
-internal sealed class ApiClient(Uri url, ClientCredentials credentials, Action<string> print) : IDisposable
+/// <param name="nodes">
+/// The client addresses of one or more nodes. Requests go to the first node. Only the overview and the requests about the
+/// cluster also try the others.
+/// </param>
+/// <param name="report">Receives a line for the user when a request is retried or a node is skipped.</param>
+public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials credentials, Action<string> report)
+    : IDisposable
 {
-    /// <summary>
-    /// The maximum time for an answer. A purge of many messages takes the longest.
-    /// </summary>
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(60);
+    /// <summary>How long a request is retried at most. An election takes far less.</summary>
+    public const int MaxRetrySeconds = 30;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly string _node = url.GetLeftPart(UriPartial.Authority);
-    private readonly HttpClient _http = credentials.CreateClient(url);
+    private readonly Dictionary<string, HttpClient> _httpByScheme = [];
 
-    /// <summary>Whether the node has been reached before. If not, waiting does not help.</summary>
-    private bool _hasAnswered;
+    /// <summary>The nodes that have responded before. Waiting for any other node does not help.</summary>
+    private readonly HashSet<Uri> _responded = [];
 
-    /// <summary>How long a request is repeated at most. Elections take far less.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(30);
-
-    /// <summary>The virtual host of all requests; null for the default one.</summary>
+    /// <summary>The virtual host of all requests; null for the default virtual host.</summary>
     public string? VirtualHost { get; init; }
 
-    /// <summary>Sends a request.</summary>
-    /// <returns>The body of the answer.</returns>
-    /// <exception cref="CommandFailedException">It was not carried out, or that is
-    /// unknown.</exception>
-    public async Task<JsonElement> SendAsync(
-        HttpMethod method, string path, JsonObject? body, CancellationToken cancellation)
-    {
-        var request = new ApiRequest(method, path) { Body = body is null ? null : ApiJson.Utf8(body) };
-        return (await AskAsync(request, cancellation)).Required();
-    }
+    /// <summary>What the user can do if no node responds.</summary>
+    public string Advice { get; init; } = "name another node with --url";
 
-    /// <summary>Sends a request, and returns errors, too.</summary>
-    public async Task<ApiReply> AskAsync(ApiRequest request, CancellationToken cancellation)
+    /// <summary>Requires that a new password or token may be sent or received.</summary>
+    /// <exception cref="CommandFailedException">Other machines could read the secret.</exception>
+    public void RequirePrivate() => credentials.RequirePrivate(nodes[0]);
+
+    /// <inheritdoc/>
+    public void Dispose()
     {
-        long began = Stopwatch.GetTimestamp();
-        bool followsUnknown = false;
-        for (bool isFirst = true; ; isFirst = false)
+        foreach (HttpClient http in _httpByScheme.Values)
         {
-            ApiReply reply = await TryAsync(request, cancellation);
-            bool helps = reply.Kind == ReplyKind.Unavailable
-                || (reply.Kind == ReplyKind.Unknown && request.IsRepeatable);
-            if (!helps || !_hasAnswered || Stopwatch.GetElapsedTime(began) + RetryInterval > Patience)
-            {
-                return reply with { FollowsUnknown = followsUnknown };
-            }
-
-            followsUnknown |= reply.Kind == ReplyKind.Unknown;
-            if (isFirst)
-            {
-                print($"{reply.Problem} ; repeating it for {Patience.TotalSeconds} s at most");
-            }
-
-            await Task.Delay(RetryInterval, cancellation);
+            http.Dispose();
         }
     }
 
-    /// <summary>Requires that a new password or token may be sent or received.</summary>
-    /// <exception cref="CommandFailedException">Other machines could read it.</exception>
-    public void RequirePrivate() => credentials.RequirePrivate(url);
+    /// <summary>Sends a request to the first node, and retries while that is safe and can help.</summary>
+    internal async Task<ApiReply<T>> SendAsync<T>(ApiRequest request, CancellationToken cancellation)
+        where T : class
+    {
+        Uri node = nodes[0];
+        long began = Stopwatch.GetTimestamp();
+        return new ApiReply<T>(await RetryAsync(
+            async () => WithAdvice(await SendOnceAsync(node, request, cancellation), node),
+            reply => (reply.Kind == ReplyKind.Unavailable || request.IsIdempotent) && _responded.Contains(node)
+                && (Stopwatch.GetElapsedTime(began) + RetryInterval).TotalSeconds <= MaxRetrySeconds,
+            MaxRetrySeconds, cancellation));
+    }
 
-    public void Dispose() => _http.Dispose();
-
-    private async Task<ApiReply> TryAsync(ApiRequest request, CancellationToken cancellation)
+    /// <summary>Sends a request once. Every failure, except for the cancellation, becomes a reply.</summary>
+    internal async Task<ApiReply> SendOnceAsync(Uri node, ApiRequest request, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(AnswerTimeout);
+        limit.CancelAfter(request.Timeout);
         try
         {
-            using HttpRequestMessage message = MessageOf(request);
-            using HttpResponseMessage answer = await _http.SendAsync(message, limit.Token);
-            _hasAnswered = true;
-            byte[] body = await answer.Content.ReadAsByteArrayAsync(limit.Token);
-            return ApiReply.Of(answer.StatusCode, answer.Headers.RetryAfter is not null, ApiJson.Parse(body), _node);
+            using HttpRequestMessage message = MessageOf(node, request);
+            using HttpResponseMessage response =
+                await HttpOf(node).SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+            await response.Content.LoadIntoBufferAsync(request.MaxResponseBytes, limit.Token);
+            _responded.Add(node);
+            JsonElement body = ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(limit.Token));
+            return ApiReply.Of(response.StatusCode, response.Headers.RetryAfter is not null, body, AuthorityOf(node));
         }
         catch (CommandFailedException refused)
         {
@@ -98,27 +84,73 @@ internal sealed class ApiClient(Uri url, ClientCredentials credentials, Action<s
             bool wasSent = failure.HttpRequestError
                 is not (HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
                     or HttpRequestError.SecureConnectionError);
-            return NoAnswer(
-                wasSent, wasSent && _hasAnswered ? "the connection ended early" : ConnectionText.Of(failure, url, credentials));
+            return NoResponse(node, wasSent, ConnectionText.Of(failure, node, credentials));
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return limit.IsCancellationRequested
-                ? NoAnswer(wasSent: true, $"no answer within {AnswerTimeout.TotalSeconds} s")
-                : NoAnswer(wasSent: false, ConnectionText.TimeoutOf(url));
+                ? NoResponse(node, wasSent: true, $"no answer within {request.Timeout.TotalSeconds} s")
+                    with { HasTimedOut = true }
+                : NoResponse(node, wasSent: false, ConnectionText.TimeoutOf(node));
         }
     }
 
-    private ApiReply NoAnswer(bool wasSent, string why) => new(
-        wasSent ? ReplyKind.Unknown : ReplyKind.Unavailable, default,
-        $"{_node} cannot be asked: {why}; {(url.Scheme == Uri.UriSchemeHttp ? "start a cluster with `raftmq dev`, " : "")}"
-        + "or name another node with --url");
+    /// <summary>For example <c>http://10.0.0.1:8080</c>.</summary>
+    internal static string AuthorityOf(Uri node) => node.GetLeftPart(UriPartial.Authority);
 
-    private HttpRequestMessage MessageOf(ApiRequest request)
+    /// <summary>The only retry loop. A success and a refusal are never retried.</summary>
+    /// <param name="seconds">The time limit that the user is told. The caller enforces the limit.</param>
+    private async Task<ApiReply> RetryAsync(
+        Func<Task<ApiReply>> attempt, Func<ApiReply, bool> mayRetry, int seconds, CancellationToken cancellation)
+    {
+        bool followsUnknown = false;
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            ApiReply reply = await attempt();
+            if (reply.Kind is ReplyKind.Done or ReplyKind.Refused || !mayRetry(reply))
+            {
+                return reply with { FollowsUnknown = followsUnknown };
+            }
+
+            followsUnknown |= reply.Kind == ReplyKind.Unknown;
+            if (isFirst)
+            {
+                report($"{reply.Problem} ; repeating it for {seconds} s at most");
+            }
+
+            await Task.Delay(RetryInterval, cancellation);
+        }
+    }
+
+    private static ApiReply NoResponse(Uri node, bool wasSent, string why) =>
+        new(wasSent ? ReplyKind.Unknown : ReplyKind.Unavailable, default, $"{AuthorityOf(node)} cannot be asked: {why}");
+
+    /// <summary>Adds what the user can do, if the node has not responded.</summary>
+    private ApiReply WithAdvice(ApiReply reply, Uri node)
+    {
+        if (reply.Status is not null || reply.Kind == ReplyKind.Refused)
+        {
+            return reply;
+        }
+
+        // The address and the scheme of a node that has responded before are right.
+        if (reply is { Kind: ReplyKind.Unknown, HasTimedOut: false } && _responded.Contains(node))
+        {
+            reply = NoResponse(node, wasSent: true, "the connection ended early");
+        }
+
+        string start = node.Scheme == Uri.UriSchemeHttp ? "start a cluster with `raftmq dev`, " : "";
+        return reply with { Problem = $"{reply.Problem}; {start}or {Advice}" };
+    }
+
+    private HttpClient HttpOf(Uri node) =>
+        _httpByScheme.GetValueOrDefault(node.Scheme) ?? (_httpByScheme[node.Scheme] = credentials.CreateClient(node));
+
+    private HttpRequestMessage MessageOf(Uri node, ApiRequest request)
     {
         string host = VirtualHost is null ? ""
             : $"{(request.Path.Contains('?') ? '&' : '?')}vhost={Uri.EscapeDataString(VirtualHost)}";
-        var message = new HttpRequestMessage(request.Method, new Uri(url, $"/v1/{request.Path}{host}"));
+        var message = new HttpRequestMessage(request.Method, new Uri(node, $"/v1/{request.Path}{host}"));
         if (request.Body is { } body)
         {
             message.Content = new ReadOnlyMemoryContent(body);

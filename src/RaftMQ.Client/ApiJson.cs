@@ -2,35 +2,37 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 
-/// <summary>JSON as the API has it.</summary>
-internal static class ApiJson
+/// <summary>Writes and reads the JSON of the API.</summary>
+public static class ApiJson
 {
-    /// <summary>A message may be mostly text that is not English.</summary>
-    public static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    /// <summary>Escapes little, because a message may be mostly text that is not English.</summary>
+    internal static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Writes an object.</summary>
-    public static ReadOnlyMemory<byte> Utf8(JsonObject value)
+    /// <summary>No field of a response is required, because an older node may not send it.</summary>
+    private static readonly JsonSerializerOptions Options = new(ContractJson.Default.Options)
     {
-        using var text = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(text, Writing))
+        Encoder = Writing.Encoder,
+        TypeInfoResolver = ContractJson.Default.WithAddedModifier(type =>
         {
-            value.WriteTo(writer);
-        }
-
-        return text.ToArray();
-    }
+            foreach (JsonPropertyInfo property in type.Properties)
+            {
+                property.IsRequired = false;
+            }
+        }),
+    };
 
     /// <summary>The same object, read-only.</summary>
     public static JsonElement ElementOf(JsonObject value) => JsonElement.Parse(Utf8(value).Span);
 
-    /// <summary>Reads an answer; undefined if it is not JSON.</summary>
+    /// <summary>Parses a text. The result is undefined if the text is not JSON.</summary>
     public static JsonElement Parse(string text) => Parse(Encoding.UTF8.GetBytes(text));
 
-    /// <inheritdoc cref="Parse(string)"/>
-    public static JsonElement Parse(ReadOnlyMemory<byte> text)
+    internal static JsonElement Parse(ReadOnlyMemory<byte> text)
     {
         try
         {
@@ -41,4 +43,34 @@ internal static class ApiJson
             return default;
         }
     }
+
+    internal static ReadOnlyMemory<byte> Utf8(JsonObject value)
+    {
+        using var text = new MemoryStream();
+        using (var writer = new Utf8JsonWriter(text, Writing))
+        {
+            value.WriteTo(writer);
+        }
+
+        return text.ToArray();
+    }
+
+    internal static ReadOnlyMemory<byte> Utf8<T>(T request) => JsonSerializer.SerializeToUtf8Bytes(request, TypeOf<T>());
+
+    /// <summary>Returns null if the JSON has another format.</summary>
+    /// <param name="type">Needed only for a record that <see cref="ContractJson"/> does not have.</param>
+    internal static T? TryRead<T>(JsonElement json, JsonTypeInfo<T>? type = null)
+        where T : class
+    {
+        try
+        {
+            return json.ValueKind == JsonValueKind.Object ? json.Deserialize(type ?? TypeOf<T>()) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
 }

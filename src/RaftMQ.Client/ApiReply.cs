@@ -4,60 +4,96 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 
-/// <summary>The answer to a request, or the reason why there is none.</summary>
-/// <param name="Kind">What became of the request.</param>
-/// <param name="Json">The body; <see cref="JsonValueKind.Undefined"/> if it was not JSON.</param>
-/// <param name="Problem">What happened and what to do, in one line; empty after a
-/// success.</param>
-internal sealed record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
+/// <summary>The outcome of a request.</summary>
+public enum ReplyKind
 {
-    /// <summary>The code of the error, or null.</summary>
-    public string? Code => ErrorText.CodeOf(Json);
+    /// <summary>The request was executed.</summary>
+    Done,
 
-    /// <summary>Whether something that the path of the request names does not exist.</summary>
-    public bool IsMissing { get; private init; }
+    /// <summary>The request was refused and had no effect. A retry does not help.</summary>
+    Refused,
 
-    /// <summary>Whether an earlier attempt may have been carried out.</summary>
+    /// <summary>The request had no effect, because the cluster was not ready. A retry can help.</summary>
+    Unavailable,
+
+    /// <summary>The request may have been executed, or may still be.</summary>
+    Unknown,
+}
+
+/// <summary>The response to a request, or the reason why there is no response.</summary>
+/// <param name="Json">The body as the node has sent it; <see cref="JsonValueKind.Undefined"/> if the body was not JSON.</param>
+/// <param name="Problem">What happened and what to do, in one line; empty after a success.</param>
+public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
+{
+    /// <summary>The error in the body; null if the body has no error.</summary>
+    public ProblemResponse? Error { get; private init; }
+
+    /// <summary>Whether an earlier attempt may have been executed.</summary>
     public bool FollowsUnknown { get; init; }
 
-    /// <summary>Whether it has failed, but this or an earlier attempt may have an effect.</summary>
-    public bool IsUncertain => Kind == ReplyKind.Unknown || (Kind != ReplyKind.Done && FollowsUnknown);
-
-    /// <summary>The exit code if the request was not carried out.</summary>
+    /// <summary>The exit code of a command that fails because of this reply.</summary>
     public ExitCode ExitCode { get; init; } = ExitCode.ClusterRefused;
 
-    /// <summary>A list in the body; empty if there is none.</summary>
-    public IEnumerable<JsonElement> Items(string name) =>
-        Json.ValueKind == JsonValueKind.Object && Json.TryGetProperty(name, out JsonElement items) ? items.EnumerateArray() : [];
+    /// <summary>Whether the queue, user or other resource in the path of the request does not exist.</summary>
+    public bool IsMissing => Status == HttpStatusCode.NotFound && !Is(Reason.NoSuchVirtualHost);
 
-    /// <summary>The body of a success.</summary>
-    /// <exception cref="CommandFailedException">The request was not carried out, or that is
-    /// unknown.</exception>
-    public JsonElement Required() =>
-        Kind == ReplyKind.Done ? Json : throw new CommandFailedException(ExitCode, Problem);
+    /// <summary>Whether the request has failed, but this attempt or an earlier attempt may have an effect.</summary>
+    public bool IsUncertain => Kind == ReplyKind.Unknown || (Kind != ReplyKind.Done && FollowsUnknown);
 
-    /// <summary>Reads an answer.</summary>
-    /// <param name="status">Its status.</param>
-    /// <param name="canRetry">Whether it has the header <c>Retry-After</c>.</param>
-    /// <param name="json">Its body.</param>
-    /// <param name="node">The address of the node.</param>
-    public static ApiReply Of(HttpStatusCode status, bool canRetry, JsonElement json, string node)
+    /// <summary>Null if there is no response, or if the login or a certificate was refused.</summary>
+    internal HttpStatusCode? Status { get; private init; }
+
+    internal bool HasTimedOut { get; init; }
+
+    /// <summary>Whether the request has failed for this reason.</summary>
+    public bool Is(Reason reason) => Error?.Code == reason.Token;
+
+    /// <summary>The JSON of each item of a list in the body; empty if the body has no such list.</summary>
+    public IEnumerable<JsonElement> Items(string list) =>
+        Json.ValueKind == JsonValueKind.Object && Json.TryGetProperty(list, out JsonElement items) ? items.EnumerateArray() : [];
+
+    /// <summary>Returns the body of a success.</summary>
+    /// <param name="adviceIfUncertain">Added to the error if <see cref="IsUncertain"/>.</param>
+    /// <exception cref="CommandFailedException">The request was not executed, or its outcome is unknown.</exception>
+    public JsonElement Required(string? adviceIfUncertain = null) => Kind == ReplyKind.Done ? Json
+        : throw new CommandFailedException(
+            ExitCode, IsUncertain && adviceIfUncertain is not null ? $"{Problem}; {adviceIfUncertain}" : Problem);
+
+    /// <summary>The outcome and the problem. The generated text would read <see cref="ApiReply{T}.Value"/>.</summary>
+    public sealed override string ToString() => $"{Kind} {Problem}";
+
+    internal static ApiReply Of(HttpStatusCode status, bool hasRetryAfter, JsonElement json, string node)
     {
         bool isDone = status is HttpStatusCode.OK or HttpStatusCode.Created or HttpStatusCode.Accepted;
         if (isDone && json.ValueKind == JsonValueKind.Object)
         {
-            return new ApiReply(ReplyKind.Done, json);
+            return new ApiReply(ReplyKind.Done, json) { Status = status };
         }
 
-        string? code = ErrorText.CodeOf(json);
-        bool isUnavailable = canRetry && (status == HttpStatusCode.ServiceUnavailable || code == Reason.Overloaded.Token);
+        ProblemResponse? error = ApiJson.TryRead<ProblemResponse>(json);
+        string? code = error?.Code;
+        bool isUnavailable = hasRetryAfter && (status == HttpStatusCode.ServiceUnavailable || code == Reason.Overloaded.Token);
         ReplyKind kind = isUnavailable ? ReplyKind.Unavailable
             : code == Reason.OutcomeUnknown.Token || code == Reason.Internal.Token ? ReplyKind.Unknown
             : ReplyKind.Refused;
         string problem = code == Reason.NotFound.Token
             ? $"{node} does not support this command; a newer program may"
-            : ErrorText.Of(json) ?? $"{node} answered {(int)status} without a reason; is it the client address of a node?";
-        bool isMissing = status == HttpStatusCode.NotFound && code != Reason.NoSuchVirtualHost.Token;
-        return new ApiReply(kind, json, problem) { IsMissing = isMissing };
+            : ErrorText.Of(error) ?? $"{node} answered {(int)status} without a reason; is it the client address of a node?";
+        return new ApiReply(kind, json, problem) { Status = status, Error = error };
     }
+}
+
+/// <summary>A reply whose body, after a success, is a record of RaftMQ.Contracts.</summary>
+public sealed record ApiReply<T> : ApiReply
+    where T : class
+{
+    internal ApiReply(ApiReply reply)
+        : base(reply)
+    {
+    }
+
+    /// <summary>The body of a success.</summary>
+    /// <exception cref="CommandFailedException">The request was not executed, or its outcome is unknown.</exception>
+    public T Value => field ??= ApiJson.TryRead<T>(Required()) ?? throw new CommandFailedException(
+        ExitCode.ClusterRefused, "the response has an unknown format; is the address the client address of a node?");
 }

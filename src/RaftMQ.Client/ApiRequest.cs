@@ -1,21 +1,32 @@
+using RaftMQ.Contracts;
+
 namespace RaftMQ.Client;
 
 /// <summary>A request to a node.</summary>
-/// <param name="Method">The HTTP method.</param>
-/// <param name="Path">The path below <c>/v1/</c>, percent-encoded.</param>
-internal sealed record ApiRequest(HttpMethod Method, string Path)
+/// <param name="Path">The path below <c>/v1/</c> with its query, percent-encoded.</param>
+/// <param name="Body">The JSON of the body; null for no body.</param>
+internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory<byte>? Body = null)
 {
-    /// <summary>The JSON of the body, if there is one.</summary>
-    public ReadOnlyMemory<byte>? Body { get; init; }
-
     /// <summary>
-    /// The <c>Idempotency-Key</c>. With it, the cluster carries out a repeated request only once. A
-    /// second deletion would find nothing.
+    /// The <c>Idempotency-Key</c>, with which the cluster executes a retried request only once. A deletion has a key by
+    /// default, because a second deletion would find nothing.
     /// </summary>
     public string? Key { get; init; } = Method == HttpMethod.Delete ? NewKey() : null;
 
-    /// <summary>Whether sending the request a second time does no harm.</summary>
-    public bool IsRepeatable { get; init; } = true;
+    /// <summary>Whether the request may be retried after an unknown outcome.</summary>
+    public bool IsIdempotent { get; init; } = true;
+
+    /// <summary>The timeout of one attempt. The default is enough for a purge of many messages.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(60);
+
+    public int MaxResponseBytes { get; init; } = int.MaxValue;
 
     public static string NewKey() => Guid.NewGuid().ToString();
+
+    /// <summary>Encodes a name as a segment of a path.</summary>
+    /// <exception cref="CommandFailedException">The name would change the path (RFC 3986, section 5.2.4).</exception>
+    public static string Segment(string name) => name is "." or ".."
+        ? throw new CommandFailedException(
+            ExitCode.Configuration, $"the name \"{name}\" is not allowed, because it has a meaning of its own in a path")
+        : Uri.EscapeDataString(name);
 }

@@ -3,7 +3,7 @@ using RaftMQ.Client.Login;
 namespace RaftMQ.Client;
 
 /// <summary>Says why a node has not answered a request.</summary>
-internal static class ConnectionText
+public static class ConnectionText
 {
     private const string Question = "is it the address for clients?";
 

@@ -1,12 +1,12 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 
 /// <summary>The errors of a node (RFC 9457) as one line for the terminal.</summary>
-internal static partial class ErrorText
+public static partial class ErrorText
 {
-    private const int MaxOfAnAnswer = 1_000;
+    private const int MaxCharacters = 1_000;
 
     /// <summary>
     /// The advice in an error names HTTP requests. A terminal shows the matching commands instead.
@@ -24,18 +24,11 @@ internal static partial class ErrorText
         ("GET /v1/cluster", "raftmq cluster status"),
     ];
 
-    /// <summary>The code of the error, for example <c>queue-full</c>; null for none.</summary>
-    public static string? CodeOf(JsonElement problem) => Find(problem, "code");
-
-    /// <summary>
-    /// What happened and what to do, without control characters; null if the answer does not say
-    /// it.
-    /// </summary>
-    public static string? Of(JsonElement problem)
+    /// <summary>What happened and what to do, without control characters; null if the error has no text.</summary>
+    public static string? Of(ProblemResponse? problem)
     {
-        string[] parts = [.. new[] { Find(problem, "title"), Find(problem, "detail") }.OfType<string>().Select(PartOf)];
-        string text = string.Join("; ", parts);
-        if (Find(problem, "queue") is { } queue)
+        string text = string.Join("; ", new[] { problem?.Title, problem?.Detail }.OfType<string>().Select(PartOf));
+        if (problem?.Queue is { } queue)
         {
             text = text.Replace($"/{Uri.EscapeDataString(queue)}", $"/{queue}", StringComparison.Ordinal);
         }
@@ -47,7 +40,7 @@ internal static partial class ErrorText
 
         text = VirtualHost().Replace(text, match => $" --vhost {Uri.UnescapeDataString(match.Groups[1].Value)}");
         return text.Length == 0 ? null
-            : new string([.. text.Take(MaxOfAnAnswer).Where(character => !char.IsControl(character))]);
+            : new string([.. text.Take(MaxCharacters).Where(character => !char.IsControl(character))]);
     }
 
     private static string PartOf(string text)
@@ -57,10 +50,6 @@ internal static partial class ErrorText
         // Not the G of "GET /v1/cluster".
         return part.Length > 1 && !char.IsUpper(part[1]) ? $"{char.ToLowerInvariant(part[0])}{part.AsSpan(1)}" : part;
     }
-
-    private static string? Find(JsonElement problem, string member) =>
-        problem.ValueKind == JsonValueKind.Object && problem.TryGetProperty(member, out JsonElement value)
-            && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     [GeneratedRegex(@"\?vhost=(\S+)")]
     private static partial Regex VirtualHost();

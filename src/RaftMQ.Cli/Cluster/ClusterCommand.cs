@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
 
@@ -36,7 +35,7 @@ internal static class ClusterCommand
             "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081") { url };
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
-            ClusterSearch.Found found = await cluster.FindAsync(cancellation);
+            FoundNode found = await cluster.Api.FindLeaderAsync(cancellation);
             await cluster.PrintAsync(found.Report, ClusterText.Table(found.Report, found.Unreached));
         });
     }
@@ -54,12 +53,11 @@ internal static class ClusterCommand
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             uint newcomer = arguments.GetValue(node);
-            await cluster.SendAsync(
-                HttpMethod.Put, $"members/{newcomer}", FieldsOf(arguments, client, peer), arguments.GetValue(wait), cancellation);
+            var deadline = new Deadline(arguments.GetValue(wait));
+            await cluster.Api.AddMemberAsync(newcomer, FieldsOf(arguments, client, peer), deadline, cancellation);
             await cluster.UntilAsync(
-                report =>
-                    ClusterText.Arrival(report, newcomer, HowToStart), arguments.GetValue(wait), cancellation,
-                    undo: $"raftmq cluster remove {newcomer}");
+                report => ClusterText.Arrival(report, newcomer, HowToStart), deadline, cancellation,
+                undo: $"raftmq cluster remove {newcomer}");
         });
     }
 
@@ -73,10 +71,10 @@ internal static class ClusterCommand
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             uint leaves = arguments.GetValue(node);
-            string done = ClusterText.Removed(await cluster.ReportAsync(arguments.GetValue(wait), cancellation), leaves);
-            await cluster.SendAsync(HttpMethod.Delete, $"members/{leaves}", null, arguments.GetValue(wait), cancellation);
-            await cluster.UntilAsync(
-                report => ClusterText.Departure(report, leaves), arguments.GetValue(wait), cancellation, done);
+            var deadline = new Deadline(arguments.GetValue(wait));
+            string done = ClusterText.Removed(await cluster.Api.GetClusterAsync(deadline, cancellation), leaves);
+            await cluster.Api.RemoveMemberAsync(leaves, deadline, cancellation);
+            await cluster.UntilAsync(report => ClusterText.Departure(report, leaves), deadline, cancellation, done);
             await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
         });
     }
@@ -96,14 +94,12 @@ internal static class ClusterCommand
         {
             (uint leaves, uint newcomer) = (arguments.GetValue(old), arguments.GetValue(node));
             ChangeFields fields = FieldsOf(arguments, client, peer) with { Replaces = leaves };
-            string done = ClusterText.Replaced(
-                await cluster.ReportAsync(arguments.GetValue(wait), cancellation), leaves, newcomer);
-            await cluster.SendAsync(HttpMethod.Put, $"members/{newcomer}", fields, arguments.GetValue(wait), cancellation);
+            var deadline = new Deadline(arguments.GetValue(wait));
+            string done = ClusterText.Replaced(await cluster.Api.GetClusterAsync(deadline, cancellation), leaves, newcomer);
+            await cluster.Api.AddMemberAsync(newcomer, fields, deadline, cancellation);
             await cluster.UntilAsync(
-                report =>
-                    ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
-                    arguments.GetValue(wait), cancellation, done,
-                undo: $"raftmq cluster remove {newcomer}");
+                report => ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
+                deadline, cancellation, done, undo: $"raftmq cluster remove {newcomer}");
             await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
         });
     }
@@ -120,12 +116,10 @@ internal static class ClusterCommand
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             uint moves = arguments.GetValue(node);
-            await cluster.SendAsync(
-                HttpMethod.Patch, $"members/{moves}", FieldsOf(arguments, client, peer), ClusterClient.LongestAskingSeconds,
-                cancellation);
+            await cluster.Api.MoveMemberAsync(moves, FieldsOf(arguments, client, peer), cancellation);
             string done = $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
                 + $"{arguments.GetValue(peer)}";
-            await (cluster.PrintsJson ? cluster.PrintAsync(await cluster.ReportAsync(cancellation), done)
+            await (cluster.PrintsJson ? cluster.PrintAsync(await cluster.Api.GetClusterAsync(cancellation), done)
                 : Console.Out.WriteLineAsync(done));
         });
     }
@@ -139,9 +133,9 @@ internal static class ClusterCommand
             "transfer", "Transfer leadership to another node.", "raftmq cluster transfer 2") { node, url };
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
-            await cluster.TransferAsync(
+            await cluster.Api.TransferLeadershipAsync(
                 arguments.GetResult(node) is { Tokens.Count: > 0 } ? arguments.GetValue(node) : null, cancellation);
-            ClusterReport report = await cluster.ReportAsync(cancellation);
+            ClusterReport report = await cluster.Api.GetClusterAsync(cancellation);
             await cluster.PrintAsync(report, report.Leader is { } leader ? $"node {leader} leads" : "another node leads");
         });
     }
@@ -155,23 +149,28 @@ internal static class ClusterCommand
             "raftmq cluster limits\nraftmq cluster limits --set maxMessageBytes=2097152") { set, url };
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
-            Dictionary<string, long> limits = await cluster.LimitsAsync(arguments.GetValue(set) ?? [], cancellation);
-            await Console.Out.WriteLineAsync(
-                cluster.PrintsJson ? JsonSerializer.Serialize(limits, ChangeFieldsJson.Default.DictionaryStringInt64)
-                : ClusterText.Limits(limits));
+            var changes = new ClusterLimitValues();
+            foreach ((string limit, long value) in arguments.GetValue(set) ?? [])
+            {
+                changes[limit] = value;
+            }
+
+            ApiReply<ClusterLimitValues> reply = await cluster.Api.ClusterLimitsAsync(changes, cancellation);
+            await Console.Out.WriteLineAsync(cluster.PrintsJson ? reply.Json.GetRawText() : ClusterText.Limits(reply.Value));
         });
     }
 
     /// <summary>Adds the shared options, and says what the command does.</summary>
     private static CommandWithExample Runs(
-        CommandWithExample command, Option<Uri> url, Func<ClusterClient, ParseResult, CancellationToken, Task> act)
+        CommandWithExample command, Option<Uri> url, Func<ClusterCall, ParseResult, CancellationToken, Task> act)
     {
         Option<bool> json = SharedOptions.Json();
         command.Add(json);
         var login = new LoginOptions(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            using var cluster = new ClusterClient(arguments.GetRequiredValue(url), login.Read(arguments))
+            using var cluster = new ClusterCall(
+                [arguments.GetRequiredValue(url)], "name another node with --url", login: login.Read(arguments))
             {
                 PrintsJson = arguments.GetValue(json),
             };

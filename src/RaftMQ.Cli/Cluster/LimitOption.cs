@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Client;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Cli.Cluster;
@@ -21,8 +23,31 @@ internal static class LimitOption
             ?.ToDictionary(each => each.Key, each => each.Value!.Value),
     };
 
-    /// <summary>The option for a virtual host or a user. There the value <c>none</c> removes a limit.</summary>
-    public static Option<Dictionary<string, long?>> BuildWithNone() => new(Name)
+    /// <summary>The command <c>limits</c> of a virtual host or of a user.</summary>
+    /// <param name="kind">"virtual host" or "user".</param>
+    /// <param name="send">Sends the changes for the named virtual host or user.</param>
+    public static Command CommandFor<TChanges>(
+        string kind, string example, Argument<string> name, Func<ApiCall, string, TChanges, Task<ApiReply>> send)
+        where TChanges : Dictionary<string, long?>, new()
+    {
+        Option<Dictionary<string, long?>> set = BuildWithNone();
+        return new CommandWithExample("limits", $"Show or change the limits of a {kind}.", example) { name, set }.Runs(
+            async call =>
+            {
+                var changes = new TChanges();
+                foreach ((string limit, long? value) in call.Get(set) ?? [])
+                {
+                    changes[limit] = value;
+                }
+
+                ApiReply reply = await send(call, call.Get(name), changes);
+                call.Print(reply, Rows.Of(reply, "limits", "name", "used", "limit", "share"), "");
+            },
+            inVirtualHost: false);
+    }
+
+    /// <summary>For a virtual host or a user, the value <c>none</c> removes a limit.</summary>
+    private static Option<Dictionary<string, long?>> BuildWithNone() => new(Name)
     {
         Description = "Set a limit, or remove it with NAME=none. Can be given several times. Without it, limits are only shown.",
         HelpName = "NAME=VALUE",

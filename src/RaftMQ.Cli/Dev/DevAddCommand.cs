@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Client;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
@@ -16,23 +17,23 @@ internal static class DevAddCommand
         Option<string> data = DevCommand.Data();
         Option<int> wait = SharedOptions.Wait();
         var command = new CommandWithExample("add", "Add a node to the running cluster.", "raftmq dev add") { data, wait };
-        command.SetAction(
-            (arguments, cancellation) => RunAsync(arguments.GetRequiredValue(data), arguments.GetValue(wait), cancellation));
+        command.SetAction((arguments, cancellation) =>
+            AddAsync(arguments.GetRequiredValue(data), new Deadline(arguments.GetValue(wait)), cancellation));
         return command;
     }
 
-    private static async Task<int> RunAsync(string data, int seconds, CancellationToken cancellation)
+    private static async Task<int> AddAsync(string data, Deadline deadline, CancellationToken cancellation)
     {
         using DevFolder folder = DevFolder.OpenRunning(data);
-        DevPlan plan = DevCluster.PlanOf(folder);
-        using ClusterClient cluster = DevCluster.ClientOf(plan);
-        ClusterReport report = await cluster.ReportAsync(seconds, cancellation);
+        DevPlan plan = folder.ReadRunningPlan();
+        using ClusterCall cluster = plan.Connect();
+        ClusterReport report = await cluster.Api.GetClusterAsync(deadline, cancellation);
         DevNode node = StartedBefore(plan, report) ?? Choose(folder, plan, report);
         var addresses = new ChangeFields { Client = plan.ClientAddress(node.Number), Peer = node.PeerAddress };
-        await cluster.SendAsync(HttpMethod.Put, $"members/{node.Number}", addresses, seconds, cancellation);
+        await cluster.Api.AddMemberAsync((uint)node.Number, addresses, deadline, cancellation);
         folder.Save(plan.With(node));
         await cluster.UntilAsync(
-            next => ClusterText.Arrival(next, (uint)node.Number, "`raftmq dev` starts it"), seconds, cancellation);
+            next => ClusterText.Arrival(next, (uint)node.Number, "`raftmq dev` starts it"), deadline, cancellation);
         await Console.Out.WriteLineAsync($"node {node.Number} accepts requests at http://{plan.ClientAddress(node.Number)}");
         return ExitCode.Ok.Value;
     }

@@ -120,6 +120,11 @@ internal sealed class DevFolder : IDisposable
         }
     }
 
+    /// <summary>The plan of a running cluster.</summary>
+    /// <exception cref="CommandFailedException">There is no plan yet, or the plan cannot be read.</exception>
+    public DevPlan ReadRunningPlan() => ReadPlan() ?? throw new CommandFailedException(
+        ExitCode.ClusterRefused, $"`raftmq dev` is still starting in {Path}; try again in a moment");
+
     /// <summary>Writes the configuration of each node, and then the plan.</summary>
     /// <exception cref="CommandFailedException">The disk refuses them.</exception>
     public void Save(DevPlan plan)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Serialization;
+using RaftMQ.Cli.Cluster;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
@@ -142,6 +143,10 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     public string ClientAddress(int number) => $"127.0.0.1:{ClientPort(number)}";
 
     public Uri ClientUrl(int number) => new($"http://{ClientAddress(number)}");
+
+    /// <summary>A client for the running cluster. The client works while any node runs.</summary>
+    public ClusterCall Connect() =>
+        new([.. Nodes.Select(node => ClientUrl(node.Number))], "see what `raftmq dev` says, and try again");
 
     private int ClientPort(int number) => FirstClientPort + number - 1;
 

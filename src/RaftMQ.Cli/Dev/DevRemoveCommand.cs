@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Client;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
@@ -31,22 +32,22 @@ internal static class DevRemoveCommand
         {
             node, data, wait,
         };
-        command.SetAction((arguments, cancellation) => RunAsync(
-            arguments.GetRequiredValue(data), arguments.GetResult(node) is { Tokens.Count: > 0 } ? arguments.GetValue(node)
-            : null, arguments.GetValue(wait), cancellation));
+        command.SetAction((arguments, cancellation) => RemoveAsync(
+            arguments.GetRequiredValue(data),
+            arguments.GetResult(node) is { Tokens.Count: > 0 } ? arguments.GetValue(node) : null,
+            new Deadline(arguments.GetValue(wait)), cancellation));
         return command;
     }
 
-    private static async Task<int> RunAsync(string data, uint? asked, int seconds, CancellationToken cancellation)
+    private static async Task<int> RemoveAsync(string data, uint? asked, Deadline deadline, CancellationToken cancellation)
     {
-        long began = Stopwatch.GetTimestamp();
         using DevFolder folder = DevFolder.OpenRunning(data);
-        DevPlan plan = DevCluster.PlanOf(folder);
+        DevPlan plan = folder.ReadRunningPlan();
         uint node = asked ?? (uint)plan.Nodes[^1].Number;
-        using ClusterClient cluster = DevCluster.ClientOf(plan);
-        ClusterReport before = await cluster.ReportAsync(seconds, cancellation);
-        bool runs = plan.Nodes.Any(known => known.Number == node);
-        if (!runs && before.Members.Any(member => member.Node == node))
+        using ClusterCall cluster = plan.Connect();
+        ClusterReport before = await cluster.Api.GetClusterAsync(deadline, cancellation);
+        bool isSupervised = plan.Nodes.Any(known => known.Number == node);
+        if (!isSupervised && before.Members.Any(member => member.Node == node))
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
@@ -55,16 +56,16 @@ internal static class DevRemoveCommand
                 + $"`raftmq cluster remove {node}` removes nodes that run elsewhere");
         }
 
-        await cluster.SendAsync(HttpMethod.Delete, $"members/{node}", null, seconds, cancellation);
+        await cluster.Api.RemoveMemberAsync(node, deadline, cancellation);
         if (asked is null)
         {
             await Console.Error.WriteLineAsync($"node {node} leaves");
         }
 
         await cluster.UntilAsync(
-            report => ClusterText.Departure(report, node), seconds, cancellation, ClusterText.Removed(before, node));
+            report => ClusterText.Departure(report, node), deadline, cancellation, ClusterText.Removed(before, node));
         string path = folder.FolderOf((int)node);
-        if (runs)
+        if (isSupervised)
         {
             await File.WriteAllBytesAsync(folder.RemovalMarkOf((int)node), [], cancellation);
             folder.Save(plan.Without((int)node));
@@ -74,16 +75,15 @@ internal static class DevRemoveCommand
             return ExitCode.Ok.Value;
         }
 
-        double left = Math.Clamp(
-            seconds - Stopwatch.GetElapsedTime(began).TotalSeconds, MinProcessEndSeconds, MaxProcessEndSeconds);
+        double left = Math.Clamp(deadline.SecondsLeft, MinProcessEndSeconds, MaxProcessEndSeconds);
         await Console.Out.WriteLineAsync(
-            await HasGoneAsync(path, TimeSpan.FromSeconds(left), cancellation)
+            await IsDeletedAsync(path, TimeSpan.FromSeconds(left), cancellation)
                 ? $"node {node} has stopped, and its data is deleted"
                 : $"node {node} was removed; when its process has ended, delete its folder {path}");
         return ExitCode.Ok.Value;
     }
 
-    private static async Task<bool> HasGoneAsync(string path, TimeSpan timeout, CancellationToken cancellation)
+    private static async Task<bool> IsDeletedAsync(string path, TimeSpan timeout, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
         while (Directory.Exists(path) && Stopwatch.GetElapsedTime(began) < timeout)

@@ -5,20 +5,12 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>
-/// Publishes each line as a message. One request is under way at a time. So the messages keep their
-/// order, and after a failure it is clear where to continue.
+/// Publishes each line as a message. Only one request is in flight at a time. So the messages keep their order, and after a
+/// failure the user knows where to continue.
 /// </summary>
-/// <remarks>
-/// The requests have no <c>Idempotency-Key</c>: every message would need one, and a long file would
-/// use up the keys of the cluster.
-/// </remarks>
-/// <param name="api">The node.</param>
-/// <param name="path">Where the messages go.</param>
 /// <param name="properties">What all messages have in common.</param>
-internal sealed class LinePublisher(ApiClient api, string path, JsonObject properties)
+internal sealed class LinePublisher(ApiClient api, Destination destination, JsonObject properties)
 {
-    private readonly MessageEncoder _encoder = new(properties);
-
     /// <summary>How many lines are stored.</summary>
     public long Lines { get; private set; }
 
@@ -31,16 +23,15 @@ internal sealed class LinePublisher(ApiClient api, string path, JsonObject prope
     /// <exception cref="OperationCanceledException">It was stopped.</exception>
     public async Task PublishAsync(LineReader lines, Action onProgress, CancellationToken stop)
     {
-        while (await lines.NextAsync(stop) is { Count: > 0 } batch)
+        while (await lines.NextAsync(stop) is { Count: > 0 } bodies)
         {
-            var request = new ApiRequest(HttpMethod.Post, path) { Body = _encoder.Encode(batch), IsRepeatable = false };
-            ApiReply reply = await api.AskAsync(request, CancellationToken.None);
-            if (new BatchResult(reply, Lines + 1, batch.Count).Problem is { } problem)
+            ApiReply<PublishResponse> reply = await api.PublishAllAsync(destination, properties, bodies, CancellationToken.None);
+            if (new PublishedLines(reply, Lines + 1, bodies.Count).Problem is { } problem)
             {
                 throw new CommandFailedException(reply.ExitCode, problem);
             }
 
-            Lines += batch.Count;
+            Lines += bodies.Count;
             onProgress();
             stop.ThrowIfCancellationRequested();
         }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.Win32.SafeHandles;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
 
@@ -23,10 +24,14 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
     }
 
     /// <summary>Writes a message as a line.</summary>
+    /// <param name="json">The same message as the node has sent it.</param>
     /// <exception cref="IOException">The output is closed or full.</exception>
-    public void Write(JsonElement message)
+    public void Write(ReceivedMessageResponse message, JsonElement json)
     {
-        byte[] line = [.. isJson ? Encoding.UTF8.GetBytes(message.GetRawText()) : MessageBody.Of(message), (byte)'\n'];
+        byte[] text = isJson ? Encoding.UTF8.GetBytes(json.GetRawText())
+            : message.BodyBase64 is { } base64 ? Convert.FromBase64String(base64)
+            : Encoding.UTF8.GetBytes(message.Body!);
+        byte[] line = [.. text, (byte)'\n'];
         output.Write(isTerminal && !isJson ? Array.ConvertAll(line, Harmless) : line);
     }
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
 
@@ -9,10 +8,7 @@ namespace RaftMQ.Cli.Messages;
 /// Receives messages and writes them. A message is accepted only after it was written. So a message
 /// may be written twice after a failure, but none is lost.
 /// </summary>
-/// <param name="api">The node.</param>
-/// <param name="path">The path of the queue.</param>
-/// <param name="write">Writes a message.</param>
-internal sealed class MessageReceiver(ApiClient api, string path, Action<JsonElement> write)
+internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput output)
 {
     /// <summary>The most messages of one request.</summary>
     private const int MaxAtATime = 100;
@@ -44,14 +40,16 @@ internal sealed class MessageReceiver(ApiClient api, string path, Action<JsonEle
         {
             for (long left = max; left > 0 && !stop.IsCancellationRequested;)
             {
-                JsonElement[] messages = await TakeAsync(Math.Min(left, MaxAtATime));
-                if (messages.Length == 0 && !Waits)
+                var request = new ReceiveMessagesRequest((int)Math.Min(left, MaxAtATime), WaitMs: Waits ? WaitMs : 0);
+                ApiReply<ReceiveResponse> reply = await api.ReceiveAsync(queue, request, CancellationToken.None);
+                int count = reply.Value.Messages.Count;
+                if (count == 0 && !Waits)
                 {
                     return;
                 }
 
-                await WriteAsync(messages, stop);
-                left -= messages.Length;
+                await WriteAsync(reply, stop);
+                left -= count;
             }
         }
         finally
@@ -60,22 +58,17 @@ internal sealed class MessageReceiver(ApiClient api, string path, Action<JsonEle
         }
     }
 
-    private async Task<JsonElement[]> TakeAsync(long max)
+    private async Task WriteAsync(ApiReply<ReceiveResponse> reply, CancellationToken stop)
     {
-        var request = new JsonObject { ["maxMessages"] = max, ["waitMs"] = Waits ? WaitMs : 0 };
-        JsonElement answer = await api.SendAsync(HttpMethod.Post, $"{path}/receive", request, CancellationToken.None);
-        return [.. answer.GetProperty("messages").EnumerateArray()];
-    }
-
-    private async Task WriteAsync(JsonElement[] messages, CancellationToken stop)
-    {
-        string[] receipts = [.. messages.Select(message => message.GetProperty("receipt").GetString()!)];
+        IReadOnlyList<ReceivedMessageResponse> messages = reply.Value.Messages;
+        JsonElement[] json = [.. reply.Items("messages")];
+        string[] receipts = [.. messages.Select(message => message.Receipt)];
         int written = 0;
         try
         {
-            for (; written < messages.Length && !stop.IsCancellationRequested; written++)
+            for (; written < messages.Count && !stop.IsCancellationRequested; written++)
             {
-                write(messages[written]);
+                output.Write(messages[written], json[written]);
             }
         }
         finally
@@ -97,19 +90,10 @@ internal sealed class MessageReceiver(ApiClient api, string path, Action<JsonEle
     {
         foreach (string[] part in receipts.Chunk(1_000))
         {
-            var request = new JsonObject
-            {
-                ["outcome"] = outcome,
-                ["receipts"] = new JsonArray([.. part.Select(receipt => JsonValue.Create(receipt))]),
-            };
-            ApiReply reply = await api.AskAsync(
-                new ApiRequest(HttpMethod.Post, $"{path}/settle") { Body = ApiJson.Utf8(request) }, CancellationToken.None);
-            if (reply.Code != Reason.StaleReceipt.Token)
-            {
-                reply.Required();
-            }
-
-            Late += outcome == "accept" ? reply.Items("results").Count(result => result.ValueEquals("stale")) : 0;
+            ApiReply<SettleResponse> reply = await api.SettleAsync(
+                queue, new SettleMessagesRequest { Outcome = outcome, Receipts = part }, CancellationToken.None);
+            IReadOnlyList<string> results = reply.Is(Reason.StaleReceipt) ? reply.Error!.Results ?? [] : reply.Value.Results;
+            Late += outcome == "accept" ? results.Count(result => result == "stale") : 0;
         }
     }
 }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
 
@@ -30,37 +31,33 @@ internal static class PeekCommand
         return command.Runs(async call =>
         {
             int bodyBytes = Console.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
-            string path = $"{QueueCommand.PathOf(call.Get(queue))}/messages?state={Uri.EscapeDataString(call.Get(state)!)}"
-                + $"&limit={call.Get(most) ?? 10}&maxBodyBytes={bodyBytes}";
-            JsonElement answer = await call.SendAsync(HttpMethod.Get, path);
-            JsonElement messages = answer.GetProperty("messages");
+            ApiReply<PeekResponse> reply =
+                await call.Api.PeekAsync(call.Get(queue), call.Get(state)!, call.Get(most) ?? 10, bodyBytes, call.Cancellation);
+            IReadOnlyList<PeekedMessageResponse> messages = reply.Value.Messages;
             if (call.IsJson)
             {
-                foreach (JsonElement message in messages.EnumerateArray())
+                foreach (JsonElement message in reply.Items("messages"))
                 {
                     Console.Out.WriteLine(message.GetRawText());
                 }
             }
             else
             {
-                call.Print(answer, TableOf(messages), $"no {call.Get(state)} messages");
+                call.Print(reply, TableOf(messages), $"no {call.Get(state)} messages");
             }
         });
     }
 
-    private static Table TableOf(JsonElement messages)
+    private static Table TableOf(IEnumerable<PeekedMessageResponse> messages)
     {
         var table = new Table("id", "published", "until", "failures", "body");
-        foreach (JsonElement message in messages.EnumerateArray())
+        foreach (PeekedMessageResponse message in messages)
         {
             table.Add(
-                message.GetProperty("id").GetString()!, TimeOf(message, "publishedMs"), TimeOf(message, "untilMs"),
-                message.GetProperty("failures").GetRawText(), MessageBody.TextOf(message));
+                message.Id, TimeText.Of(message.PublishedMs), message.UntilMs is { } until ? TimeText.Of(until) : Field.None,
+                $"{message.Failures}", message.Body ?? message.BodyBase64!);
         }
 
         return table;
     }
-
-    private static string TimeOf(JsonElement message, string field) =>
-        TimeText.Find(message, field) is { } time ? TimeText.Of(time) : Field.None;
 }

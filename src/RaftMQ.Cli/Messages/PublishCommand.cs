@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Queues;
@@ -43,49 +42,43 @@ internal static class PublishCommand
                 properties["headers"] = given;
             }
 
-            (string path, string? body) = target.Read(call.Arguments, properties);
+            (Destination destination, string? body) = target.Read(call.Arguments, properties);
             await using Stream input = source.Open(call.Arguments, body);
-            return source.HasLines(call.Arguments) ? await LinesAsync(call, path, properties, input)
-                : await MessageAsync(call, path, properties, input);
+            return source.HasLines(call.Arguments) ? await LinesAsync(call, destination, properties, input)
+                : await MessageAsync(call, destination, properties, input);
         });
     }
 
-    private static async Task<int> MessageAsync(ApiCall call, string path, JsonObject properties, Stream input)
+    private static async Task<int> MessageAsync(ApiCall call, Destination destination, JsonObject properties, Stream input)
     {
         using var body = new MemoryStream();
         await input.CopyToAsync(body, call.Cancellation);
-        var request = new ApiRequest(HttpMethod.Post, path)
-        {
-            Body = new MessageEncoder(properties).Encode(body.ToArray()),
-            Key = ApiRequest.NewKey(),
-        };
-        JsonElement answer = (await call.Api.AskAsync(request, call.Cancellation)).Required();
-        JsonElement message = answer.GetProperty("messages")[0];
+        ApiReply<PublishResponse> reply = await call.Api.PublishAsync(destination, properties, body.ToArray(), call.Cancellation);
+        PublishedMessageResponse message = reply.Value.Messages[0];
 
-        // Without an id, a duplicate means only that this command has repeated its request.
-        bool isDuplicate = properties.ContainsKey(DeduplicationId) && message.GetProperty("duplicate").GetBoolean();
+        // Without an id, a duplicate means only that this command has retried its request.
+        bool isDuplicate = properties.ContainsKey(DeduplicationId) && message.Duplicate == true;
         string text = isDuplicate ? "duplicate: a message with this deduplication id was published before"
-            : $"published {message.GetProperty("id")}";
-        call.Print(answer, text);
+            : $"published {message.Id}";
+        call.Print(reply, text);
         return ExitCode.Ok.Value;
     }
 
-    private static async Task<int> LinesAsync(ApiCall call, string path, JsonObject properties, Stream input)
+    private static async Task<int> LinesAsync(ApiCall call, Destination destination, JsonObject properties, Stream input)
     {
         using var stop = new Interruption();
-        var publisher = new LinePublisher(call.Api, path, properties);
+        var publisher = new LinePublisher(call.Api, destination, properties);
         try
         {
             await WithProgressAsync(publisher, input, stop.Token);
         }
         catch (OperationCanceledException)
         {
-            await Console.Error.WriteLineAsync($"raftmq: stopped; {BatchResult.Progress(publisher.Lines + 1, null)}");
+            await Console.Error.WriteLineAsync($"raftmq: stopped; {PublishedLines.Progress(publisher.Lines + 1, null)}");
             return stop.ExitCode;
         }
 
-        var answer = new JsonObject { ["messages"] = publisher.Lines };
-        call.Print(ApiJson.ElementOf(answer), $"published {Plural.Of(publisher.Lines, "message")}");
+        call.Print(new JsonObject { ["messages"] = publisher.Lines }, $"published {Plural.Of(publisher.Lines, "message")}");
         return ExitCode.Ok.Value;
     }
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using RaftMQ.Cli.Queues;
+using RaftMQ.Client;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
@@ -45,8 +45,8 @@ internal sealed class PublishTarget
     /// <summary>Reads the command line.</summary>
     /// <param name="arguments">The command line.</param>
     /// <param name="properties">Gets the routing key.</param>
-    /// <returns>The path for the messages, and the body if it is given.</returns>
-    public (string Path, string? Body) Read(ParseResult arguments, JsonObject properties)
+    /// <returns>The queue or the exchange, and the body if it is given.</returns>
+    public (Destination Destination, string? Body) Read(ParseResult arguments, JsonObject properties)
     {
         string? first = arguments.GetValue(_queue);
         string? second = arguments.GetValue(_body);
@@ -54,7 +54,7 @@ internal sealed class PublishTarget
         {
             return first is null ? throw Wrong("QUEUE is missing, or --exchange")
                 : arguments.GetValue(_routingKey) is not null ? throw Wrong("--routing-key needs --exchange")
-                : ($"{QueueCommand.PathOf(first)}/messages", second);
+                : (Destination.Queue(first), second);
         }
 
         if (second is not null)
@@ -63,7 +63,7 @@ internal sealed class PublishTarget
         }
 
         properties["routingKey"] = arguments.GetValue(_routingKey) ?? "";
-        return ($"{ExchangeCommand.PathOf(exchange)}/messages", first);
+        return (Destination.Exchange(exchange), first);
     }
 
     private static CommandFailedException Wrong(string what) =>

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using RaftMQ.Broker;
-using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Contracts;
 
@@ -31,7 +30,7 @@ internal static class ReceiveCommand
             }
 
             var output = MessageOutput.OfProcess(call.IsJson);
-            var receiver = new MessageReceiver(call.Api, QueueCommand.PathOf(call.Get(queue)), output.Write)
+            var receiver = new MessageReceiver(call.Api, call.Get(queue), output)
             {
                 Waits = call.Get(follow),
                 Keeps = call.Get(keep),

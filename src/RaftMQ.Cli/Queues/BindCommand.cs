@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli.Messages;
+using RaftMQ.Client;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Queues;
@@ -30,47 +31,41 @@ internal static class BindCommand
         };
         return command.Runs(async call =>
         {
-            var binding = new JsonObject { [call.Get(toExchange) ? "toExchange" : "queue"] = call.Get(target) };
-            AddIfGiven(binding, "routingKey", call.Get(key));
-            if (call.Get(headers) is { } wanted)
-            {
-                binding["match"] = call.Get(match) ?? "all";
-                binding["headers"] = wanted;
-            }
-            else if (call.Get(match) is not null)
+            JsonObject? wanted = call.Get(headers);
+            if (wanted is null && call.Get(match) is not null)
             {
                 throw new CommandFailedException(ExitCode.Configuration, "--match needs --header; see `raftmq bind --help`");
             }
 
-            string path = $"{ExchangeCommand.PathOf(call.Get(exchange))}/bindings";
-            await (call.Get(remove) ? RemoveAsync(call, path, binding) : AddAsync(call, path, binding));
+            var binding = new CreateBindingRequest(
+                Queue: call.Get(toExchange) ? null : call.Get(target),
+                ToExchange: call.Get(toExchange) ? call.Get(target) : null,
+                RoutingKey: call.Get(key) ?? "",
+                Match: wanted is null ? null : call.Get(match) ?? "all",
+                Headers: wanted is null ? null : ApiJson.ElementOf(wanted));
+            string source = call.Get(exchange);
+            await (call.Get(remove) ? RemoveAsync(call, source, binding) : AddAsync(call, source, binding));
         });
     }
 
-    private static async Task AddAsync(ApiCall call, string path, JsonObject binding)
+    private static async Task AddAsync(ApiCall call, string exchange, CreateBindingRequest binding)
     {
-        JsonElement answer = await call.SendAsync(HttpMethod.Post, path, binding);
-        call.Print(answer, answer.GetProperty("created").GetBoolean() ? "bound" : "this binding exists");
+        ApiReply<CreateBindingResponse> reply = await call.Api.CreateBindingAsync(exchange, binding, call.Cancellation);
+        call.Print(reply, reply.Value.Created ? "bound" : "this binding exists");
     }
 
-    private static async Task RemoveAsync(ApiCall call, string path, JsonObject binding)
+    private static async Task RemoveAsync(ApiCall call, string exchange, CreateBindingRequest binding)
     {
-        JsonElement all = (await call.SendAsync(HttpMethod.Get, path)).GetProperty("bindings");
-        JsonElement found = all.EnumerateArray().FirstOrDefault(each => Binding.Matches(each, binding));
-        if (found.ValueKind == JsonValueKind.Undefined)
-        {
-            throw new CommandFailedException(
-                ExitCode.ClusterRefused, "there is no such binding; `raftmq exchange show` lists them");
-        }
-
-        call.Print(await call.SendAsync(HttpMethod.Delete, $"bindings/{found.GetProperty("id")}"), "removed");
+        BindingListResponse all = (await call.Api.ListExchangeBindingsAsync(exchange, call.Cancellation)).Value;
+        BindingResponse found = all.Bindings.FirstOrDefault(each => Matches(each, binding)) ?? throw new CommandFailedException(
+            ExitCode.ClusterRefused, "there is no such binding; `raftmq exchange show` lists them");
+        call.Print(await call.Api.DeleteBindingAsync(found.Id, call.Cancellation), "removed");
     }
 
-    private static void AddIfGiven(JsonObject binding, string field, string? value)
-    {
-        if (value is not null)
-        {
-            binding[field] = value;
-        }
-    }
+    private static bool Matches(BindingResponse binding, CreateBindingRequest wanted) =>
+        (binding.Queue, binding.ToExchange, binding.RoutingKey, binding.Match)
+            == (wanted.Queue, wanted.ToExchange, wanted.RoutingKey, wanted.Match)
+        && (binding.Headers is { } headers && wanted.Headers is { } others
+            ? JsonElement.DeepEquals(headers, others)
+            : binding.Headers is null && wanted.Headers is null);
 }

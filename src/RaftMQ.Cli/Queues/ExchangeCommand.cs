@@ -1,8 +1,9 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Queues;
 
@@ -13,11 +14,8 @@ internal static class ExchangeCommand
         "exchange", "Create, show and delete exchanges, which route messages to queues.",
         "raftmq exchange create orders --type topic\nraftmq bind orders jobs --routing-key 'order.*'")
     {
-        Create(), List(), Show(), RemovalCommands.DeleteExchange(),
+        Create(), List(), Show(), Delete(),
     };
-
-    /// <summary>The path of an exchange.</summary>
-    public static string PathOf(string exchange) => $"exchanges/{ApiCommand.SegmentOf(exchange)}";
 
     private static Command Create()
     {
@@ -29,9 +27,9 @@ internal static class ExchangeCommand
         settings.AddTo(command);
         return command.Runs(async call =>
         {
-            JsonElement answer = await call.SendAsync(
-                HttpMethod.Put, PathOf(call.Get(exchange)), settings.Read(call.Arguments));
-            call.Print(answer, answer.GetProperty("created").GetBoolean() ? "created" : "it exists with the same settings");
+            ApiReply<CreateExchangeResponse> reply =
+                await call.Api.CreateExchangeAsync(call.Get(exchange), settings.Read(call.Arguments), call.Cancellation);
+            call.Print(reply, reply.Value.Created ? "created" : "it exists with the same settings");
         });
     }
 
@@ -41,8 +39,8 @@ internal static class ExchangeCommand
         var command = new CommandWithExample("list", "List the exchanges.", "raftmq exchange list") { search };
         return command.Runs(async call =>
         {
-            JsonElement answer = await ApiList.ReadAsync(call.Api, "exchanges", call.Get(search), call.Cancellation);
-            call.Print(answer, Rows.Of(answer.GetProperty("exchanges"), "exchange", "type"), "no exchanges");
+            ApiReply reply = await call.Api.ListExchangesAsync(call.Get(search), call.Cancellation);
+            call.Print(reply, Rows.Of(reply, "exchanges", "exchange", "type"), "no exchanges");
         });
     }
 
@@ -53,18 +51,44 @@ internal static class ExchangeCommand
             "show", "Show the settings and the bindings of an exchange.", "raftmq exchange show orders") { exchange };
         return command.Runs(async call =>
         {
-            string path = PathOf(call.Get(exchange));
-            JsonElement answer = await call.SendAsync(HttpMethod.Get, path);
-            Table table = Rows.Of(answer);
-            JsonElement bindings = (await call.SendAsync(HttpMethod.Get, $"{path}/bindings")).GetProperty("bindings");
-            foreach (JsonElement binding in bindings.EnumerateArray())
+            ApiReply reply = await call.Api.GetExchangeAsync(call.Get(exchange), call.Cancellation);
+            Table table = Rows.Of(reply);
+            ApiReply<BindingListResponse> bindings =
+                await call.Api.ListExchangeBindingsAsync(call.Get(exchange), call.Cancellation);
+            foreach (BindingResponse binding in bindings.Value.Bindings)
             {
-                table.Add("binding", Binding.TargetOf(binding), Binding.ConditionOf(binding));
+                table.Add(
+                    "binding", binding.Queue is { } queue ? $"queue {queue}" : $"exchange {binding.ToExchange}",
+                    binding.Headers is { } headers ? $"{binding.Match} of {headers.GetRawText()}" : binding.RoutingKey);
             }
 
-            JsonObject all = JsonObject.Create(answer)!;
-            all["bindings"] = JsonArray.Create(bindings);
-            call.Print(ApiJson.ElementOf(all), table, "");
+            JsonObject all = JsonObject.Create(reply.Json)!;
+            all["bindings"] = new JsonArray([.. bindings.Items("bindings").Select(binding => JsonObject.Create(binding))]);
+            call.Print(all, table.Text(isTerminal: !Console.IsOutputRedirected));
+        });
+    }
+
+    private static Command Delete()
+    {
+        Argument<string> exchange = ApiCommand.Exchange();
+        Option<bool> yes = Confirmation.Yes();
+        var command = new CommandWithExample(
+            "delete", "Delete an exchange with its bindings. No message is lost.", "raftmq exchange delete orders --yes")
+        {
+            exchange, yes,
+        };
+        return command.Runs(async call =>
+        {
+            if (!call.Get(yes))
+            {
+                int bindings =
+                    (await call.Api.ListExchangeBindingsAsync(call.Get(exchange), call.Cancellation)).Value.Bindings.Count();
+                Confirmation.OfProcess().Require(
+                    $"the exchange {call.Get(exchange)} and its {Plural.Of(bindings, "binding")} will be deleted");
+            }
+
+            ApiReply<DeleteExchangeResponse> reply = await call.Api.DeleteExchangeAsync(call.Get(exchange), call.Cancellation);
+            call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Bindings, "binding")}");
         });
     }
 }

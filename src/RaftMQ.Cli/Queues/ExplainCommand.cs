@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using RaftMQ.Client;
 
 namespace RaftMQ.Cli.Queues;
 
@@ -23,7 +22,7 @@ internal static class ExplainCommand
                 ["queue"] = name,
                 ["findings"] = new JsonArray([.. findings.Select(finding => JsonValue.Create(finding))]),
             };
-            call.Print(ApiJson.ElementOf(json), string.Join('\n', findings));
+            call.Print(json, string.Join('\n', findings));
         });
     }
 }

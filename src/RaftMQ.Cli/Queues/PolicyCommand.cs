@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli.Terminal;
+using RaftMQ.Client;
 
 namespace RaftMQ.Cli.Queues;
 
@@ -14,9 +14,6 @@ internal static class PolicyCommand
     {
         Set(), List(), Delete(),
     };
-
-    /// <summary>The path of a policy.</summary>
-    public static string PathOf(string policy) => $"policies/{ApiCommand.SegmentOf(policy)}";
 
     private static Argument<string> Policy() => new("POLICY") { Description = "Name of the policy." };
 
@@ -41,16 +38,15 @@ internal static class PolicyCommand
         {
             JsonObject request = match.Read(call.Arguments);
             request["settings"] = settings.Read(call.Arguments);
-            call.Print(await call.SendAsync(HttpMethod.Put, PathOf(call.Get(policy)), request), "set");
+            call.Print(await call.Api.SetPolicyAsync(call.Get(policy), request, call.Cancellation), "set");
         });
     }
 
     private static Command List() =>
         new CommandWithExample("list", "List the policies.", "raftmq policy list").Runs(async call =>
         {
-            JsonElement answer = await call.SendAsync(HttpMethod.Get, "policies");
-            Table table = Rows.Of(answer.GetProperty("policies"), "policy", "pattern", "priority", "settings");
-            call.Print(answer, table, "no policies");
+            ApiReply reply = await call.Api.ListPoliciesAsync(call.Cancellation);
+            call.Print(reply, Rows.Of(reply, "policies", "policy", "pattern", "priority", "settings"), "no policies");
         });
 
     private static Command Delete()
@@ -59,6 +55,6 @@ internal static class PolicyCommand
         var command = new CommandWithExample(
             "delete", "Delete a policy. The queues get their own settings back.", "raftmq policy delete limits") { policy };
         return command.Runs(async call =>
-            call.Print(await call.SendAsync(HttpMethod.Delete, PathOf(call.Get(policy))), "deleted"));
+            call.Print(await call.Api.DeletePolicyAsync(call.Get(policy), call.Cancellation), "deleted"));
     }
 }

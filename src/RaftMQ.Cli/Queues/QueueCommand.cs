@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Terminal;
@@ -18,15 +17,12 @@ internal static class QueueCommand
         List(),
         Show(),
         Set(),
-        RemovalCommands.Purge(),
-        RemovalCommands.DeleteQueue(),
+        Purge(),
+        Delete(),
         Redrive(),
         ExplainCommand.Build(),
         Consumers(),
     };
-
-    /// <summary>The path of a queue.</summary>
-    public static string PathOf(string queue) => $"queues/{ApiCommand.SegmentOf(queue)}";
 
     private static Command Create()
     {
@@ -38,9 +34,9 @@ internal static class QueueCommand
         settings.AddTo(command);
         return command.Runs(async call =>
         {
-            JsonElement answer = await call.SendAsync(
-                HttpMethod.Put, PathOf(call.Get(queue)), settings.Read(call.Arguments));
-            call.Print(answer, answer.GetProperty("created").GetBoolean() ? "created" : "it exists with the same settings");
+            ApiReply<CreateQueueResponse> reply =
+                await call.Api.CreateQueueAsync(call.Get(queue), settings.Read(call.Arguments), call.Cancellation);
+            call.Print(reply, reply.Value.Created ? "created" : "it exists with the same settings");
         });
     }
 
@@ -53,10 +49,8 @@ internal static class QueueCommand
         };
         return command.Runs(async call =>
         {
-            JsonElement answer = await ApiList.ReadAsync(call.Api, "queues", call.Get(search), call.Cancellation);
-            Table table = Rows.Of(
-                answer.GetProperty("queues"), "queue", "ready", "held", "delayed", "parked", "consumers");
-            call.Print(answer, table, "no queues");
+            ApiReply reply = await call.Api.ListQueuesAsync(call.Get(search), call.Cancellation);
+            call.Print(reply, Rows.Of(reply, "queues", "queue", "ready", "held", "delayed", "parked", "consumers"), "no queues");
         });
     }
 
@@ -69,8 +63,8 @@ internal static class QueueCommand
         };
         return command.Runs(async call =>
         {
-            JsonElement answer = await call.SendAsync(HttpMethod.Get, PathOf(call.Get(queue)));
-            call.Print(answer, Rows.Of(answer), "");
+            ApiReply reply = await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation);
+            call.Print(reply, Rows.Of(reply), "");
         });
     }
 
@@ -81,9 +75,9 @@ internal static class QueueCommand
             "consumers", "List the first 1,000 AMQP consumers of a queue.", "raftmq queue consumers jobs") { queue };
         return command.Runs(async call =>
         {
-            JsonElement answer = await call.SendAsync(HttpMethod.Get, $"{PathOf(call.Get(queue))}/consumers?limit=1000");
-            Table table = Rows.Of(answer.GetProperty("consumers"), "id", "session", "state", "held", "prefetch", "priority");
-            call.Print(answer, table, "no consumers");
+            ApiReply reply = await call.Api.ListConsumersAsync(call.Get(queue), call.Cancellation);
+            Table table = Rows.Of(reply, "consumers", "id", "session", "state", "held", "prefetch", "priority");
+            call.Print(reply, table, "no consumers");
         });
     }
 
@@ -106,7 +100,7 @@ internal static class QueueCommand
                     ExitCode.Configuration, "no setting is given, for example --max-failures 5; see `raftmq queue set --help`");
             }
 
-            call.Print(await call.SendAsync(HttpMethod.Patch, PathOf(call.Get(queue)), changes), "changed");
+            call.Print(await call.Api.ChangeQueueAsync(call.Get(queue), changes, call.Cancellation), "changed");
         });
     }
 
@@ -121,9 +115,56 @@ internal static class QueueCommand
             "redrive", "Make the parked messages ready again, with 0 failures.", "raftmq queue redrive jobs") { queue, toSource };
         return command.Runs(async call =>
         {
-            (string query, string done) = call.Get(toSource) ? ("?toSource=true", "sent back") : ("", "ready again");
-            JsonElement answer = await call.PostOnceAsync($"{PathOf(call.Get(queue))}/redrive{query}");
-            call.Print(answer, $"{Plural.Of(answer.GetProperty("messages").GetInt64(), "message")} {done}");
+            ApiReply<MessageCountResponse> reply =
+                await call.Api.RedriveQueueAsync(call.Get(queue), call.Get(toSource), call.Cancellation);
+            string done = call.Get(toSource) ? "sent back" : "ready again";
+            call.Print(reply, $"{Plural.Of(reply.Value.Messages, "message")} {done}");
+        });
+    }
+
+    private static Command Delete()
+    {
+        Argument<string> queue = ApiCommand.Queue();
+        Option<bool> yes = Confirmation.Yes();
+        var command = new CommandWithExample("delete", "Delete a queue with its messages.", "raftmq queue delete jobs --yes")
+        {
+            queue, yes,
+        };
+        return command.Runs(async call =>
+        {
+            if (!call.Get(yes))
+            {
+                QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
+                long messages = counts.Ready + counts.Held + counts.Delayed + counts.Parked;
+                Confirmation.OfProcess().Require(
+                    $"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted");
+            }
+
+            ApiReply<MessageCountResponse> reply = await call.Api.DeleteQueueAsync(call.Get(queue), call.Cancellation);
+            call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Messages, "message")}");
+        });
+    }
+
+    private static Command Purge()
+    {
+        Argument<string> queue = ApiCommand.Queue();
+        Option<bool> yes = Confirmation.Yes();
+        var parked = new Option<bool>("--parked") { Description = "Remove the parked messages, too." };
+        var command = new CommandWithExample(
+            "purge", "Remove the ready and delayed messages of a queue.", "raftmq queue purge jobs --yes") { queue, parked, yes };
+        return command.Runs(async call =>
+        {
+            if (!call.Get(yes))
+            {
+                QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
+                long messages = counts.Ready + counts.Delayed + (call.Get(parked) ? counts.Parked : 0);
+                Confirmation.OfProcess().Require(
+                    $"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
+            }
+
+            ApiReply<MessageCountResponse> reply =
+                await call.Api.PurgeQueueAsync(call.Get(queue), call.Get(parked), call.Cancellation);
+            call.Print(reply, $"{Plural.Of(reply.Value.Messages, "message")} removed");
         });
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Queues;
 
@@ -46,7 +47,7 @@ internal sealed record QueueFacts(string Queue)
         var facts = new QueueFacts(queue)
         {
             HostOption = call.Api.VirtualHost is { } host ? $" --vhost {host}" : "",
-            Info = await call.FindAsync(QueueCommand.PathOf(queue)),
+            Info = Found(await call.Api.GetQueueAsync(queue, call.Cancellation)),
         };
         if (facts.Info is not { } info)
         {
@@ -59,9 +60,11 @@ internal sealed record QueueFacts(string Queue)
             Bindings = new QueueCounts(info).Published > 0 ? [] : await BindingsAsync(call, queue),
             FirstReturn = await FirstUntilAsync(call, queue, info, "held"),
             FirstReady = await FirstUntilAsync(call, queue, info, "delayed"),
-            Policy = TextOf(info, "policy") is { } policy ? await call.FindAsync(PolicyCommand.PathOf(policy)) : null,
-            DeadLetterQueue = deadLetters is null ? null : await call.FindAsync(QueueCommand.PathOf(deadLetters)),
-            HasDeadLetterExchange = exchange is not null && await call.FindAsync(ExchangeCommand.PathOf(exchange)) is not null,
+            Policy = TextOf(info, "policy") is { } policy
+                ? Found(await call.Api.GetPolicyAsync(policy, call.Cancellation)) : null,
+            DeadLetterQueue = deadLetters is null ? null : Found(await call.Api.GetQueueAsync(deadLetters, call.Cancellation)),
+            HasDeadLetterExchange = exchange is not null
+                && Found(await call.Api.GetExchangeAsync(exchange, call.Cancellation)) is not null,
         };
     }
 
@@ -76,11 +79,11 @@ internal sealed record QueueFacts(string Queue)
     public static string? TextOf(JsonElement answer, string field) =>
         answer.TryGetProperty(field, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
+    private static JsonElement? Found(ApiReply reply) => reply.IsMissing ? null : reply.Required();
+
     private static async Task<JsonElement[]> BindingsAsync(ApiCall call, string queue) =>
-    [
-        .. (await call.SendAsync(HttpMethod.Get, $"{QueueCommand.PathOf(queue)}/bindings"))
-            .GetProperty("bindings").EnumerateArray(),
-    ];
+        [.. (await call.Api.ListQueueBindingsAsync(queue, call.Cancellation)).Required()
+            .GetProperty("bindings").EnumerateArray()];
 
     /// <summary>When the first message of a state changes it. Only the first 100 count.</summary>
     private static async Task<DateTimeOffset?> FirstUntilAsync(ApiCall call, string queue, JsonElement info, string state)
@@ -90,8 +93,8 @@ internal sealed record QueueFacts(string Queue)
             return null;
         }
 
-        JsonElement answer = await call.SendAsync(
-            HttpMethod.Get, $"{QueueCommand.PathOf(queue)}/messages?state={state}&limit={MaxPeeked}&maxBodyBytes=0");
-        return answer.GetProperty("messages").EnumerateArray().Min(message => TimeText.Find(message, "untilMs"));
+        PeekResponse first = (await call.Api.PeekAsync(queue, state, MaxPeeked, maxBodyBytes: 0, call.Cancellation)).Value;
+        return first.Messages.Min(message => message.UntilMs) is { } until
+            ? DateTimeOffset.FromUnixTimeMilliseconds(until) : null;
     }
 }

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Cli.Terminal;
@@ -17,33 +15,12 @@ internal static class VirtualHostCommand
         "raftmq vhost create test\nraftmq queue create jobs --vhost test")
     {
         Create(), List(), Delete(),
-        Limits("virtual host", "raftmq vhost limits test\nraftmq vhost limits test --set maxQueues=100", Host(), PathOf),
+        LimitOption.CommandFor<VirtualHostLimitChanges>(
+            "virtual host", "raftmq vhost limits test\nraftmq vhost limits test --set maxQueues=100", Host(),
+            async (call, host, changes) => await call.Api.VirtualHostLimitsAsync(host, changes, call.Cancellation)),
     };
 
-    /// <summary>The command <c>limits</c> of a virtual host or of a user.</summary>
-    /// <param name="kind">"virtual host" or "user".</param>
-    /// <param name="example">Command lines for the help.</param>
-    /// <param name="name">The argument that names it.</param>
-    /// <param name="pathOf">Its path below <c>/v1/</c>.</param>
-    public static Command Limits(string kind, string example, Argument<string> name, Func<string, string> pathOf)
-    {
-        Option<Dictionary<string, long?>> set = LimitOption.BuildWithNone();
-        return new CommandWithExample("limits", $"Show or change the limits of a {kind}.", example) { name, set }.Runs(
-            async call =>
-            {
-                string path = $"{pathOf(call.Get(name))}/limits";
-                JsonElement answer = call.Get(set) is { Count: > 0 } changes
-                    ? await call.SendAsync(HttpMethod.Patch, path, new JsonObject(
-                        changes.Select(change => KeyValuePair.Create(change.Key, (JsonNode?)change.Value))))
-                    : await call.SendAsync(HttpMethod.Get, path);
-                call.Print(answer, Rows.Of(answer.GetProperty("limits"), "name", "used", "limit", "share"), "");
-            },
-            inVirtualHost: false);
-    }
-
     private static Argument<string> Host() => new("NAME") { Description = "Name of the virtual host." };
-
-    private static string PathOf(string host) => $"vhosts/{ApiCommand.SegmentOf(host)}";
 
     private static Command Create()
     {
@@ -53,8 +30,9 @@ internal static class VirtualHostCommand
         return command.Runs(
             async call =>
             {
-                JsonElement answer = await call.SendAsync(HttpMethod.Put, PathOf(call.Get(host)));
-                call.Print(answer, answer.GetProperty("created").GetBoolean() ? "created" : "it exists");
+                ApiReply<CreateVirtualHostResponse> reply =
+                    await call.Api.CreateVirtualHostAsync(call.Get(host), call.Cancellation);
+                call.Print(reply, reply.Value.Created ? "created" : "it exists");
             },
             inVirtualHost: false);
     }
@@ -62,8 +40,8 @@ internal static class VirtualHostCommand
     private static Command List() => new CommandWithExample("list", "List the virtual hosts.", "raftmq vhost list").Runs(
         async call =>
         {
-            JsonElement answer = await call.SendAsync(HttpMethod.Get, "vhosts");
-            call.Print(answer, Rows.Of(answer.GetProperty("vhosts"), "vhost", "queues"), "");
+            ApiReply reply = await call.Api.ListVirtualHostsAsync(call.Cancellation);
+            call.Print(reply, Rows.Of(reply, "vhosts", "vhost", "queues"), "");
         },
         inVirtualHost: false);
 
@@ -79,21 +57,17 @@ internal static class VirtualHostCommand
         return command.Runs(
             async call =>
             {
-                string path = PathOf(call.Get(host));
-                ApiReply reply = await DeleteAsync(call, call.Get(yes) ? path : $"{path}?ifEmpty=true");
-                if (reply.Code == Reason.VirtualHostNotEmpty.Token)
+                ApiReply<DeleteVirtualHostResponse> reply =
+                    await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: !call.Get(yes), call.Cancellation);
+                if (reply.Is(Reason.VirtualHostNotEmpty))
                 {
                     Confirmation.OfProcess().Require(
                         $"the virtual host {call.Get(host)} will be deleted with all its queues and messages");
-                    reply = await DeleteAsync(call, path);
+                    reply = await call.Api.DeleteVirtualHostAsync(call.Get(host), onlyIfEmpty: false, call.Cancellation);
                 }
 
-                JsonElement answer = reply.Required();
-                call.Print(answer, $"deleted, with {Plural.Of(answer.GetProperty("queues").GetInt64(), "queue")}");
+                call.Print(reply, $"deleted, with {Plural.Of(reply.Value.Queues, "queue")}");
             },
             inVirtualHost: false);
     }
-
-    private static Task<ApiReply> DeleteAsync(ApiCall call, string path) =>
-        call.Api.AskAsync(new ApiRequest(HttpMethod.Delete, path), call.Cancellation);
 }

@@ -1,18 +1,18 @@
 using System.Text.Json;
 using RaftMQ.Cli.Queues;
+using RaftMQ.Client;
 
 namespace RaftMQ.Cli.Terminal;
 
-/// <summary>Makes tables of answers, with the names of the API.</summary>
+/// <summary>Makes tables from the JSON of responses, so that tables and <c>--json</c> have the same names.</summary>
 internal static class Rows
 {
-    /// <summary>A line for each item.</summary>
-    /// <param name="items">A list of objects.</param>
-    /// <param name="fields">The fields to show, in the API's names.</param>
-    public static Table Of(JsonElement items, params string[] fields)
+    /// <summary>A line for each item of a list in a response.</summary>
+    /// <param name="fields">The columns, by their names in the API.</param>
+    public static Table Of(ApiReply reply, string list, params string[] fields)
     {
         var table = new Table([.. fields.Select(Field.TitleOf)]);
-        foreach (JsonElement item in items.EnumerateArray())
+        foreach (JsonElement item in reply.Items(list))
         {
             table.Add(fields.Select(field => item.TryGetProperty(field, out JsonElement value) ? TextOf(value) : Field.None));
         }
@@ -20,11 +20,11 @@ internal static class Rows
         return table;
     }
 
-    /// <summary>A line for each field of an object, and of the objects in it.</summary>
-    public static Table Of(JsonElement item)
+    /// <summary>A line for each field of a response, and of the objects in that response.</summary>
+    public static Table Of(ApiReply reply)
     {
         var table = new Table();
-        AddTo(table, item);
+        AddTo(table, reply.Required());
         return table;
     }
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
@@ -70,14 +69,15 @@ internal sealed class PermissionOptions
         return patterns.Count > 0 ? patterns : null;
     }
 
-    /// <summary>Adds the present patterns of a user that are not named.</summary>
-    public void KeepOthers(ApiCall call, JsonElement user, JsonObject patterns)
+    /// <summary>The request that sets the named patterns, and keeps the other patterns of the user.</summary>
+    /// <param name="user">Null for a new user.</param>
+    public SetPermissionRequest RequestOf(ApiCall call, JsonObject named, UserResponse? user)
     {
-        foreach (JsonElement present in user.GetProperty("permissions").EnumerateArray()
-            .Where(each => each.GetProperty("vhost").ValueEquals(HostOf(call))))
-        {
-            Array.ForEach(_patterns, field => patterns.TryAdd(field.Name, present.GetProperty(field.Name).GetString()));
-        }
+        PermissionResponse? present = user?.Permissions.FirstOrDefault(each => each.Vhost == HostOf(call));
+        return new SetPermissionRequest(
+            (string?)named["configure"] ?? present?.Configure ?? "",
+            (string?)named["write"] ?? present?.Write ?? "",
+            (string?)named["read"] ?? present?.Read ?? "");
     }
 
     /// <summary>Requires that the virtual host exists.</summary>
@@ -86,8 +86,7 @@ internal sealed class PermissionOptions
     {
         string host = HostOf(call);
         bool exists = host == DefaultHost
-            || (await call.SendAsync(HttpMethod.Get, "vhosts")).GetProperty("vhosts").EnumerateArray()
-                .Any(each => each.GetProperty("vhost").ValueEquals(host));
+            || (await call.Api.ListVirtualHostsAsync(call.Cancellation)).Value.Vhosts.Any(each => each.Vhost == host);
         if (!exists)
         {
             throw new CommandFailedException(

@@ -1,11 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Users;
 
@@ -29,28 +27,27 @@ internal static class TokenCommand
             HelpName = "TIME",
             CustomParser = MillisecondsOf,
         };
-        Field description = Field.Text("description", "What the token is for.", "TEXT");
+        var description = new Option<string>("--description") { Description = "What the token is for.", HelpName = "TEXT" };
         var command = new CommandWithExample(
             "create", "Create a token and print it once. Standard output has only the token.",
             "raftmq token create shop --expires 30d --description 'web shop'\ntoken=$(raftmq token create shop)")
         {
-            user, expires, description.Option,
+            user, expires, description,
         };
         return command.Runs(
             async call =>
             {
-                var fields = new JsonObject { ["user"] = call.Get(user) };
-                description.AddTo(fields, call.Arguments);
-                if (call.Get(expires) is { } milliseconds)
-                {
-                    fields["expiresInMs"] = milliseconds;
-                }
-
-                JsonElement token = await new AccountClient(call.Api, call.Cancellation).CreateTokenAsync(fields);
+                var request = new CreateTokenRequest(call.Get(user), call.Get(description) ?? "");
+                ApiReply<TokenResponse> reply = await call.Api.CreateTokenAsync(
+                    request with { ExpiresInMs = call.Get(expires) ?? request.ExpiresInMs }, call.Cancellation);
+                reply.Required(
+                    "a token may have been created that nobody has seen; look for it with raftmq token list, revoke it, and "
+                    + "repeat the command");
+                TokenResponse token = reply.Value;
                 await Console.Error.WriteLineAsync(
-                    $"created the token {token.GetProperty("id")} of {call.Get(user)}, valid until {EndOf(token)}; it is shown "
+                    $"created the token {token.Id} of {call.Get(user)}, valid until {TimeText.Of(token.ExpiresMs)}; it is shown "
                     + "only now:");
-                call.Print(token, token.GetProperty("token").GetString()!);
+                call.Print(reply, token.Token!);
             },
             inVirtualHost: false);
     }
@@ -59,16 +56,14 @@ internal static class TokenCommand
         new CommandWithExample("list", "List the tokens, without their secrets.", "raftmq token list").Runs(
             async call =>
             {
-                JsonElement answer = await call.SendAsync(HttpMethod.Get, "tokens");
+                ApiReply<TokenListResponse> reply = await call.Api.ListTokensAsync(call.Cancellation);
                 var table = new Table("id", "user", "expires", "description");
-                foreach (JsonElement token in answer.GetProperty("tokens").EnumerateArray())
+                foreach (TokenResponse token in reply.Value.Tokens)
                 {
-                    table.Add(
-                        $"{token.GetProperty("id")}", $"{token.GetProperty("user")}", EndOf(token),
-                        $"{token.GetProperty("description")}");
+                    table.Add(token.Id, token.User, TimeText.Of(token.ExpiresMs), token.Description);
                 }
 
-                call.Print(answer, table, "no tokens");
+                call.Print(reply, table, "no tokens");
             },
             inVirtualHost: false);
 
@@ -87,12 +82,9 @@ internal static class TokenCommand
         var command = new CommandWithExample("revoke", "Revoke a token.", "raftmq token revoke 3fa91c02b7d4e6f1") { id };
         return command.Runs(
             async call =>
-                call.Print(await new AccountClient(call.Api, call.Cancellation).DeleteAsync($"tokens/{call.Get(id)}"), "revoked"),
+                UserText.PrintDeleted(call, await call.Api.RevokeTokenAsync(call.Get(id), call.Cancellation), "revoked"),
             inVirtualHost: false);
     }
-
-    private static string EndOf(JsonElement token) =>
-        TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(token.GetProperty("expiresMs").GetInt64()));
 
     private static long? MillisecondsOf(ArgumentResult result)
     {

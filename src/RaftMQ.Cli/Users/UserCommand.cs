@@ -1,9 +1,8 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
-using RaftMQ.Cli.Queues;
+using RaftMQ.Cli.Cluster;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
@@ -20,9 +19,10 @@ internal static class UserCommand
         "raftmq user add shop --all\nraftmq user set shop --write '^orders$'")
     {
         Add(), List(), Set(), Remove(),
-        VirtualHostCommand.Limits(
+        LimitOption.CommandFor<UserLimitChanges>(
             "user", "raftmq user limits shop\nraftmq user limits shop --set maxConnections=20",
-            new Argument<string>("NAME") { Description = "Name of the user." }, AccountClient.PathOf),
+            new Argument<string>("NAME") { Description = "Name of the user." },
+            async (call, user, changes) => await call.Api.UserLimitsAsync(user, changes, call.Cancellation)),
     };
 
     private static Command Add()
@@ -35,39 +35,42 @@ internal static class UserCommand
         Option<string> role = AddRole(command, "Role of the user. [default: none]");
         var permissions = new PermissionOptions(command);
         var passwords = new PasswordOptions(command, generatesByDefault: true);
-        return Runs(command, async (call, accounts) =>
+        return Runs(command, async call =>
         {
             string user = call.Get(name);
             JsonObject? patterns = permissions.Read(call);
             (string? password, string? generated) = passwords.Read(call);
-            if (await call.FindAsync(AccountClient.PathOf(user)) is not null)
+            if (await call.Api.GetUserAsync(user, call.Cancellation) is { IsMissing: false } existing)
             {
+                existing.Required();
                 throw new CommandFailedException(
                     ExitCode.ClusterRefused,
                     $"the user {user} exists, so nothing was changed; change it with raftmq user set {user}");
             }
 
             await permissions.RequireHostAsync(call);
-            ApiReply created = await accounts.CreateUserAsync(user, FieldsOf(call.Get(role), password is "" ? null : password));
+            ApiReply<UserResponse> reply = await call.Api.CreateUserAsync(
+                user, new SetUserRequest(password is "" ? null : password, call.Get(role)), call.Cancellation);
             string again = $"run raftmq user remove {user}, and repeat the command";
-            JsonElement answer = AccountClient.Required(created, $"the user may exist; {again}");
-            ApiReply? permitted = patterns is null ? null : await accounts.PermitAsync(user, permissions.HostOf(call), patterns);
-            if (permitted is { Kind: not ReplyKind.Done })
+            reply.Required($"the user may exist; {again}");
+            if (patterns is not null)
             {
-                throw new CommandFailedException(
-                    permitted.ExitCode, $"{user} was added, but setting the permissions failed: {permitted.Problem}; {again}");
+                reply = await call.Api.SetPermissionsAsync(
+                    user, permissions.HostOf(call), permissions.RequestOf(call, patterns, user: null), call.Cancellation);
+                (reply with { Problem = $"{user} was added, but setting the permissions failed: {reply.Problem}; {again}" })
+                    .Required();
             }
 
-            UserText.Print(call, permitted?.Json ?? answer, "added", generated);
+            UserText.Print(call, reply, "added", generated);
         });
     }
 
     private static Command List() => Runs(
         new CommandWithExample("list", "List the users and their permissions.", "raftmq user list"),
-        async (call, _) =>
+        async call =>
         {
-            JsonElement answer = await call.SendAsync(HttpMethod.Get, "users");
-            call.Print(answer, UserText.TableOf(answer.GetProperty("users")), "no users");
+            ApiReply<UserListResponse> reply = await call.Api.ListUsersAsync(call.Cancellation);
+            call.Print(reply, UserText.TableOf(reply.Value.Users), "no users");
         });
 
     private static Command Set()
@@ -82,22 +85,22 @@ internal static class UserCommand
         var revoke = new Option<bool>("--revoke") { Description = "Remove all permissions in the virtual host." };
         command.Add(revoke);
         var passwords = new PasswordOptions(command, generatesByDefault: false);
-        return Runs(command, async (call, accounts) =>
+        return Runs(command, async call =>
         {
             string user = call.Get(name);
             JsonObject? patterns = permissions.Read(call, call.Get(revoke));
             (string? password, string? generated) = passwords.Read(call);
-            JsonObject fields = FieldsOf(call.Get(role), password);
+            var fields = new SetUserRequest(password, call.Get(role));
 
             // The permissions come first. A new role or password may end the login of this command.
-            JsonElement? answer = patterns is null && !call.Get(revoke) ? null
-                : await PermitAsync(call, accounts, permissions, user, patterns);
-            if (fields.Count > 0)
+            ApiReply<UserResponse>? reply = patterns is null && !call.Get(revoke) ? null
+                : await SetPermissionsAsync(call, permissions, user, patterns);
+            if (fields is not { Password: null, Role: null })
             {
-                answer = Changed(call, await accounts.ChangeUserAsync(user, fields), generated, answer is not null);
+                reply = await ChangeAsync(call, user, fields, generated, hasNewPermissions: reply is not null);
             }
 
-            JsonElement changed = answer ?? throw new CommandFailedException(
+            ApiReply<UserResponse> changed = reply ?? throw new CommandFailedException(
                 ExitCode.Configuration, "no change is given, for example --all or --new-password; see `raftmq user set --help`");
             UserText.Print(call, changed, "changed", generated);
         });
@@ -110,50 +113,45 @@ internal static class UserCommand
         Argument<string> name = AddName(command);
         Option<bool> yes = Confirmation.Yes();
         command.Add(yes);
-        return Runs(command, async (call, accounts) =>
+        return Runs(command, async call =>
         {
             if (!call.Get(yes))
             {
                 Confirmation.OfProcess().Require($"the user {call.Get(name)} will be removed with all permissions and tokens");
             }
 
-            call.Print(await accounts.DeleteAsync(AccountClient.PathOf(call.Get(name))), "removed");
+            UserText.PrintDeleted(call, await call.Api.DeleteUserAsync(call.Get(name), call.Cancellation), "removed");
         });
     }
 
-    private static async Task<JsonElement> PermitAsync(
-        ApiCall call, AccountClient accounts, PermissionOptions permissions, string user, JsonObject? patterns)
+    /// <param name="patterns">Null removes the permissions.</param>
+    private static async Task<ApiReply<UserResponse>> SetPermissionsAsync(
+        ApiCall call, PermissionOptions permissions, string user, JsonObject? patterns)
     {
-        if (patterns is not null)
-        {
-            permissions.KeepOthers(call, await call.SendAsync(HttpMethod.Get, AccountClient.PathOf(user)), patterns);
-        }
-
-        return AccountClient.Required(
-            await accounts.PermitAsync(user, permissions.HostOf(call), patterns),
-            "the permissions may have changed; repeat the command");
+        SetPermissionRequest? request = patterns is null ? null
+            : permissions.RequestOf(call, patterns, (await call.Api.GetUserAsync(user, call.Cancellation)).Value);
+        ApiReply<UserResponse> reply =
+            await call.Api.SetPermissionsAsync(user, permissions.HostOf(call), request, call.Cancellation);
+        reply.Required("the permissions may have changed; repeat the command");
+        return reply;
     }
 
-    private static JsonElement Changed(ApiCall call, ApiReply reply, string? generated, bool hasNewPermissions)
+    private static async Task<ApiReply<UserResponse>> ChangeAsync(
+        ApiCall call, string user, SetUserRequest fields, string? generated, bool hasNewPermissions)
     {
+        ApiReply<UserResponse> reply = await call.Api.ChangeUserAsync(user, fields, call.Cancellation);
         if (reply.IsUncertain)
         {
             UserText.PrintAfterFailure(call, generated);
         }
 
         string before = hasNewPermissions ? "the permissions were changed, but the rest failed: " : "";
-        return AccountClient.Required(
-            reply with { Problem = before + reply.Problem }, "the role or the password may have changed; repeat the command");
+        (reply with { Problem = before + reply.Problem })
+            .Required("the role or the password may have changed; repeat the command");
+        return reply;
     }
 
-    private static Command Runs(Command command, Func<ApiCall, AccountClient, Task> act) =>
-        command.Runs(call => act(call, new AccountClient(call.Api, call.Cancellation)), inVirtualHost: false);
-
-    private static JsonObject FieldsOf(string? role, string? password)
-    {
-        var fields = new Dictionary<string, JsonNode?> { ["role"] = role, ["password"] = password };
-        return new JsonObject(fields.Where(field => field.Value is not null));
-    }
+    private static Command Runs(Command command, Func<ApiCall, Task> act) => command.Runs(act, inVirtualHost: false);
 
     private static Argument<string> AddName(Command command)
     {

@@ -27,18 +27,17 @@ internal static class ConnectionCommand
         return command.Runs(
             async call =>
             {
-                JsonElement answer = await call.SendAsync(
-                    HttpMethod.Get, $"connections?limit={MaxListed}&search={Uri.EscapeDataString(call.Get(search) ?? "")}");
+                ApiReply reply = await call.Api.ListConnectionsAsync(call.Get(search) ?? "", MaxListed, call.Cancellation);
                 Table table = Rows.Of(
-                    answer.GetProperty("connections"), "id", "name", "clientName", "user", "vhost", "channelCount", "consumers",
-                    "held", "withoutConfirms");
-                call.Print(answer, table, "no connections");
-                foreach (JsonElement node in answer.GetProperty("unreachable").EnumerateArray())
+                    reply, "connections", "id", "name", "clientName", "user", "vhost", "channelCount", "consumers", "held",
+                    "withoutConfirms");
+                call.Print(reply, table, "no connections");
+                foreach (JsonElement node in reply.Items("unreachable"))
                 {
                     await Console.Error.WriteLineAsync($"node {node} does not answer, so its connections are missing");
                 }
 
-                if (answer.GetProperty("total").GetInt32() is > MaxListed and var total)
+                if (reply.Json.GetProperty("total").GetInt32() is > MaxListed and var total)
                 {
                     await Console.Error.WriteLineAsync($"these are the first of {total:N0}; find the others with --search");
                 }
@@ -62,17 +61,9 @@ internal static class ConnectionCommand
             "close", "Close a connection. The messages that it holds return, and its exclusive queues are deleted.",
             "raftmq connection close 2-17-1798001703800") { id, channel, reason };
         return command.Runs(
-            async call =>
-            {
-                string query = call.Get(reason) is { } text ? $"?reason={Uri.EscapeDataString(text)}" : "";
-                string part = call.Get(channel) is { } number ? $"/channels/{number}" : "";
-                string path = $"connections/{ApiCommand.SegmentOf(call.Get(id))}{part}{query}";
-
-                // After a restart of its node, a session may mean another connection.
-                bool isSession = call.Get(id).Count('-') == 1;
-                var request = new ApiRequest(HttpMethod.Delete, path) { IsRepeatable = !isSession };
-                call.Print((await call.Api.AskAsync(request, call.Cancellation)).Required(), "closed");
-            },
+            async call => call.Print(
+                await call.Api.CloseConnectionAsync(call.Get(id), call.Get(channel), call.Get(reason), call.Cancellation),
+                "closed"),
             inVirtualHost: false);
     }
 }

@@ -23,25 +23,25 @@ internal static class TopCommand
         var login = new LoginOptions(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            using var source = new OverviewSource(arguments.GetRequiredValue(urls), login.Read(arguments));
-            Overview overview = await source.ReadAsync(cancellation);
+            using var api = new ApiClient(arguments.GetRequiredValue(urls), login.Read(arguments), Console.Error.WriteLine);
+            Overview overview = await api.GetOverviewAsync(cancellation);
             if (arguments.GetValue(json) || arguments.GetValue(once) || Console.IsOutputRedirected)
             {
-                overview = await WithRatesAsync(overview, source, cancellation);
+                overview = await WithRatesAsync(overview, api, cancellation);
                 await Console.Out.WriteLineAsync(arguments.GetValue(json)
                     ? JsonSerializer.Serialize(overview, OverviewJson.Default.Overview) : OverviewText.Of(overview));
             }
             else
             {
                 using var interruption = new Interruption();
-                await FollowAsync(overview, source, Console.Out, interruption.Token);
+                await FollowAsync(overview, api, Console.Out, interruption.Token);
             }
         });
         return command;
     }
 
     /// <summary>Rates need two samples.</summary>
-    private static async Task<Overview> WithRatesAsync(Overview first, OverviewSource source, CancellationToken cancellation)
+    private static async Task<Overview> WithRatesAsync(Overview first, ApiClient api, CancellationToken cancellation)
     {
         if (first.Rates is not null || first.Stale)
         {
@@ -49,11 +49,11 @@ internal static class TopCommand
         }
 
         await Task.Delay(Interval, cancellation);
-        return await source.ReadAsync(cancellation);
+        return await api.GetOverviewAsync(cancellation);
     }
 
     /// <summary>Shows a new overview in place of the last one, until it is cancelled.</summary>
-    internal static async Task FollowAsync(Overview overview, OverviewSource source, TextWriter terminal, CancellationToken stop)
+    internal static async Task FollowAsync(Overview overview, ApiClient api, TextWriter terminal, CancellationToken stop)
     {
         using var screen = new Screen(terminal);
         string failure = "";
@@ -63,7 +63,7 @@ internal static class TopCommand
             try
             {
                 await Task.Delay(Interval, stop);
-                (overview, failure) = (await source.ReadAsync(stop), "");
+                (overview, failure) = (await api.GetOverviewAsync(stop), "");
             }
             catch (CommandFailedException failed) when (failed.ExitCode == ExitCode.ClusterRefused)
             {

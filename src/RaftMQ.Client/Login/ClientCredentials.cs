@@ -9,7 +9,7 @@ namespace RaftMQ.Client.Login;
 /// <summary>
 /// How a command logs in, and which nodes it trusts. It creates the HTTP client of every command.
 /// </summary>
-internal sealed class ClientCredentials
+public sealed class ClientCredentials
 {
     /// <summary>No login. The authorities of the system are trusted.</summary>
     public static ClientCredentials None { get; } = new();

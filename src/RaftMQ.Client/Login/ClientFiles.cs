@@ -6,7 +6,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client.Login;
 
 /// <summary>Reads the certificates of a client from PEM files.</summary>
-internal static class ClientFiles
+public static class ClientFiles
 {
     /// <summary>All public authorities together need a quarter of this.</summary>
     private const int MaxCharacters = 1024 * 1024;

@@ -4,18 +4,30 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client.Login;
 
 /// <summary>The environment variables of the commands that talk to a node.</summary>
-internal static class ClientVariables
+public static class ClientVariables
 {
+    /// <summary>The name of the user who logs in.</summary>
     public const string User = "RAFTMQ_USER";
+
+    /// <summary>The password of that user.</summary>
     public const string Password = "RAFTMQ_PASSWORD";
+
+    /// <summary>A token, instead of a user and a password.</summary>
     public const string Token = "RAFTMQ_TOKEN";
+
+    /// <summary>The file with the trusted certificate authorities.</summary>
     public const string Authorities = "RAFTMQ_CA";
+
+    /// <summary>The folder with the client certificate.</summary>
     public const string Certificate = "RAFTMQ_CERTIFICATE";
+
+    /// <summary>The passphrase of an encrypted backup.</summary>
     public const string Passphrase = "RAFTMQ_PASSPHRASE";
 
-    /// <summary>A node has a setting with the same variable.</summary>
+    /// <summary>Allows secrets in clear text. A node has a setting with the same variable.</summary>
     public const string AllowInsecure = "RAFTMQ_ALLOW_INSECURE";
 
+    /// <summary>A node ignores these variables, and does not report them as unknown settings.</summary>
     public static IReadOnlyList<string> All { get; } =
         [User, Password, Token, Authorities, Certificate, Passphrase, AllowInsecure];
 

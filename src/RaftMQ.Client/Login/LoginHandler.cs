@@ -1,6 +1,5 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Client.Login;
@@ -33,61 +32,62 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         }
 
         request.Headers.Authorization = credentials.Authorization;
-        HttpResponseMessage answer;
+        HttpResponseMessage response;
         try
         {
-            answer = await base.SendAsync(request, cancellationToken);
+            response = await base.SendAsync(request, cancellationToken);
         }
         catch (HttpRequestException failure) when (failure.GetBaseException() is CommandFailedException untrusted)
         {
             throw new CommandFailedException(untrusted.ExitCode, $"{node} is not trusted: {untrusted.Message}");
         }
 
-        if (await AsksForTlsAsync(answer, cancellationToken))
+        if (await AsksForTlsAsync(response, cancellationToken))
         {
-            answer.Dispose();
+            response.Dispose();
             throw new CommandFailedException(ExitCode.Configuration, $"{node} uses TLS; write https://{url.Authority}");
         }
 
-        if (await RefusalOfAsync(answer, node, cancellationToken) is { } refusal)
+        if (await RefusalOfAsync(response, node, cancellationToken) is { } refusal)
         {
-            answer.Dispose();
+            response.Dispose();
             throw new CommandFailedException(ExitCode.AccessRefused, refusal);
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>A port with TLS answers a request in clear text with one line of advice.</summary>
-    private async Task<bool> AsksForTlsAsync(HttpResponseMessage answer, CancellationToken cancellation)
+    private async Task<bool> AsksForTlsAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
-        if (scheme != Uri.UriSchemeHttp || answer.StatusCode != HttpStatusCode.BadRequest
-            || answer.Content.Headers.ContentType?.MediaType != "text/plain")
+        if (scheme != Uri.UriSchemeHttp || response.StatusCode != HttpStatusCode.BadRequest
+            || response.Content.Headers.ContentType?.MediaType != "text/plain")
         {
             return false;
         }
 
-        await answer.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
-        return (await answer.Content.ReadAsByteArrayAsync(cancellation)).AsSpan().IndexOf("https://"u8) >= 0;
+        await response.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
+        return (await response.Content.ReadAsByteArrayAsync(cancellation)).AsSpan().IndexOf("https://"u8) >= 0;
     }
 
-    private async Task<string?> RefusalOfAsync(HttpResponseMessage answer, string node, CancellationToken cancellation)
+    private async Task<string?> RefusalOfAsync(HttpResponseMessage response, string node, CancellationToken cancellation)
     {
-        if (answer.StatusCode == HttpStatusCode.Unauthorized)
+        if (response.StatusCode == HttpStatusCode.Unauthorized)
         {
             return $"{node} {NotAuthenticated()}";
         }
 
-        if (answer.StatusCode is not (HttpStatusCode.Forbidden or HttpStatusCode.TooManyRequests))
+        if (response.StatusCode is not (HttpStatusCode.Forbidden or HttpStatusCode.TooManyRequests))
         {
             return null;
         }
 
         // Other errors have these codes, too. The buffer lets the caller read the body again.
-        await answer.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
-        JsonElement problem = ApiJson.Parse(await answer.Content.ReadAsByteArrayAsync(cancellation));
-        string wait = answer.Headers.RetryAfter?.Delta is { } time ? $"{time.TotalSeconds} s" : "a while";
-        string? code = ErrorText.CodeOf(problem);
+        await response.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
+        ProblemResponse? problem =
+            ApiJson.TryRead<ProblemResponse>(ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellation)));
+        string wait = response.Headers.RetryAfter?.Delta is { } time ? $"{time.TotalSeconds} s" : "a while";
+        string? code = problem?.Code;
         return code == Reason.NotPermitted.Token ? ErrorText.Of(problem) ?? Reason.NotPermitted.Title
             : code == Reason.TooManyFailedLogins.Token
                 ? $"{node} blocks this login, because too many have failed; check the password or the token, and wait {wait}"

@@ -1,4 +1,6 @@
+using System.Security.Cryptography.X509Certificates;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Storage;
@@ -49,12 +51,12 @@ internal static partial class JoiningNode
 
     private static async Task<NodePlan> AskAgainAsync(NodePlan plan, Uri url, ClusterId mine, ILogger logger)
     {
-        using ClusterSearch cluster = ClientOf(plan, url, logger);
+        using ApiClient cluster = ClientOf(plan, url, logger);
         using var timeout = new CancellationTokenSource(AnswerTimeout);
         ClusterReport report;
         try
         {
-            report = (await cluster.FindAsync(timeout.Token)).Report;
+            report = await cluster.GetClusterAsync(timeout.Token);
         }
         catch (Exception silent) when (silent is CommandFailedException or OperationCanceledException)
         {
@@ -82,13 +84,37 @@ internal static partial class JoiningNode
         }
     }
 
-    private static ClusterSearch ClientOf(NodePlan plan, Uri url, ILogger logger) => new(
-        [url], "name another node of the cluster with --join if it does not come", text => LogHeard(logger, text),
-        JoinCredentials.Of(plan, url));
+    private static ApiClient ClientOf(NodePlan plan, Uri url, ILogger logger) =>
+        new([url], CredentialsOf(plan, url), text => LogHeard(logger, text))
+        {
+            Advice = "name another node of the cluster with --join if it does not come",
+        };
+
+    /// <summary>
+    /// The login at a member: the node certificate, or without TLS the user or the token in the environment.
+    /// </summary>
+    /// <exception cref="CommandFailedException">The environment is invalid.</exception>
+    private static ClientCredentials CredentialsOf(NodePlan plan, Uri url)
+    {
+        if (plan.Certificates?.Node is not { } node || url.Scheme != Uri.UriSchemeHttps)
+        {
+            return new ClientCredentials
+            {
+                Authorization = ClientVariables.ReadAuthorization(),
+                AllowsInsecure = plan.AllowsInsecure,
+            };
+        }
+
+        // The member may show a certificate of a public authority (tls.publicFolder).
+        using var system = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+        X509Certificate2Collection authorities = system.Certificates;
+        authorities.AddRange(node.Authorities.Certificates.ToArray());
+        return new ClientCredentials { Certificate = node.Own, Authorities = authorities };
+    }
 
     private static async Task<NodePlan?> AskFirstAsync(NodePlan plan, Uri url, ILogger logger, StopSignal stop)
     {
-        using ClusterSearch cluster = ClientOf(plan, url, logger);
+        using ApiClient cluster = ClientOf(plan, url, logger);
         string? said = null;
         while (!stop.Requested.IsCompleted)
         {
@@ -118,11 +144,11 @@ internal static partial class JoiningNode
     }
 
     private static async Task<(NodePlan? Joining, string Problem)> TryAskAsync(
-        NodePlan plan, ClusterSearch cluster, Uri url, ILogger logger)
+        NodePlan plan, ApiClient cluster, Uri url, ILogger logger)
     {
         try
         {
-            ClusterReport report = (await cluster.FindAsync(CancellationToken.None)).Report;
+            ClusterReport report = await cluster.GetClusterAsync(CancellationToken.None);
             return report.Cluster is null ? (null, "it has not been created yet") : (Join(plan, report, url, logger), "");
         }
         catch (CommandFailedException failure) when (failure.ExitCode != ExitCode.AccessRefused)

@@ -7,7 +7,7 @@ public sealed class ExchangeCommandTests
     private const string All =
         """{"bindings":[{"id":6,"exchange":"orders","queue":"jobs","routingKey":"b"},{"id":7"""
         + ""","exchange":"orders","queue":"jobs","routingKey":"a.*"},{"id":8"""
-        + ""","exchange":"orders","toExchange":"jobs","match":"any","headers":{"n":1}}]}""";
+        + ""","exchange":"orders","toExchange":"jobs","routingKey":"","match":"any","headers":{"n":1}}]}""";
 
     [Fact]
     public async Task An_exchange_is_shown_with_its_bindings()
@@ -33,7 +33,7 @@ public sealed class ExchangeCommandTests
         api.Requests.ShouldBe(
             [
                 $$"""POST {{Bindings}} {"queue":"jobs","routingKey":"a.*"}""",
-                $$$"""POST {{{Bindings}}} {"toExchange":"jobs","match":"any","headers":{"n":1}}""",
+                $$$"""POST {{{Bindings}}} {"toExchange":"jobs","routingKey":"","match":"any","headers":{"n":1}}""",
             ]);
     }
 

@@ -121,9 +121,9 @@ public sealed class MessageCommandTests
         (code, output, error).ShouldBe((0, $"{One}\n{Two}\n", ""));
         api.Requests.ShouldBe(
             [
-                Receive + """ {"maxMessages":5,"waitMs":0}""",
+                Receive + """ {"maxMessages":5,"visibilityTimeoutMs":30000,"waitMs":0,"autoAccept":false}""",
                 Settle + """ {"outcome":"accept","receipts":["r1","r2"]}""",
-                Receive + """ {"maxMessages":3,"waitMs":0}""",
+                Receive + """ {"maxMessages":3,"visibilityTimeoutMs":30000,"waitMs":0,"autoAccept":false}""",
             ]);
     }
 

@@ -48,7 +48,7 @@ public sealed class TopCommandTests
         using FakeApi api = new FakeApi()
             .On("GET /v1/overview", first)
             .On("GET /v1/overview", first.Replace("\"term\":3", "\"term\":4", StringComparison.Ordinal));
-        using var source = new OverviewSource([new Uri(api.Url)], new ClientCredentials());
+        using var source = new ApiClient([new Uri(api.Url)], new ClientCredentials(), _ => { });
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         using var terminal = new Terminal(text =>
         {
@@ -62,7 +62,7 @@ public sealed class TopCommandTests
             }
         });
 
-        await TopCommand.FollowAsync(await source.ReadAsync(stop.Token), source, terminal, stop.Token);
+        await TopCommand.FollowAsync(await source.GetOverviewAsync(stop.Token), source, terminal, stop.Token);
 
         string[] screens = terminal.ToString().Split("\e[H")[1..];
         screens.Length.ShouldBe(3);

@@ -31,7 +31,7 @@ public sealed class UserCommandTests
         output.ShouldMatch("^[A-Za-z0-9]{24}\n$");
         api.Requests.ShouldBe(
         [
-            $"GET {Path}", $$"""PUT {{Path}} {"role":"monitor","password":"{{output.TrimEnd()}}"}""",
+            $"GET {Path}", $$"""PUT {{Path}} {"password":"{{output.TrimEnd()}}","role":"monitor"}""",
             $$"""PUT {{Path}}/permissions/%2F {"configure":".*","write":".*","read":".*"}""",
         ]);
     }

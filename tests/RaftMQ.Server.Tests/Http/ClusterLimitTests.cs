@@ -1,5 +1,7 @@
 using System.Text.Json;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
@@ -62,12 +64,12 @@ public sealed class ClusterLimitTests
     public async Task The_command_changes_some_limits_and_shows_all()
     {
         await using Service service = await Service.StartAsync(new EngineLimits { MaxQueues = 1 });
-        using var cluster = new ClusterClient(new Uri($"http://{service.Address}"));
+        using var api = new ApiClient([new Uri($"http://{service.Address}")], ClientCredentials.None, _ => { });
 
-        Dictionary<string, long> limits = await cluster.LimitsAsync(new() { ["maxQueues"] = 2 }, Cancelled);
+        Dictionary<string, long> limits = (await api.ClusterLimitsAsync(new() { ["maxQueues"] = 2 }, Cancelled)).Value;
 
         limits["maxQueues"].ShouldBe(2);
-        (await cluster.LimitsAsync([], Cancelled)).ShouldBe(limits);
+        (await api.ClusterLimitsAsync([], Cancelled)).Value.ShouldBe(limits);
         ClusterText
             .Limits(limits)
             .ShouldStartWith(

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Client;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Requests;
@@ -35,9 +36,9 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 1, leader: 2);
         Say(_two, node: 2, leader: 2);
-        using ClusterClient cluster = ClientOf(_one);
+        using ClusterCall cluster = ClientOf(_one);
 
-        await cluster.SendAsync(HttpMethod.Delete, "members/3", null, 30, Cancelled);
+        await cluster.Api.RemoveMemberAsync(3, new Deadline(30), Cancelled);
 
         _one.Node.Changes.ShouldBeEmpty();
         _two.Node.Changes.ShouldBe([new MemberRemoval(new NodeId(3))]);
@@ -49,10 +50,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 1, leader: null);
         Say(_two, node: 2, leader: 2, cluster: 2);
-        using ClusterClient cluster = ClientOf(_one);
+        using ClusterCall cluster = ClientOf(_one);
 
-        (await cluster.ReportAsync(Cancelled)).Node.ShouldBe(1u);
-        await cluster.SendAsync(HttpMethod.Delete, "members/3", null, 30, Cancelled);
+        (await cluster.Api.GetClusterAsync(Cancelled)).Node.ShouldBe(1u);
+        await cluster.Api.RemoveMemberAsync(3, new Deadline(30), Cancelled);
 
         _two.Node.Changes.ShouldBeEmpty();
         _heard.ShouldBe(
@@ -63,9 +64,9 @@ public sealed class ClusterClientTests : IAsyncLifetime
     public async Task A_leader_is_called_at_the_address_where_it_answered()
     {
         Say(_one, node: 1, leader: 1, addressOfOne: Nowhere);
-        using ClusterClient cluster = ClientOf(_one);
+        using ClusterCall cluster = ClientOf(_one);
 
-        await cluster.SendAsync(HttpMethod.Delete, "members/3", null, 30, Cancelled);
+        await cluster.Api.RemoveMemberAsync(3, new Deadline(30), Cancelled);
 
         _one.Node.Changes.Count.ShouldBe(1);
     }
@@ -75,10 +76,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 1, leader: 2, addressOfTwo: Nowhere);
         _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(2));
-        using ClusterClient cluster = ClientOf(_one);
+        using ClusterCall cluster = ClientOf(_one);
 
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.SendAsync(HttpMethod.Delete, "members/3", null, 30, Cancelled));
+            () => cluster.Api.RemoveMemberAsync(3, new Deadline(30), Cancelled));
 
         failure.Message.ShouldStartWith($"node 2 leads, but http://{Nowhere} cannot be asked: ");
         failure.Message.ShouldEndWith(
@@ -100,10 +101,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
         Say(_two, node: 2, leader: null);
         _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, null);
         _one.Node.HoldsChanges = isSilent;
-        using ClusterClient cluster = ClientOf(_one);
+        using ClusterCall cluster = ClientOf(_one);
 
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.SendAsync(HttpMethod.Delete, "members/3", null, 1, Cancelled));
+            () => cluster.Api.RemoveMemberAsync(3, new Deadline(1), Cancelled));
 
         failure.Message.ShouldBe($"not begun after 1 s, as far as this command knows: {last}");
         _heard.ShouldBe(isSilent ? [] : [$"{last} ; repeating it for 1 s at most"]);
@@ -115,8 +116,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 3, leader: 3);
         Say(_two, node: 2, leader: 3);
-        using ClusterClient cluster = ClientOf(_one);
-        Task watching = cluster.UntilAsync(_ => null, 30, Cancelled);
+        using ClusterCall cluster = ClientOf(_one);
+        Task watching = cluster.UntilAsync(_ => null, new Deadline(30), Cancelled);
         await Eventually(() => _heard.Count > 0);
 
         Say(_two, node: 2, leader: 2);
@@ -136,14 +137,14 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 1, leader: 1);
         _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.OutcomeUnknown, null, null);
-        using var cluster = new ClusterClient([new Uri($"http://{_one.Address}")], "name another", text =>
+        using var cluster = new ClusterCall([new Uri($"http://{_one.Address}")], "name another", text =>
         {
             _heard.Add(text);
             Say(_one, node: 1, leader: 2);
             Say(_two, node: 2, leader: 2);
         });
 
-        await cluster.TransferAsync(successor, Cancelled);
+        await cluster.Api.TransferLeadershipAsync(successor, Cancelled);
 
         _heard.Count.ShouldBe(1);
         (_one.Node.Changes.Count, _two.Node.Changes.Count)
@@ -155,13 +156,13 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 1, leader: 1);
         _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Refused, new TransferTargetNotReady(new NodeId(2)), null);
-        using var cluster = new ClusterClient([new Uri($"http://{_one.Address}")], "name another", text =>
+        using var cluster = new ClusterCall([new Uri($"http://{_one.Address}")], "name another", text =>
         {
             _heard.Add(text);
             _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Done, null, null);
         });
 
-        await cluster.TransferAsync(2, Cancelled);
+        await cluster.Api.TransferLeadershipAsync(2, Cancelled);
 
         _heard.ShouldHaveSingleItem().ShouldContain("node 2 does not answer at the moment");
         _one.Node.Changes.Count.ShouldBe(2);
@@ -175,9 +176,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         Task hangingUp = HangUpAsync(listener);
-        using var cluster = new ClusterClient([new Uri($"{scheme}://{listener.LocalEndpoint}")], "name another", _heard.Add);
+        using var cluster = new ClusterCall([new Uri($"{scheme}://{listener.LocalEndpoint}")], "name another", _heard.Add);
 
-        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(() => cluster.ReportAsync(Cancelled));
+        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
+            () => cluster.Api.GetClusterAsync(Cancelled));
 
         failure.Message.ShouldEndWith(words);
         listener.Stop();
@@ -195,9 +197,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         using Socket silent = ListenInSilence();
         using var callers = new Callers(silent, isFull ? 8 : 0);
-        using ClusterClient cluster = ClientOf(silent);
+        using ClusterCall cluster = ClientOf(silent);
 
-        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(() => cluster.ReportAsync(Cancelled));
+        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
+            () => cluster.Api.GetClusterAsync(Cancelled));
 
         failure.Message.ShouldBe($"http://{silent.LocalEndPoint} cannot be asked: {words}");
     }
@@ -206,11 +209,11 @@ public sealed class ClusterClientTests : IAsyncLifetime
     public async Task All_requests_of_a_command_end_at_its_timeout()
     {
         using Socket silent = ListenInSilence();
-        using ClusterClient cluster = ClientOf(silent);
+        using ClusterCall cluster = ClientOf(silent);
 
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.ReportAsync(1, Cancelled)))
+        (await Should.ThrowAsync<CommandFailedException>(() => cluster.Api.GetClusterAsync(new Deadline(1), Cancelled)))
             .Message.ShouldBe("no node reported the members within 1 s; nothing was requested");
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.UntilAsync(_ => null, 1, Cancelled)))
+        (await Should.ThrowAsync<CommandFailedException>(() => cluster.UntilAsync(_ => null, new Deadline(1), Cancelled)))
             .Message.ShouldBe(
                 "not done after 1 s: no node has reported the members; the cluster continues, and you can repeat the "
                 + "command to wait again");
@@ -223,15 +226,16 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         using Socket silent = ListenInSilence();
         Say(_one, node: 1, leader, addressOfTwo: silent.LocalEndPoint!.ToString());
-        using ClusterClient cluster = ClientOf(_one);
+        using ClusterCall cluster = ClientOf(_one);
         string known = $"{who}{silent.LocalEndPoint}";
 
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.ReportAsync(1, Cancelled))).Message.ShouldBe(
+        (await Should.ThrowAsync<CommandFailedException>(
+            () => cluster.Api.GetClusterAsync(new Deadline(1), Cancelled))).Message.ShouldBe(
             $"{known} within 1 s; nothing was requested");
         (await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.SendAsync(HttpMethod.Delete, "members/3", null, 1, Cancelled)))
+            () => cluster.Api.RemoveMemberAsync(3, new Deadline(1), Cancelled)))
             .Message.ShouldBe($"not begun after 1 s, as far as this command knows: {known}; repeat the command to try again");
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.UntilAsync(_ => null, 1, Cancelled)))
+        (await Should.ThrowAsync<CommandFailedException>(() => cluster.UntilAsync(_ => null, new Deadline(1), Cancelled)))
             .Message.ShouldBe(
                 $"not done after 1 s: {known}; the cluster continues, and you can repeat the command to wait again");
     }
@@ -240,10 +244,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
     public async Task A_change_that_times_out_is_reported_with_the_command_that_reverts_it()
     {
         Say(_one, node: 1, leader: 1);
-        using ClusterClient cluster = ClientOf(_one);
+        using ClusterCall cluster = ClientOf(_one);
 
         (await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.UntilAsync(_ => "node 4 is not there yet", 1, Cancelled, undo: "raftmq cluster remove 4")))
+            () => cluster.UntilAsync(_ => "node 4 is not there yet", new Deadline(1), Cancelled, undo: "raftmq cluster remove 4")))
             .Message.ShouldBe(
                 "not done after 1 s: node 4 is not there yet; the cluster continues, and you can repeat the command to wait "
                 + "again; to revert it: raftmq cluster remove 4");
@@ -254,12 +258,13 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 1, leader: 2);
         Say(_two, node: 2, leader: 2);
-        using ClusterClient cluster = ClientOf(_one);
-        (await cluster.ReportAsync(Cancelled)).Node.ShouldBe(2u);
+        using ClusterCall cluster = ClientOf(_one);
+        (await cluster.Api.GetClusterAsync(Cancelled)).Node.ShouldBe(2u);
 
         Say(_one, node: 1, leader: 1);
 
-        (await cluster.ReportAsync(Cancelled)).Node.ShouldBe(2u, "both say that they lead, and it is the first that is asked");
+        (await cluster.Api.GetClusterAsync(Cancelled)).Node
+            .ShouldBe(2u, "both say that they lead, and it is the first that is asked");
     }
 
     private static Socket ListenInSilence()
@@ -270,7 +275,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         return silent;
     }
 
-    private ClusterClient ClientOf(Socket silent) => new([new Uri($"http://{silent.LocalEndPoint}")], "name another", _heard.Add);
+    private ClusterCall ClientOf(Socket silent) => new([new Uri($"http://{silent.LocalEndPoint}")], "name another", _heard.Add);
 
     /// <summary>
     /// Fills the backlog of a listener, so that further connections are not accepted.
@@ -324,7 +329,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         }
     }
 
-    private ClusterClient ClientOf(Service service) => new([new Uri($"http://{service.Address}")], "name another", _heard.Add);
+    private ClusterCall ClientOf(Service service) => new([new Uri($"http://{service.Address}")], "name another", _heard.Add);
 
     private void Say(
         Service service, uint node, uint? leader, uint cluster = 1, string? addressOfOne = null, string? addressOfTwo = null) =>

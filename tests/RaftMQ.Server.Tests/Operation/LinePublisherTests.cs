@@ -79,7 +79,7 @@ public sealed class LinePublisherTests
         });
         JsonElement json = JsonElement.Parse($$"""{"messages":[{{string.Join(',', messages)}}]}""");
 
-        new BatchResult(new ApiReply(ReplyKind.Done, json), first, results.Length).Problem.ShouldBe(problem);
+        new PublishedLines(new(new ApiReply(ReplyKind.Done, json)), first, results.Length).Problem.ShouldBe(problem);
     }
 
     [Theory]
@@ -88,7 +88,7 @@ public sealed class LinePublisherTests
     [InlineData(6, true,
         "gone; the first 5 lines are stored (continue with tail -n +6), and lines 6 to 10 may be stored or not")]
     public void A_request_without_an_answer_leaves_its_lines_open(long first, bool isUnknown, string problem) =>
-        new BatchResult(new ApiReply(isUnknown ? ReplyKind.Unknown : ReplyKind.Unavailable, default, "gone"), first, 5)
+        new PublishedLines(new(new ApiReply(isUnknown ? ReplyKind.Unknown : ReplyKind.Unavailable, default, "gone")), first, 5)
             .Problem.ShouldBe(problem);
 
     private static async Task<List<string>> ReadAllAsync(LineReader reader)

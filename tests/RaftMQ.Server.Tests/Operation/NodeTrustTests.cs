@@ -137,11 +137,11 @@ public sealed class NodeTrustTests : IDisposable
         X509Certificate2 certificate, ClientCredentials credentials, string answer = Ok)
     {
         Task<string> heard = AnswerAsync(certificate, answer);
-        using var api = new ApiClient(new Uri($"https://{_listener.LocalEndpoint}"), credentials, _ => { });
+        using var api = new ApiClient([new Uri($"https://{_listener.LocalEndpoint}")], credentials, _ => { });
 
         // With content, HttpClient does not open a second connection after the first has ended.
         var request = new ApiRequest(HttpMethod.Post, "node") { Body = ReadOnlyMemory<byte>.Empty };
-        return (await api.AskAsync(request, Cancelled), await heard);
+        return (await api.SendAsync<EmptyResponse>(request, Cancelled), await heard);
     }
 
     /// <returns>The subject of the client certificate, and the request.</returns>

@@ -1,34 +1,31 @@
-using System.Text.Json;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>Says which lines of a request are stored, and where to continue.</summary>
-/// <param name="reply">The answer.</param>
-/// <param name="first">The number of the first line in the request. All lines before it are
-/// stored.</param>
-/// <param name="count">The number of lines in the request.</param>
-internal sealed class BatchResult(ApiReply reply, long first, int count)
+/// <param name="first">The number of the first line in the request. All earlier lines are stored.</param>
+/// <param name="count">How many lines the request has.</param>
+internal sealed class PublishedLines(ApiReply<PublishResponse> reply, long first, int count)
 {
     /// <summary>What happened and how to continue; null if all lines are stored.</summary>
     public string? Problem
     {
         get
         {
-            (long Line, JsonElement Error)[] errors = [.. Errors()];
+            (long Line, ProblemResponse Error)[] errors = [.. Errors()];
             if (errors.Length == 0)
             {
                 return reply.Kind == ReplyKind.Done ? null
                     : $"{reply.Problem}; {Progress(first, reply.Kind == ReplyKind.Unknown ? first + count - 1 : null)}";
             }
 
-            (long line, JsonElement error) = errors[0];
+            (long line, ProblemResponse error) = errors[0];
             string why = $"line {line}: {ErrorText.Of(error)}";
             bool isRestMissing = errors.Length == first + count - line;
             return isRestMissing
                 ? $"{why}; {Progress(line, errors.LastOrDefault(IsUnknown).Line is > 0 and var unknown ? unknown : null)}"
-                : $"{why}; {Progress(first + count, null)}, except {LineRanges.Of(errors.Select(each => each.Line))}"
+                : $"{why}; {Progress(first + count, null)}, except {RangesOf(errors.Select(each => each.Line))}"
                     + (errors.Any(IsUnknown) ? ", which may be stored or not" : "");
         }
     }
@@ -40,19 +37,20 @@ internal sealed class BatchResult(ApiReply reply, long first, int count)
     {
         string stored = next == 1 ? "no line is stored"
             : $"the first {(next == 2 ? "line is" : $"{next - 1} lines are")} stored (continue with tail -n +{next})";
-        string unknown = lastUnknown is { } last ? $"{LineRanges.Of(next, last)} may be stored or not" : "";
+        string unknown = lastUnknown is { } last ? $"{RangeOf(next, last)} may be stored or not" : "";
         return lastUnknown is null ? stored : next == 1 ? unknown : $"{stored}, and {unknown}";
     }
 
-    private static bool IsUnknown((long Line, JsonElement Error) line) =>
-        ErrorText.CodeOf(line.Error) == Reason.OutcomeUnknown.Token;
+    private static bool IsUnknown((long Line, ProblemResponse Error) line) => line.Error.Code == Reason.OutcomeUnknown.Token;
 
-    private IEnumerable<(long Line, JsonElement Error)> Errors()
+    private IEnumerable<(long Line, ProblemResponse Error)> Errors()
     {
         long line = first;
-        foreach (JsonElement message in reply.Items("messages"))
+        IReadOnlyList<PublishedMessageResponse>? results =
+            reply.Kind == ReplyKind.Done ? reply.Value.Messages : reply.Error?.Messages;
+        foreach (PublishedMessageResponse message in results ?? [])
         {
-            if (message.TryGetProperty("error", out JsonElement error))
+            if (message.Error is { } error)
             {
                 yield return (line, error);
             }
@@ -60,4 +58,11 @@ internal sealed class BatchResult(ApiReply reply, long first, int count)
             line++;
         }
     }
+
+    private static string RangeOf(long first, long last) => first == last ? $"line {first}" : $"lines {first} to {last}";
+
+    /// <summary>Describes ascending line numbers, for example <c>line 4, lines 7 to 9</c>.</summary>
+    private static string RangesOf(IEnumerable<long> lines) => string.Join(
+        ", ", lines.Index().GroupBy(line => line.Item - line.Index, line => line.Item)
+            .Select(range => RangeOf(range.First(), range.Last())));
 }

@@ -2,29 +2,26 @@ using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
-using RaftMQ.Client;
 
-namespace RaftMQ.Cli.Messages;
+namespace RaftMQ.Client;
 
-/// <summary>Encodes messages with the same properties as a request to publish them.</summary>
-/// <param name="properties">Everything but the body.</param>
-internal sealed class MessageEncoder(JsonObject properties)
+/// <summary>Encodes a request to publish. The properties are all fields of a message except for its body.</summary>
+internal static class MessageEncoder
 {
     private const int MaxEscapedBytes = 1024;
 
-    private readonly ArrayBufferWriter<byte> _json = new();
-
-    /// <summary>Encodes one message. Its refusal is the answer to the request.</summary>
-    public ReadOnlyMemory<byte> Encode(ReadOnlyMemory<byte> body) => Encode(writer => WriteMessage(writer, body));
+    /// <summary>Encodes one message. If the message is refused, the whole request is refused.</summary>
+    public static ReadOnlyMemory<byte> Encode(JsonObject properties, ReadOnlyMemory<byte> body) =>
+        Encode(writer => WriteMessage(writer, properties, body));
 
     /// <summary>Encodes a list. Each message has a result of its own.</summary>
-    public ReadOnlyMemory<byte> Encode(IReadOnlyList<ReadOnlyMemory<byte>> bodies) => Encode(writer =>
+    public static ReadOnlyMemory<byte> Encode(JsonObject properties, IReadOnlyList<ReadOnlyMemory<byte>> bodies) => Encode(writer =>
     {
         writer.WriteStartObject();
         writer.WriteStartArray("messages");
         foreach (ReadOnlyMemory<byte> body in bodies)
         {
-            WriteMessage(writer, body);
+            WriteMessage(writer, properties, body);
         }
 
         writer.WriteEndArray();
@@ -35,20 +32,20 @@ internal sealed class MessageEncoder(JsonObject properties)
     /// JSON writes a control character as six bytes. Base64 needs four bytes for three, so it is
     /// used for every long text that has something to escape. The node stores the same bytes.
     /// </summary>
-    private static bool FitsAsText(ReadOnlySpan<byte> body) =>
+    private static bool IsSentAsText(ReadOnlySpan<byte> body) =>
         Utf8.IsValid(body)
         && (body.Length <= MaxEscapedBytes || ApiJson.Writing.Encoder!.FindFirstCharacterToEncodeUtf8(body) < 0);
 
-    private ReadOnlyMemory<byte> Encode(Action<Utf8JsonWriter> write)
+    private static ReadOnlyMemory<byte> Encode(Action<Utf8JsonWriter> write)
     {
-        _json.ResetWrittenCount();
-        using var writer = new Utf8JsonWriter(_json, ApiJson.Writing);
+        var json = new ArrayBufferWriter<byte>();
+        using var writer = new Utf8JsonWriter(json, ApiJson.Writing);
         write(writer);
         writer.Flush();
-        return _json.WrittenMemory;
+        return json.WrittenMemory;
     }
 
-    private void WriteMessage(Utf8JsonWriter writer, ReadOnlyMemory<byte> body)
+    private static void WriteMessage(Utf8JsonWriter writer, JsonObject properties, ReadOnlyMemory<byte> body)
     {
         writer.WriteStartObject();
         foreach ((string name, JsonNode? value) in properties)
@@ -57,7 +54,7 @@ internal sealed class MessageEncoder(JsonObject properties)
             value!.WriteTo(writer);
         }
 
-        if (FitsAsText(body.Span))
+        if (IsSentAsText(body.Span))
         {
             writer.WriteString("body", body.Span);
         }

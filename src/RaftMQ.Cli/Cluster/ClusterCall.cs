@@ -1,0 +1,96 @@
+using System.Diagnostics;
+using System.Text.Json;
+using RaftMQ.Client;
+using RaftMQ.Client.Login;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Cluster;
+
+/// <summary>One invocation of a command about the members: follows the progress of a change, and prints the result.</summary>
+internal sealed class ClusterCall : IDisposable
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The minimum time between two lines of progress. Sending data to a new node may take an hour.</summary>
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
+
+    private readonly Action<string> _report;
+
+    /// <param name="nodes">Client addresses, in the order in which they are tried.</param>
+    /// <param name="advice">What the user can do if no node responds.</param>
+    /// <param name="report">Receives the lines of progress; by default they go to standard error.</param>
+    public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null, ClientCredentials? login = null)
+    {
+        _report = report ?? Console.Error.WriteLine;
+        Api = new ApiClient(nodes, login ?? ClientCredentials.None, _report)
+        {
+            Advice = advice,
+            ExplainNoLeader = ClusterText.WithMissing,
+        };
+    }
+
+    public ApiClient Api { get; }
+
+    public bool PrintsJson { get; init; }
+
+    /// <summary>Prints the members as JSON, or else a text.</summary>
+    public Task PrintAsync(ClusterReport report, string text) =>
+        Console.Out.WriteLineAsync(PrintsJson ? JsonSerializer.Serialize(report, ClusterReportJson.Default.ClusterReport) : text);
+
+    /// <summary>Waits until a change is complete and the cluster has a leader. Then prints the members.</summary>
+    /// <param name="pending">Describes what is still missing; returns null when the change is complete.</param>
+    /// <param name="done">The beginning of the last line.</param>
+    /// <param name="undo">The command that reverts the change; null for none.</param>
+    /// <exception cref="CommandFailedException">The change was not complete at the deadline.</exception>
+    public async Task UntilAsync(
+        Func<ClusterReport, string?> pending, Deadline deadline, CancellationToken cancellation, string done = ClusterText.Done,
+        string? undo = null)
+    {
+        string? known = null;
+        string? reported = null;
+        long reportedAt = Stopwatch.GetTimestamp();
+        using CancellationTokenSource limit = deadline.Link(cancellation);
+        try
+        {
+            ClusterReport report = await Api.GetClusterAsync(limit.Token);
+            while ((pending(report) ?? (report.LeadingMember is null ? "done, and the members elect a leader" : null)) is { } now)
+            {
+                known = ClusterText.WithMissing(now, report);
+                if (known != reported && Stopwatch.GetElapsedTime(reportedAt) >= ProgressInterval)
+                {
+                    (reported, reportedAt) = (known, Stopwatch.GetTimestamp());
+                    _report(known);
+                }
+
+                await Task.Delay(PollInterval, limit.Token);
+                report = await TryGetClusterAsync(limit.Token) ?? report;
+            }
+
+            await PrintAsync(report, $"{done}; {ClusterText.Members(report)}");
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            known ??= Api.AwaitedNode ?? "no node has reported the members";
+            string revert = undo is null ? "" : $"; to revert it: {undo}";
+            throw new CommandFailedException(
+                ExitCode.ClusterRefused,
+                $"not done after {deadline.Seconds} s: {known}; the cluster continues, and you can repeat the command to wait "
+                + $"again{revert}");
+        }
+    }
+
+    public void Dispose() => Api.Dispose();
+
+    private async Task<ClusterReport?> TryGetClusterAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await Api.GetClusterAsync(cancellation);
+        }
+        catch (CommandFailedException failure) when (!failure.ExitCode.NeedsPerson)
+        {
+            // No node responds at the moment. The deadline ends the wait.
+            return null;
+        }
+    }
+}

@@ -1,0 +1,185 @@
+using System.Diagnostics;
+using System.Net;
+using System.Text.Json;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Client;
+
+// The members and the limits of the cluster. These requests go to the leader, and throw CommandFailedException if they fail.
+// A change is retried while there is no leader or its outcome is unknown.
+public sealed partial class ApiClient
+{
+    /// <summary>A node waits ten seconds for a change by default. The rest of the retry time is for another leader.</summary>
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(13);
+
+    /// <summary>Adds to a problem why the cluster in a report has no leader.</summary>
+    public Func<string, ClusterReport, string> ExplainNoLeader { get; init; } = (problem, _) => problem;
+
+    /// <summary>After a cancelled request: the silent node that the search was waiting for, in words; otherwise null.</summary>
+    public string? AwaitedNode => Search.Awaited;
+
+    private LeaderSearch Search => field ??= new LeaderSearch(this, nodes, report);
+
+    /// <summary>Returns the report of the leader, or of another node if there is no reachable leader.</summary>
+    public Task<FoundNode> FindLeaderAsync(CancellationToken cancellation) => Search.FindAsync(cancellation);
+
+    /// <summary>Returns the members, as the leader or else another node knows them.</summary>
+    public async Task<ClusterReport> GetClusterAsync(CancellationToken cancellation) =>
+        (await FindLeaderAsync(cancellation)).Report;
+
+    /// <summary>Returns the members before a change.</summary>
+    public async Task<ClusterReport> GetClusterAsync(Deadline deadline, CancellationToken cancellation)
+    {
+        using CancellationTokenSource limit = deadline.Link(cancellation);
+        try
+        {
+            return await GetClusterAsync(limit.Token);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new CommandFailedException(
+                ExitCode.ClusterRefused,
+                $"{AwaitedNode ?? "no node reported the members"} within {deadline.Seconds} s; nothing was requested");
+        }
+    }
+
+    /// <summary>Starts to add a member, which may replace another member.</summary>
+    public Task AddMemberAsync(uint node, ChangeFields member, Deadline deadline, CancellationToken cancellation) =>
+        SendToLeaderAsync(new(HttpMethod.Put, $"cluster/members/{node}", Utf8(member)), deadline, null, cancellation);
+
+    /// <summary>Starts to remove a member.</summary>
+    public Task RemoveMemberAsync(uint node, Deadline deadline, CancellationToken cancellation) =>
+        SendToLeaderAsync(new(HttpMethod.Delete, $"cluster/members/{node}"), deadline, null, cancellation);
+
+    /// <summary>Changes the addresses of a member.</summary>
+    public Task MoveMemberAsync(uint node, ChangeFields addresses, CancellationToken cancellation) => SendToLeaderAsync(
+        new(HttpMethod.Patch, $"cluster/members/{node}", Utf8(addresses)), new Deadline(MaxRetrySeconds), null, cancellation);
+
+    /// <summary>
+    /// Transfers leadership. Without a successor, a retry would transfer leadership again. So that request is done as soon as
+    /// the leader has changed.
+    /// </summary>
+    /// <param name="successor">Null for the node with the most complete log.</param>
+    public Task TransferLeadershipAsync(uint? successor, CancellationToken cancellation)
+    {
+        uint? first = null;
+        var request = new ApiRequest(HttpMethod.Put, "cluster/leader", Utf8(new ChangeFields { Node = successor }));
+        return SendToLeaderAsync(
+            request, new Deadline(MaxRetrySeconds), leader => successor is null && leader != (first ??= leader), cancellation);
+    }
+
+    /// <summary>Applies the changes, if there are any, and reads all limits of the cluster.</summary>
+    public async Task<ApiReply<ClusterLimitValues>> ClusterLimitsAsync(
+        ClusterLimitValues changes, CancellationToken cancellation) =>
+        new(await SendToLeaderAsync(LimitsRequest("cluster", changes), new Deadline(MaxRetrySeconds), null, cancellation));
+
+    private static byte[] Utf8(ChangeFields fields) =>
+        JsonSerializer.SerializeToUtf8Bytes(fields, ChangeFieldsJson.Default.ChangeFields);
+
+    /// <summary>Retries a request until the cluster has started to execute it, for 1 to 30 seconds.</summary>
+    /// <param name="isDoneUnder">For a request that is not idempotent: whether the request is done if this node leads.</param>
+    private async Task<ApiReply> SendToLeaderAsync(
+        ApiRequest request, Deadline deadline, Func<uint, bool>? isDoneUnder, CancellationToken cancellation)
+    {
+        request = request with { Key = null, Timeout = ChangeTimeout, MaxResponseBytes = LeaderSearch.MaxResponseBytes };
+        deadline = deadline with { Seconds = Math.Clamp(deadline.Seconds, 1, MaxRetrySeconds) };
+        using CancellationTokenSource limit = deadline.Link(cancellation);
+        var unreached = new UnreachedLeader();
+        ApiReply? last = null;
+        try
+        {
+            ApiReply reply = await RetryAsync(
+                async () => last = await TryLeaderAsync(request, unreached, isDoneUnder, limit.Token),
+                mayRetry: _ => true, deadline.Seconds, limit.Token);
+            reply.Required();
+            return reply;
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            string why = last?.Problem ?? $"{AwaitedNode ?? "the cluster has not answered"}; repeat the command to try again";
+            throw new CommandFailedException(
+                ExitCode.ClusterRefused, $"not begun after {deadline.Seconds} s, as far as this command knows: {why}");
+        }
+    }
+
+    private async Task<ApiReply> TryLeaderAsync(
+        ApiRequest request, UnreachedLeader unreached, Func<uint, bool>? isDoneUnder, CancellationToken cancellation)
+    {
+        FoundNode found = await FindLeaderAsync(cancellation);
+        ClusterReport cluster = found.Report;
+        if (unreached.IsExhausted(found))
+        {
+            throw new CommandFailedException(found.ExitCode, $"node {cluster.Leader} leads, but {found.Unreached}");
+        }
+
+        if (isDoneUnder is not null && cluster.Leader != cluster.Node)
+        {
+            return Retry(found.Unreached ?? ExplainNoLeader("no leader at the moment", cluster));
+        }
+
+        if (isDoneUnder?.Invoke(cluster.Node) == true)
+        {
+            return new ApiReply(ReplyKind.Done, default);
+        }
+
+        // To the address that has responded. The address of the leader in the report may be wrong or old.
+        ApiReply reply = await SendOnceAsync(found.Url, request, cancellation);
+        string problem = reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"the cluster answered {(int)status}"
+            : reply.Problem;
+        return reply.Status switch
+        {
+            HttpStatusCode.OK => reply with { Kind = ReplyKind.Done },
+            HttpStatusCode.TemporaryRedirect =>
+                Retry(found.Unreached ?? $"node {cluster.Leader} leads, but does not report it yet"),
+            null when reply.ExitCode.NeedsPerson => reply,
+            null or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout =>
+                Retry(ExplainNoLeader(problem, cluster)),
+            _ => reply with { Kind = ReplyKind.Refused, Problem = problem },
+        };
+
+        static ApiReply Retry(string problem) => new(ReplyKind.Unavailable, default, problem);
+    }
+
+    /// <summary>
+    /// A leader that other nodes name, but that does not respond. Either the leader has just failed and an election will follow,
+    /// or its client address is wrong.
+    /// </summary>
+    private sealed class UnreachedLeader
+    {
+        /// <summary>Longer than other nodes name a failed leader. A normal election takes a tenth of this time.</summary>
+        private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(2);
+
+        private (uint? Leader, ulong Term) _which;
+        private long _since;
+
+        /// <summary>Whether the same leader has been named for longer than an election takes.</summary>
+        public bool IsExhausted(FoundNode found)
+        {
+            (uint? Leader, ulong Term) now = found.Unreached is null ? default : (found.Report.Leader, found.Report.Term);
+            if (now == default || now != _which)
+            {
+                (_which, _since) = (now, Stopwatch.GetTimestamp());
+                return false;
+            }
+
+            return Stopwatch.GetElapsedTime(_since) > MinWait + TimeSpan.FromMilliseconds(2.0 * found.Report.ElectionTimeoutMs);
+        }
+    }
+}
+
+/// <summary>A time limit that several steps share. The time runs from the creation of the deadline.</summary>
+public sealed record Deadline(int Seconds)
+{
+    private readonly long _began = Stopwatch.GetTimestamp();
+
+    /// <summary>The time until the deadline; negative after the deadline.</summary>
+    public double SecondsLeft => Seconds - Stopwatch.GetElapsedTime(_began).TotalSeconds;
+
+    /// <summary>Cancels a step at the deadline, but gives its first attempt at least one second.</summary>
+    public CancellationTokenSource Link(CancellationToken cancellation)
+    {
+        var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limit.CancelAfter(TimeSpan.FromSeconds(Math.Max(1, SecondsLeft)));
+        return limit;
+    }
+}

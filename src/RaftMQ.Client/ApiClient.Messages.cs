@@ -1,0 +1,60 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Contracts;
+using static RaftMQ.Client.ApiRequest;
+
+namespace RaftMQ.Client;
+
+// Publishing, receiving and settling.
+public sealed partial class ApiClient
+{
+    /// <summary>Publishes one message. An idempotency key makes retries safe.</summary>
+    public Task<ApiReply<PublishResponse>> PublishAsync(
+        Destination destination, JsonObject properties, ReadOnlyMemory<byte> body, CancellationToken cancellation) =>
+        SendAsync<PublishResponse>(
+            new(HttpMethod.Post, destination.Path, MessageEncoder.Encode(properties, body)) { Key = NewKey() }, cancellation);
+
+    /// <summary>
+    /// Publishes messages with the same properties; each message has its own result. The request is not retried after an
+    /// unknown outcome: every message would need an idempotency key, and a long file would use up the keys of the cluster.
+    /// </summary>
+    public Task<ApiReply<PublishResponse>> PublishAllAsync(
+        Destination destination, JsonObject properties, IReadOnlyList<ReadOnlyMemory<byte>> bodies,
+        CancellationToken cancellation) =>
+        SendAsync<PublishResponse>(
+            new(HttpMethod.Post, destination.Path, MessageEncoder.Encode(properties, bodies)) { IsIdempotent = false },
+            cancellation);
+
+    /// <summary>Receives messages. The caller holds them until it settles them or the visibility timeout ends.</summary>
+    public Task<ApiReply<ReceiveResponse>> ReceiveAsync(
+        string queue, ReceiveMessagesRequest request, CancellationToken cancellation) =>
+        SendAsync<ReceiveResponse>(new(HttpMethod.Post, $"queues/{Segment(queue)}/receive", ApiJson.Utf8(request)), cancellation);
+
+    /// <summary>Settles received messages. After a stale receipt, the results are in <see cref="ApiReply.Error"/>.</summary>
+    public Task<ApiReply<SettleResponse>> SettleAsync(
+        string queue, SettleMessagesRequest request, CancellationToken cancellation) =>
+        SendAsync<SettleResponse>(new(HttpMethod.Post, $"queues/{Segment(queue)}/settle", ApiJson.Utf8(request)), cancellation);
+
+    /// <summary>Reads the first messages in a state, and changes nothing.</summary>
+    public Task<ApiReply<PeekResponse>> PeekAsync(
+        string queue, string state, int limit, int maxBodyBytes, CancellationToken cancellation) =>
+        SendAsync<PeekResponse>(
+            new(
+                HttpMethod.Get,
+                $"queues/{Segment(queue)}/messages?state={Uri.EscapeDataString(state)}&limit={limit}"
+                + $"&maxBodyBytes={maxBodyBytes}"),
+            cancellation);
+}
+
+/// <summary>The queue or the exchange to which messages are published.</summary>
+public sealed class Destination
+{
+    private Destination(string path) => Path = path;
+
+    internal string Path { get; }
+
+    /// <summary>Publishes to a queue directly.</summary>
+    public static Destination Queue(string queue) => new($"queues/{Segment(queue)}/messages");
+
+    /// <summary>Publishes to an exchange, which routes by the property <c>routingKey</c> or by the headers.</summary>
+    public static Destination Exchange(string exchange) => new($"exchanges/{Segment(exchange)}/messages");
+}

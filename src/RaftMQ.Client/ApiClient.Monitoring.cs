@@ -1,0 +1,57 @@
+using RaftMQ.Contracts;
+using static RaftMQ.Client.ApiRequest;
+
+namespace RaftMQ.Client;
+
+// The overview and the connections of all nodes.
+public sealed partial class ApiClient
+{
+    /// <summary>A node responds within a second, even if other nodes hang.</summary>
+    private static readonly ApiRequest OverviewRequest = new(HttpMethod.Get, "overview") { Timeout = TimeSpan.FromSeconds(5) };
+
+    /// <summary>The index of the node that has sent the last overview.</summary>
+    private int _overviewNode;
+
+    /// <summary>Reads the overview, and fails over to the next node. Each node is tried at most once.</summary>
+    /// <exception cref="CommandFailedException">No node responds, or a node refuses the login.</exception>
+    public async Task<Overview> GetOverviewAsync(CancellationToken cancellation)
+    {
+        string problem = "";
+        for (int tried = 0; tried < nodes.Count; tried++, _overviewNode = (_overviewNode + 1) % nodes.Count)
+        {
+            Uri node = nodes[_overviewNode];
+            ApiReply reply = await SendOnceAsync(node, OverviewRequest, cancellation);
+            if (reply.Kind is ReplyKind.Done or ReplyKind.Refused)
+            {
+                return ApiJson.TryRead(reply.Required(), OverviewJson.Default.Overview) ?? throw new CommandFailedException(
+                    ExitCode.ClusterRefused, $"{node.Authority} has sent no overview; is it the client address of a node?");
+            }
+
+            problem = reply.HasTimedOut
+                ? $"{node.Authority} does not answer within {OverviewRequest.Timeout.TotalSeconds} s; name more nodes with --url"
+                : WithAdvice(reply, node).Problem;
+        }
+
+        throw new CommandFailedException(ExitCode.ClusterRefused, problem);
+    }
+
+    /// <summary>Lists the AMQP connections that have a text in their id, address, name, user or virtual host.</summary>
+    public Task<ApiReply<EmptyResponse>> ListConnectionsAsync(string search, int limit, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(
+            new(HttpMethod.Get, $"connections?limit={limit}&search={Uri.EscapeDataString(search)}"), cancellation);
+
+    /// <summary>Closes an AMQP connection, or only one of its channels.</summary>
+    /// <param name="id">The id or the session of the connection.</param>
+    /// <param name="reason">What the client is told; null for the default.</param>
+    public Task<ApiReply<EmptyResponse>> CloseConnectionAsync(
+        string id, ushort? channel, string? reason, CancellationToken cancellation)
+    {
+        string part = channel is null ? "" : $"/channels/{channel}";
+        string query = reason is null ? "" : $"?reason={Uri.EscapeDataString(reason)}";
+
+        // After a restart of its node, a session may mean another connection.
+        bool isSession = id.Count('-') == 1;
+        return SendAsync<EmptyResponse>(
+            new(HttpMethod.Delete, $"connections/{Segment(id)}{part}{query}") { IsIdempotent = !isSession }, cancellation);
+    }
+}

@@ -1,0 +1,128 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Contracts;
+using static RaftMQ.Client.ApiRequest;
+
+namespace RaftMQ.Client;
+
+// Queues, exchanges, bindings and policies. Settings are JSON objects, because the node checks their names and values.
+public sealed partial class ApiClient
+{
+    private const int PageSize = 1_000;
+
+    /// <summary>Creates a queue. A queue that exists with the same settings is not an error.</summary>
+    public Task<ApiReply<CreateQueueResponse>> CreateQueueAsync(
+        string queue, JsonObject settings, CancellationToken cancellation) =>
+        SendAsync<CreateQueueResponse>(new(HttpMethod.Put, $"queues/{Segment(queue)}", ApiJson.Utf8(settings)), cancellation);
+
+    /// <summary>Reads all pages of the queues whose names contain a text; null matches every name.</summary>
+    public Task<ApiReply<QueueListResponse>> ListQueuesAsync(string? search, CancellationToken cancellation) =>
+        ListAsync<QueueListResponse>("queues", search, page => page.Next, cancellation);
+
+    /// <summary>Reads the counts and the effective settings of a queue.</summary>
+    public Task<ApiReply<QueueResponse>> GetQueueAsync(string queue, CancellationToken cancellation) =>
+        SendAsync<QueueResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}"), cancellation);
+
+    /// <summary>Changes the named settings of a queue.</summary>
+    public Task<ApiReply<ChangeQueueResponse>> ChangeQueueAsync(
+        string queue, JsonObject settings, CancellationToken cancellation) =>
+        SendAsync<ChangeQueueResponse>(new(HttpMethod.Patch, $"queues/{Segment(queue)}", ApiJson.Utf8(settings)), cancellation);
+
+    /// <summary>Deletes a queue with its messages.</summary>
+    public Task<ApiReply<MessageCountResponse>> DeleteQueueAsync(string queue, CancellationToken cancellation) =>
+        SendAsync<MessageCountResponse>(new(HttpMethod.Delete, $"queues/{Segment(queue)}"), cancellation);
+
+    /// <summary>Removes the ready and the delayed messages, and optionally the parked messages.</summary>
+    public Task<ApiReply<MessageCountResponse>> PurgeQueueAsync(string queue, bool parked, CancellationToken cancellation) =>
+        SendAsync<MessageCountResponse>(
+            new(HttpMethod.Post, $"queues/{Segment(queue)}/purge{(parked ? "?parked=true" : "")}") { Key = NewKey() },
+            cancellation);
+
+    /// <summary>Makes the parked messages ready, or sends the dead letters back to their source.</summary>
+    public Task<ApiReply<MessageCountResponse>> RedriveQueueAsync(string queue, bool toSource, CancellationToken cancellation) =>
+        SendAsync<MessageCountResponse>(
+            new(HttpMethod.Post, $"queues/{Segment(queue)}/redrive{(toSource ? "?toSource=true" : "")}") { Key = NewKey() },
+            cancellation);
+
+    /// <summary>Lists the first 1,000 AMQP consumers of a queue.</summary>
+    public Task<ApiReply<ConsumerListResponse>> ListConsumersAsync(string queue, CancellationToken cancellation) =>
+        SendAsync<ConsumerListResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}/consumers?limit={PageSize}"), cancellation);
+
+    /// <summary>Creates an exchange. An exchange that exists with the same settings is not an error.</summary>
+    public Task<ApiReply<CreateExchangeResponse>> CreateExchangeAsync(
+        string exchange, JsonObject settings, CancellationToken cancellation) =>
+        SendAsync<CreateExchangeResponse>(
+            new(HttpMethod.Put, $"exchanges/{Segment(exchange)}", ApiJson.Utf8(settings)), cancellation);
+
+    /// <summary>Reads all pages of the exchanges whose names contain a text; null matches every name.</summary>
+    public Task<ApiReply<ExchangeListResponse>> ListExchangesAsync(string? search, CancellationToken cancellation) =>
+        ListAsync<ExchangeListResponse>("exchanges", search, page => page.Next, cancellation);
+
+    /// <summary>Reads the settings of an exchange.</summary>
+    public Task<ApiReply<ExchangeResponse>> GetExchangeAsync(string exchange, CancellationToken cancellation) =>
+        SendAsync<ExchangeResponse>(new(HttpMethod.Get, $"exchanges/{Segment(exchange)}"), cancellation);
+
+    /// <summary>Deletes an exchange with its bindings.</summary>
+    public Task<ApiReply<DeleteExchangeResponse>> DeleteExchangeAsync(string exchange, CancellationToken cancellation) =>
+        SendAsync<DeleteExchangeResponse>(new(HttpMethod.Delete, $"exchanges/{Segment(exchange)}"), cancellation);
+
+    /// <summary>Creates a binding. A binding that exists is not an error.</summary>
+    public Task<ApiReply<CreateBindingResponse>> CreateBindingAsync(
+        string exchange, CreateBindingRequest binding, CancellationToken cancellation) =>
+        SendAsync<CreateBindingResponse>(
+            new(HttpMethod.Post, $"exchanges/{Segment(exchange)}/bindings", ApiJson.Utf8(binding)), cancellation);
+
+    /// <summary>Lists the bindings that start at an exchange.</summary>
+    public Task<ApiReply<BindingListResponse>> ListExchangeBindingsAsync(string exchange, CancellationToken cancellation) =>
+        SendAsync<BindingListResponse>(new(HttpMethod.Get, $"exchanges/{Segment(exchange)}/bindings"), cancellation);
+
+    /// <summary>Lists the bindings that end at a queue.</summary>
+    public Task<ApiReply<BindingListResponse>> ListQueueBindingsAsync(string queue, CancellationToken cancellation) =>
+        SendAsync<BindingListResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}/bindings"), cancellation);
+
+    /// <summary>Deletes the binding with this <see cref="BindingResponse.Id"/>.</summary>
+    public Task<ApiReply<EmptyResponse>> DeleteBindingAsync(uint id, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(new(HttpMethod.Delete, $"bindings/{id}"), cancellation);
+
+    /// <summary>Creates or replaces a policy. The fields are those of <see cref="SetPolicyRequest"/>.</summary>
+    public Task<ApiReply<SetPolicyResponse>> SetPolicyAsync(string policy, JsonObject fields, CancellationToken cancellation) =>
+        SendAsync<SetPolicyResponse>(new(HttpMethod.Put, $"policies/{Segment(policy)}", ApiJson.Utf8(fields)), cancellation);
+
+    /// <summary>Lists the policies of the virtual host.</summary>
+    public Task<ApiReply<PolicyListResponse>> ListPoliciesAsync(CancellationToken cancellation) =>
+        SendAsync<PolicyListResponse>(new(HttpMethod.Get, "policies"), cancellation);
+
+    /// <summary>Reads the pattern and the settings of a policy.</summary>
+    public Task<ApiReply<PolicyResponse>> GetPolicyAsync(string policy, CancellationToken cancellation) =>
+        SendAsync<PolicyResponse>(new(HttpMethod.Get, $"policies/{Segment(policy)}"), cancellation);
+
+    /// <summary>Deletes a policy. Its queues get their own settings back.</summary>
+    public Task<ApiReply<EmptyResponse>> DeletePolicyAsync(string policy, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(new(HttpMethod.Delete, $"policies/{Segment(policy)}"), cancellation);
+
+    /// <summary>Reads all pages of a list. The reply has all items, and no other field.</summary>
+    /// <param name="list">The path of the list, and its name in a response.</param>
+    /// <exception cref="CommandFailedException">A page cannot be read.</exception>
+    private async Task<ApiReply<T>> ListAsync<T>(
+        string list, string? search, Func<T, string?> nextOf, CancellationToken cancellation)
+        where T : class
+    {
+        var items = new JsonArray();
+        string? after = null;
+        do
+        {
+            string path = $"{list}?limit={PageSize}{Parameter("search", search)}{Parameter("after", after)}";
+            ApiReply<T> page = await SendAsync<T>(new(HttpMethod.Get, path), cancellation);
+            after = nextOf(page.Value);
+            foreach (JsonElement item in page.Items(list))
+            {
+                items.Add(JsonObject.Create(item));
+            }
+        }
+        while (after is not null);
+
+        return new ApiReply<T>(new ApiReply(ReplyKind.Done, ApiJson.ElementOf(new JsonObject { [list] = items })));
+
+        static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
+    }
+}

@@ -1,0 +1,107 @@
+using RaftMQ.Contracts;
+using static RaftMQ.Client.ApiRequest;
+
+namespace RaftMQ.Client;
+
+// Users, tokens and virtual hosts. Changes of users and tokens have no idempotency key, so each method says how it
+// handles an unknown outcome.
+public sealed partial class ApiClient
+{
+    /// <summary>Lists the stored users with their permissions.</summary>
+    public Task<ApiReply<UserListResponse>> ListUsersAsync(CancellationToken cancellation) =>
+        SendAsync<UserListResponse>(new(HttpMethod.Get, "users"), cancellation);
+
+    /// <summary>Reads the role and the permissions of a user.</summary>
+    public Task<ApiReply<UserResponse>> GetUserAsync(string user, CancellationToken cancellation) =>
+        SendAsync<UserResponse>(new(HttpMethod.Get, UserPath(user)), cancellation);
+
+    /// <summary>
+    /// Creates a user. The caller has checked that the user does not exist. So if a retry finds the user, the first attempt
+    /// has created that user.
+    /// </summary>
+    public async Task<ApiReply<UserResponse>> CreateUserAsync(string user, SetUserRequest fields, CancellationToken cancellation)
+    {
+        ApiReply<UserResponse> reply =
+            await SendAsync<UserResponse>(new(HttpMethod.Put, UserPath(user), ApiJson.Utf8(fields)), cancellation);
+
+        // Another administrator may have been faster. The change makes sure that the password is ours.
+        return reply.FollowsUnknown && reply.Is(Reason.UserExists)
+            ? await ChangeUserAsync(user, fields, cancellation) with { FollowsUnknown = true }
+            : reply;
+    }
+
+    /// <summary>Changes the role or the password. The request is idempotent.</summary>
+    public Task<ApiReply<UserResponse>> ChangeUserAsync(string user, SetUserRequest fields, CancellationToken cancellation) =>
+        SendAsync<UserResponse>(new(HttpMethod.Patch, UserPath(user), ApiJson.Utf8(fields)), cancellation);
+
+    /// <summary>Sets the patterns of a user in a virtual host; null removes the patterns. The request is idempotent.</summary>
+    public Task<ApiReply<UserResponse>> SetPermissionsAsync(
+        string user, string vhost, SetPermissionRequest? patterns, CancellationToken cancellation)
+    {
+        string path = $"{UserPath(user)}/permissions/{Segment(vhost)}";
+        return SendAsync<UserResponse>(
+            patterns is null ? DeletionWithoutKey(path) : new(HttpMethod.Put, path, ApiJson.Utf8(patterns)), cancellation);
+    }
+
+    /// <summary>Deletes a user. A user that is missing at a retry counts as deleted.</summary>
+    public Task<ApiReply> DeleteUserAsync(string user, CancellationToken cancellation) =>
+        DeleteAccountAsync(UserPath(user), cancellation);
+
+    /// <summary>Lists the tokens, without their secrets.</summary>
+    public Task<ApiReply<TokenListResponse>> ListTokensAsync(CancellationToken cancellation) =>
+        SendAsync<TokenListResponse>(new(HttpMethod.Get, "tokens"), cancellation);
+
+    /// <summary>Creates a token. The request is not retried after an unknown outcome, which could create two tokens.</summary>
+    /// <exception cref="CommandFailedException">Other machines could read the token.</exception>
+    public Task<ApiReply<TokenResponse>> CreateTokenAsync(CreateTokenRequest token, CancellationToken cancellation)
+    {
+        RequirePrivate();
+        return SendAsync<TokenResponse>(
+            new(HttpMethod.Post, "tokens", ApiJson.Utf8(token)) { IsIdempotent = false }, cancellation);
+    }
+
+    /// <summary>Revokes a token. A token that is missing at a retry counts as revoked.</summary>
+    public Task<ApiReply> RevokeTokenAsync(string id, CancellationToken cancellation) =>
+        DeleteAccountAsync($"tokens/{Segment(id)}", cancellation);
+
+    /// <summary>Creates a virtual host. A virtual host that exists is not an error.</summary>
+    public Task<ApiReply<CreateVirtualHostResponse>> CreateVirtualHostAsync(string vhost, CancellationToken cancellation) =>
+        SendAsync<CreateVirtualHostResponse>(new(HttpMethod.Put, $"vhosts/{Segment(vhost)}"), cancellation);
+
+    /// <summary>Lists the virtual hosts that the user may see.</summary>
+    public Task<ApiReply<VirtualHostListResponse>> ListVirtualHostsAsync(CancellationToken cancellation) =>
+        SendAsync<VirtualHostListResponse>(new(HttpMethod.Get, "vhosts"), cancellation);
+
+    /// <summary>Deletes a virtual host with its queues.</summary>
+    public Task<ApiReply<DeleteVirtualHostResponse>> DeleteVirtualHostAsync(
+        string vhost, bool onlyIfEmpty, CancellationToken cancellation) =>
+        SendAsync<DeleteVirtualHostResponse>(
+            new(HttpMethod.Delete, $"vhosts/{Segment(vhost)}{(onlyIfEmpty ? "?ifEmpty=true" : "")}"), cancellation);
+
+    /// <summary>Applies the changes, if there are any, and reads all limits of a virtual host.</summary>
+    public Task<ApiReply<VirtualHostLimitsResponse>> VirtualHostLimitsAsync(
+        string vhost, VirtualHostLimitChanges changes, CancellationToken cancellation) =>
+        SendAsync<VirtualHostLimitsResponse>(LimitsRequest($"vhosts/{Segment(vhost)}", changes), cancellation);
+
+    /// <summary>Applies the changes, if there are any, and reads all limits of a user.</summary>
+    public Task<ApiReply<UserLimitsResponse>> UserLimitsAsync(
+        string user, UserLimitChanges changes, CancellationToken cancellation) =>
+        SendAsync<UserLimitsResponse>(LimitsRequest(UserPath(user), changes), cancellation);
+
+    private static string UserPath(string user) => $"users/{Segment(user)}";
+
+    private static ApiRequest LimitsRequest<T>(string owner, T changes)
+        where T : System.Collections.ICollection => changes.Count == 0
+        ? new(HttpMethod.Get, $"{owner}/limits")
+        : new(HttpMethod.Patch, $"{owner}/limits", ApiJson.Utf8(changes));
+
+    /// <summary>Has an empty body: if a connection ends, HttpClient silently retries a request without a body.</summary>
+    private static ApiRequest DeletionWithoutKey(string path) =>
+        new(HttpMethod.Delete, path, ReadOnlyMemory<byte>.Empty) { Key = null };
+
+    private async Task<ApiReply> DeleteAccountAsync(string path, CancellationToken cancellation)
+    {
+        ApiReply reply = await SendAsync<EmptyResponse>(DeletionWithoutKey(path), cancellation);
+        return reply is { FollowsUnknown: true, IsMissing: true } ? new ApiReply(ReplyKind.Done, ApiJson.ElementOf([])) : reply;
+    }
+}

@@ -1,0 +1,177 @@
+using System.Net;
+using System.Text.Json;
+using RaftMQ.Contracts;
+using static RaftMQ.Client.ApiClient;
+
+namespace RaftMQ.Client;
+
+/// <summary>The leader, or another node of the cluster if there is no reachable leader.</summary>
+/// <param name="Url">The address at which the node has responded.</param>
+/// <param name="Leader">The address of the leader that the node names; null if the node names no leader.</param>
+public sealed record FoundNode(ClusterReport Report, Uri Url, Uri? Leader)
+{
+    /// <summary>Why the leader could not be reached; null if the leader was reached, or if there is no leader.</summary>
+    public string? Unreached { get; init; }
+
+    /// <summary>The exit code of a command that fails because of <see cref="Unreached"/>.</summary>
+    public ExitCode ExitCode { get; init; } = ExitCode.ClusterRefused;
+}
+
+/// <summary>
+/// Finds the leader, because only the leader knows the progress of the other members (docs/decisions/0052). The search starts
+/// with the given nodes and continues with the members in their reports. The first node that responds decides which cluster
+/// is meant: another cluster may use the address of a former member.
+/// </summary>
+/// <param name="report">Receives one line for each node of another cluster.</param>
+internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Action<string> report)
+{
+    /// <summary>A report with the maximum number of members is much smaller.</summary>
+    public const int MaxResponseBytes = 1024 * 1024;
+
+    private static readonly ApiRequest ReportRequest = new(HttpMethod.Get, "cluster")
+    {
+        Timeout = TimeSpan.FromSeconds(5),
+        MaxResponseBytes = MaxResponseBytes,
+    };
+
+    private readonly Uri _first = RootOf(nodes[0]);
+    private readonly HashSet<Uri> _otherClusters = [];
+
+    /// <summary>
+    /// The nodes that refused the login after another node had accepted it. They are not tried again, because a node counts
+    /// failed logins.
+    /// </summary>
+    private readonly Dictionary<Uri, CommandFailedException> _refusals = [];
+
+    /// <summary>The members in the last report. They are tried if the given node is down.</summary>
+    private Uri[] _known = [.. nodes.Select(RootOf)];
+
+    /// <summary>The last address of a leader. It is tried first, because the given node may be down.</summary>
+    private Uri? _lastLeader;
+
+    private string? _clusterId;
+    private bool _isLoggedIn;
+
+    /// <summary>If the search was cancelled after a member had responded: which node was silent. Otherwise null.</summary>
+    public string? Awaited { get; private set; }
+
+    /// <exception cref="CommandFailedException">No node can be reached.</exception>
+    public async Task<FoundNode> FindAsync(CancellationToken cancellation)
+    {
+        FoundNode? follower = null;
+        var failures = new Dictionary<Uri, string>();
+        var tried = new HashSet<Uri>();
+        var next = new Queue<Uri>([_lastLeader ?? _first, _first, .. _known]);
+        while (next.TryDequeue(out Uri? url))
+        {
+            if (!tried.Add(url) || _refusals.ContainsKey(url))
+            {
+                continue;
+            }
+
+            string who = url == follower?.Leader ? $"says that node {follower.Report.Leader} leads, which"
+                : "does not lead, and another";
+            Awaited = follower is null ? null : $"node {follower.Report.Node} {who} does not answer at {AuthorityOf(url)}";
+            FoundNode? found = await TryAsync(url, failures, cancellation);
+            Awaited = null;
+            if (found is null)
+            {
+                continue;
+            }
+
+            if (found.Report.LeadingMember?.Node == found.Report.Node)
+            {
+                _lastLeader = url;
+                return found;
+            }
+
+            // A removed node, or a node without a leader, still knows other members.
+            follower ??= found;
+            Array.ForEach([.. _known.OrderByDescending(member => member == found.Leader)], next.Enqueue);
+        }
+
+        return follower is not null ? WithUnreachedLeader(follower, failures)
+            : throw _refusals.Values.FirstOrDefault()
+                ?? new CommandFailedException(ExitCode.ClusterRefused, $"{failures[_first]}; {api.Advice}");
+    }
+
+    private static Uri RootOf(Uri node) => new(node, "/");
+
+    /// <summary>Reads the report of a node and remembers its members. Returns null after recording why that failed.</summary>
+    private async Task<FoundNode?> TryAsync(Uri url, Dictionary<Uri, string> failures, CancellationToken cancellation)
+    {
+        try
+        {
+            (ClusterReport cluster, Uri[] members) = Read(await api.SendOnceAsync(url, ReportRequest, cancellation), url);
+            _isLoggedIn = true;
+            RequireSameCluster(cluster, url);
+            _known = members;
+            Uri? leader = members.Zip(cluster.Members).FirstOrDefault(pair => pair.Second.Node == cluster.Leader).First;
+            return new FoundNode(cluster, url, leader);
+        }
+        catch (CommandFailedException failure) when (!failure.ExitCode.NeedsPerson)
+        {
+            failures[url] = failure.Message;
+        }
+        catch (CommandFailedException refused) when (_isLoggedIn)
+        {
+            _refusals[url] = refused;
+        }
+
+        return null;
+    }
+
+    private (ClusterReport Report, Uri[] Members) Read(ApiReply reply, Uri url)
+    {
+        if (reply.Status != HttpStatusCode.OK)
+        {
+            throw new CommandFailedException(
+                reply.ExitCode,
+                reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"{url}v1/cluster answered {(int)status}"
+                    : reply.Problem);
+        }
+
+        try
+        {
+            ClusterReport cluster = ApiJson.TryRead(reply.Json, ClusterReportJson.Default.ClusterReport)
+                ?? throw new JsonException();
+            return (cluster, [.. cluster.Members.Select(member => new Uri($"{_first.Scheme}://{member.Client}/"))]);
+        }
+        catch (Exception invalid) when (invalid is JsonException or UriFormatException)
+        {
+            throw new CommandFailedException(
+                ExitCode.ClusterRefused,
+                $"{url}v1/cluster did not answer with a list of members; is it the client address of a node?");
+        }
+    }
+
+    private void RequireSameCluster(ClusterReport cluster, Uri url)
+    {
+        _clusterId ??= cluster.Cluster;
+        if (cluster.Cluster is null || cluster.Cluster == _clusterId)
+        {
+            return;
+        }
+
+        string problem = $"{AuthorityOf(url)} belongs to cluster {cluster.Cluster}, not to cluster {_clusterId}";
+        if (_otherClusters.Add(url))
+        {
+            report($"{problem}; it is skipped");
+        }
+
+        throw new CommandFailedException(ExitCode.ClusterRefused, problem);
+    }
+
+    private FoundNode WithUnreachedLeader(FoundNode found, Dictionary<Uri, string> failures) =>
+        found.Leader is null ? found
+        : _refusals.TryGetValue(found.Leader, out CommandFailedException? refused)
+            ? found with { Unreached = refused.Message, ExitCode = refused.ExitCode }
+        : failures.TryGetValue(found.Leader, out string? why) ? found with { Unreached = $"{why}; {AdviceFor(found.Report)}" }
+        : found;
+
+    /// <summary>Trying another member does not help. The user must correct the address of the leader.</summary>
+    private string AdviceFor(ClusterReport cluster) =>
+        $"if node {cluster.Leader} has moved, tell the cluster its new addresses: "
+        + $"raftmq cluster move {cluster.Leader} --client HOST:PORT --peer HOST:PORT, with --url {_first.Scheme}:// and the new "
+        + "client address";
+}
