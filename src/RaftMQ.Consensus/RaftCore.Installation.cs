@@ -161,7 +161,7 @@ public sealed partial class RaftCore
 
         _durableIndex = last.Index;
         _lastSentToDisk = last.Index;
-        LimitPendingBatches(last.Index);
+        LimitPendingWrites(last.Index);
         AdvanceCommit(last.Index);
         OnSnapshotSaved(last);
         _reception!.OnSaved();

@@ -1,36 +1,36 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Which state is durable on this server (Figure 2, "persistent state"). Batches complete in order.
-/// A truncation limits what the batches in progress will make durable.
+/// Which state is durable on this server (Figure 2, "persistent state"). Writes complete in order.
+/// A truncation limits what the writes in progress will make durable.
 /// </summary>
 public sealed partial class RaftCore
 {
-    private Queue<Batch> _pendingBatches = new();
+    private Queue<PendingWrite> _pendingWrites = new();
     private Term _durableTerm;
     private LogIndex _durableIndex;
     private LogIndex _lastSentToDisk;
 
-    /// <param name="Term">The current term when the batch was created.</param>
-    /// <param name="Last">The end of the log when the batch was created.</param>
-    /// <param name="DurableUpTo">The last entry of the current log that this batch makes durable.
+    /// <param name="Term">The current term when the write was created.</param>
+    /// <param name="Last">The end of the log when the write was created.</param>
+    /// <param name="DurableUpTo">The last entry of the current log that this write makes durable.
     /// It is lower than <see cref="Last"/> after a truncation.</param>
-    private readonly record struct Batch(Term Term, LogPosition Last, LogIndex DurableUpTo);
+    private readonly record struct PendingWrite(Term Term, LogPosition Last, LogIndex DurableUpTo);
 
     /// <summary>
-    /// The batch with this term and this last entry is durable, and so are all batches before it.
+    /// The write with this term and this last entry is durable, and so are all writes before it.
     /// </summary>
     public void OnPersisted(Term term, LogPosition last)
     {
         bool found = false;
-        while (!found && _pendingBatches.TryDequeue(out Batch batch))
+        while (!found && _pendingWrites.TryDequeue(out PendingWrite write))
         {
-            found = batch.Term == term && batch.Last == last;
-            _durableTerm = batch.Term;
-            _durableIndex = LogIndex.Max(_durableIndex, batch.DurableUpTo);
+            found = write.Term == term && write.Last == last;
+            _durableTerm = write.Term;
+            _durableIndex = LogIndex.Max(_durableIndex, write.DurableUpTo);
         }
 
-        Invariant.Require(found, "the disk confirms only batches that it was given");
+        Invariant.Require(found, "the disk confirms only writes that it was given");
         if (Role == Role.Candidate && !_isPreVote && _durableTerm == CurrentTerm && VotedFor == _options.Self)
         {
             CountVote(_options.Self);
@@ -51,12 +51,12 @@ public sealed partial class RaftCore
     /// </summary>
     public void OnApplied(LogIndex index) => _log.EvictUpTo(LogIndex.Min(index, _durableIndex), _options.TailBytes);
 
-    private void LimitPendingBatches(LogIndex last)
+    private void LimitPendingWrites(LogIndex last)
     {
-        if (_pendingBatches.Count > 0)
+        if (_pendingWrites.Count > 0)
         {
-            _pendingBatches = new Queue<Batch>(
-                _pendingBatches.Select(batch => batch with { DurableUpTo = LogIndex.Min(batch.DurableUpTo, last) }));
+            _pendingWrites = new Queue<PendingWrite>(
+                _pendingWrites.Select(write => write with { DurableUpTo = LogIndex.Min(write.DurableUpTo, last) }));
         }
     }
 }

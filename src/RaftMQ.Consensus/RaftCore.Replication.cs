@@ -137,7 +137,7 @@ public sealed partial class RaftCore
         }
 
         _durableIndex = LogIndex.Min(_durableIndex, index.Previous);
-        LimitPendingBatches(index.Previous);
+        LimitPendingWrites(index.Previous);
         RevertMemberships(index);
     }
 

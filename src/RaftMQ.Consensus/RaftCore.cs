@@ -251,7 +251,7 @@ public sealed partial class RaftCore
         if (output.HasPersist)
         {
             _lastSentToDisk = _log.Last.Index;
-            _pendingBatches.Enqueue(new Batch(CurrentTerm, _log.Last, _log.Last.Index));
+            _pendingWrites.Enqueue(new PendingWrite(CurrentTerm, _log.Last, _log.Last.Index));
         }
 
         RequireInvariants();

@@ -14,7 +14,7 @@ public sealed class RaftLog
     /// </summary>
     private const int EntryBytes = 96;
 
-    private readonly List<TermRun> _terms;
+    private readonly List<TermRange> _terms;
     private LogEntry[] _entries = new LogEntry[FirstCapacity];
     private int _head;
     private int _count;
@@ -34,7 +34,7 @@ public sealed class RaftLog
         _terms = [.. recovered.Terms];
         Invariant.Require(
             isEmpty ? _terms.Count == 0 : _terms[0].First == recovered.Base.Index.Next,
-            "the term runs of a log start right after its base");
+            "the term ranges of a log start right after its base");
         Base = recovered.Base;
         _lastTimeIsUpperBound = recovered.Tail.Count == 0;
         LastTime = _lastTimeIsUpperBound ? recovered.LastTime : recovered.Tail[^1].Time;
@@ -88,7 +88,7 @@ public sealed class RaftLog
             return Base.Term;
         }
 
-        return index < Base.Index || index > Last.Index ? null : _terms[RunOf(index)].Term;
+        return index < Base.Index || index > Last.Index ? null : _terms[RangeOf(index)].Term;
     }
 
     /// <summary>The time of the entry at an index, if it is known.</summary>
@@ -108,7 +108,7 @@ public sealed class RaftLog
     public LogIndex FirstOfTermAt(LogIndex index)
     {
         Invariant.Require(index > Base.Index && index <= Last.Index, "the entry is in the log");
-        return _terms[RunOf(index)].First;
+        return _terms[RangeOf(index)].First;
     }
 
     /// <summary>
@@ -148,7 +148,7 @@ public sealed class RaftLog
         Invariant.Require(entry.Term >= Last.Term, "terms never decrease along the log");
         if (_terms.Count == 0 || _terms[^1].Term != entry.Term)
         {
-            _terms.Add(new TermRun(entry.Index, entry.Term));
+            _terms.Add(new TermRange(entry.Index, entry.Term));
         }
 
         Last = entry.Position;
@@ -205,13 +205,13 @@ public sealed class RaftLog
     internal void CompactTo(LogIndex index)
     {
         Invariant.Require(index > Base.Index && index <= Last.Index, "only entries that exist are compacted");
-        int run = RunOf(index);
-        Base = new LogPosition(index, _terms[run].Term);
-        bool runGoesOn = index < Last.Index && (run == _terms.Count - 1 || _terms[run + 1].First > index.Next);
-        _terms.RemoveRange(0, runGoesOn ? run : run + 1);
-        if (runGoesOn)
+        int range = RangeOf(index);
+        Base = new LogPosition(index, _terms[range].Term);
+        bool rangeGoesOn = index < Last.Index && (range == _terms.Count - 1 || _terms[range + 1].First > index.Next);
+        _terms.RemoveRange(0, rangeGoesOn ? range : range + 1);
+        if (rangeGoesOn)
         {
-            _terms[0] = new TermRun(index.Next, Base.Term);
+            _terms[0] = new TermRange(index.Next, Base.Term);
         }
 
         EvictUpTo(index, keepBytes: -1);
@@ -226,7 +226,7 @@ public sealed class RaftLog
         (Base, Last, LastTime, _lastTimeIsUpperBound) = (last, last, time, false);
     }
 
-    private int RunOf(LogIndex index)
+    private int RangeOf(LogIndex index)
     {
         int low = 0;
         int high = _terms.Count - 1;

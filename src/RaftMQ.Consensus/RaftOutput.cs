@@ -49,8 +49,8 @@ public sealed record SnapshotPiece(
 /// Everything that must be done as a result of the inputs since the last
 /// <see cref="RaftCore.Drain"/>. The caller owns this object and reuses it. The order matters.
 /// <see cref="HardState"/>, <see cref="TruncateFrom"/> and <see cref="Append"/> are written to disk
-/// as one batch, in this order, and <see cref="SnapshotPieces"/> after it. <see cref="SendNow"/>
-/// may be sent at once. <see cref="SendAfterPersist"/> may be sent only when this batch and all
+/// as one write, in this order, and <see cref="SnapshotPieces"/> after it. <see cref="SendNow"/>
+/// may be sent at once. <see cref="SendAfterPersist"/> may be sent only when this write and all
 /// earlier ones are durable.
 /// </summary>
 public sealed class RaftOutput
@@ -88,12 +88,12 @@ public sealed class RaftOutput
     public List<SnapshotLoad> SnapshotLoads { get; } = [];
 
     /// <summary>
-    /// Received pieces of a snapshot, in order, to write after the batch. No message waits for
+    /// Received pieces of a snapshot, in order, to store after the write. No message waits for
     /// them.
     /// </summary>
     public List<SnapshotPiece> SnapshotPieces { get; } = [];
 
-    /// <summary>Whether there is a batch to write.</summary>
+    /// <summary>Whether there is anything to write.</summary>
     public bool HasPersist => HardState is not null || TruncateFrom is not null || Append.Count > 0;
 
     /// <summary>Prepares this object for the next step. The lists keep their memory.</summary>

@@ -1,7 +1,7 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>A sequence of entries with the same term. It ends where the next run starts.</summary>
-public readonly record struct TermRun(LogIndex First, Term Term);
+/// <summary>A sequence of entries with the same term. It ends where the next range starts.</summary>
+public readonly record struct TermRange(LogIndex First, Term Term);
 
 /// <summary>What storage has found on disk after a start. All of it is durable.</summary>
 public sealed record RecoveredLog
@@ -31,7 +31,7 @@ public sealed record RecoveredLog
     public LogTime LastTime { get; init; }
 
     /// <summary>The terms of all entries after <see cref="Base"/> in ascending order.</summary>
-    public IReadOnlyList<TermRun> Terms { get; init; } = [];
+    public IReadOnlyList<TermRange> Terms { get; init; } = [];
 
     /// <summary>
     /// All entries that contain a configuration: the first entry of the cluster, the last one up to

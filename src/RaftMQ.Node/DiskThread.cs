@@ -15,7 +15,7 @@ internal sealed class DiskThread(
 {
     private readonly Inbox<DiskWork> _inbox = new(isUrgent);
     private readonly List<DiskAnswer> _answers = [];
-    private readonly MomentTimer _moments = new(Environment.TickCount64);
+    private readonly BackgroundTimer _moments = new(Environment.TickCount64);
     private DiskThread? _other;
     private Thread? _thread;
     private volatile bool _isStopping;

@@ -67,7 +67,7 @@ public interface IPeerNetwork : IAsyncDisposable
     void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events);
 
     /// <summary>
-    /// The node has joined a cluster, or a new run has begun with an empty folder. Messages and
+    /// The node has joined a cluster, or a new replica has begun with an empty folder. Messages and
     /// handshakes use this identity from now on.
     /// </summary>
     void Identify(ServerIdentity self);

@@ -23,7 +23,7 @@ public sealed class ServingPeriod
     {
         get
         {
-            if (NodeRun.MonotonicMs() >= Volatile.Read(ref _untilMs))
+            if (ReplicaHost.MonotonicMs() >= Volatile.Read(ref _untilMs))
             {
                 End();
             }
@@ -51,7 +51,7 @@ public sealed class ServingPeriod
             return this;
         }
 
-        long leftMs = Math.Max(0, untilMs - NodeRun.MonotonicMs());
+        long leftMs = Math.Max(0, untilMs - ReplicaHost.MonotonicMs());
         if (!HasEnded)
         {
             Volatile.Write(ref _untilMs, untilMs);

@@ -111,7 +111,7 @@ public sealed partial class QueueReplica
                 break;
             case PersistedInput persisted:
                 _snapshots.PaddingBytes = persisted.PaddingBytes;
-                _persister.OnPersisted(persisted.Batch);
+                _persister.OnPersisted(persisted.WriteId);
                 break;
             case TickInput tick:
                 OnTick(tick);

@@ -15,7 +15,7 @@ namespace RaftMQ.Replica;
 internal sealed class ReplicaContext(
     ReplicaOptions options, ServerIdentity identity, RaftCore core, QueueEngine machine, IReplicaPorts ports)
 {
-    /// <summary>A disk that takes this long for one batch has stalled.</summary>
+    /// <summary>A disk that takes this long for one write has stalled.</summary>
     private const int StalledDiskMs = 1_000;
 
     public ReplicaOptions Options { get; } = options;
@@ -103,7 +103,7 @@ internal sealed class ReplicaContext(
     /// <summary>The ticks since the start. There are none while the process is suspended.</summary>
     public long Ticks { get; private set; }
 
-    /// <summary>When the disk got the oldest batch that is not durable yet, if any.</summary>
+    /// <summary>When the disk got the oldest write that is not durable yet, if any.</summary>
     public long? WritingSinceMs { get; set; }
 
     /// <summary>When this node last dropped an entry of an unsupported version, if ever.</summary>
@@ -128,7 +128,7 @@ internal sealed class ReplicaContext(
     /// <summary>The election timeout in force.</summary>
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.TickMilliseconds;
 
-    /// <summary>In this time a disk writes a batch, and a leader repeats a lost entry.</summary>
+    /// <summary>In this time a disk completes a write, and a leader repeats a lost entry.</summary>
     private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
 
     public void OnTick(TickInput tick)

@@ -83,11 +83,11 @@ public sealed record ProcessEndedInput(ServerId Server) : ReplicaInput;
 /// <param name="Message">The message.</param>
 public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : ReplicaInput;
 
-/// <summary>All batches up to this one are durable.</summary>
-/// <param name="Batch">The number of the last one.</param>
+/// <summary>All writes up to this one are durable.</summary>
+/// <param name="WriteId">The number of the last one.</param>
 /// <param name="PaddingBytes">What the log has left empty
 /// (<see cref="LogWriter.PaddingBytes"/>).</param>
-public sealed record PersistedInput(ulong Batch, long PaddingBytes) : ReplicaInput;
+public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaInput;
 
 /// <summary>The answer to a <see cref="PeerLoad"/>.</summary>
 /// <param name="Request">The request.</param>

@@ -8,7 +8,7 @@ public sealed class ServingPeriodTests
     [Fact]
     public void A_confirmation_after_the_end_begins_a_new_period_even_if_no_timer_has_fired()
     {
-        long nowMs = NodeRun.MonotonicMs();
+        long nowMs = ReplicaHost.MonotonicMs();
         ServingPeriod first = new ServingPeriod().Continue(nowMs + HourMs);
         first.Continue(nowMs + (2 * HourMs)).ShouldBeSameAs(first);
         first.HasEnded.ShouldBeFalse();
@@ -21,7 +21,7 @@ public sealed class ServingPeriodTests
     [Fact]
     public async Task A_period_ends_although_nobody_asks()
     {
-        ServingPeriod period = new ServingPeriod().Continue(NodeRun.MonotonicMs() + 10);
+        ServingPeriod period = new ServingPeriod().Continue(ReplicaHost.MonotonicMs() + 10);
 
         await TestCluster.EventuallyAsync(() => period.Ended.IsCancellationRequested);
     }

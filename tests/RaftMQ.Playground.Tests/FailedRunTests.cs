@@ -11,7 +11,7 @@ public sealed class FailedRunTests
 {
     private const long EventsBeforeDamage = 1_000;
 
-    private static readonly RunOptions _options = new() { Seed = 1, Events = 3_000, Profile = Profile.NoFaults };
+    private static readonly SimulationOptions _options = new() { Seed = 1, Events = 3_000, Profile = Profile.NoFaults };
 
     [Fact]
     public void A_run_that_fails_midway_shows_its_nodes_and_has_the_trace_hash_of_the_simulator()
@@ -93,9 +93,9 @@ public sealed class FailedRunTests
     /// <summary>Damages a run in the simulator and in the playground, and compares them.</summary>
     private static Frame Watch(Action<SimulatedCluster> damage)
     {
-        var run = new SteppedRun(_options);
+        var run = new SteppedSimulation(_options);
         run.Cluster.WhenEvents(EventsBeforeDamage, () => damage(run.Cluster));
-        RunResult result = Run.Finish(run, _options.Seed);
+        SimulationResult result = SimulationRunner.Finish(run, _options.Seed);
         var session = new Session($"{_options.ToAddress()}&at=end");
         session.Playback.Cluster.WhenEvents(EventsBeforeDamage, () => damage(session.Playback.Cluster));
 

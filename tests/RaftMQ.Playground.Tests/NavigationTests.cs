@@ -78,7 +78,7 @@ public sealed class NavigationTests
     [InlineData(11, Profile.Disks)]
     public void A_run_that_is_watched_has_the_trace_hash_of_the_simulator(ulong seed, Profile profile)
     {
-        var options = new RunOptions
+        var options = new SimulationOptions
         {
             Seed = seed,
             Events = 2_000,
@@ -92,7 +92,7 @@ public sealed class NavigationTests
             visitor.Play(133_333);
         }
 
-        string hash = $"{Run.Make(options).TraceHash:x16}";
+        string hash = $"{SimulationRunner.Make(options).TraceHash:x16}";
         visitor.Frame.Run!.TraceHash.ShouldBe(hash);
         new Visitor($"{options.ToAddress()}&at=end").Frame.Run!.TraceHash.ShouldBe(hash);
     }

@@ -85,13 +85,13 @@ public sealed class DiskBudgetTests
         var worker = new DiskWorkers(files, folder);
         for (int i = 0; i < 10; i++)
         {
-            worker.WorkInBackground(isMoment: true, inputs);
+            worker.WorkInBackground(isTick: true, inputs);
         }
 
         inputs.OfType<DiskSpaceInput>().Last().BudgetBytes.ShouldBe(Budget);
         long freeBytes = inputs.OfType<DiskSpaceInput>().Last().FreeBytes;
         disk.CapacityBytes = disk.UsedBytes + files.FreeBytes - 1;
-        worker.WorkInBackground(isMoment: true, inputs);
+        worker.WorkInBackground(isTick: true, inputs);
         inputs.OfType<DiskSpaceInput>().Select(input => input with { UnusedBytes = null }).Last()
             .ShouldBe(new DiskSpaceInput(WalSpace.Ample, freeBytes, BudgetBytes: null), "free space is counted in segments");
     }

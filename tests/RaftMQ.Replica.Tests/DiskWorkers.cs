@@ -4,16 +4,16 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>The two workers of a disk, one after the other in one thread.</summary>
-internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int scrubRestMoments = 72_000) : IDisposable
+internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int scrubRestTicks = 72_000) : IDisposable
 {
     private readonly LogWorker _log = new(files, folder);
-    private readonly ReplicaDisk _disk = new(files, folder) { ScrubRestMoments = scrubRestMoments };
+    private readonly ReplicaDisk _disk = new(files, folder) { ScrubRestTicks = scrubRestTicks };
     private readonly List<DiskWork> _logWork = [];
     private readonly List<DiskWork> _diskWork = [];
 
     public bool HasWork => _logWork.Count > 0 || _diskWork.Count > 0;
 
-    public void Post(DiskWork work) => (work is PersistBatch ? _logWork : _diskWork).Add(work);
+    public void Post(DiskWork work) => (work is LogWrite ? _logWork : _diskWork).Add(work);
 
     /// <summary>Does work until both workers have nothing to do.</summary>
     /// <param name="work">The work.</param>
@@ -34,12 +34,12 @@ internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int s
 
     /// <summary>Lets both workers do a small part of their background work.</summary>
     /// <returns>Whether there is more to do.</returns>
-    public bool WorkInBackground(bool isMoment, List<ReplicaInput> told)
+    public bool WorkInBackground(bool isTick, List<ReplicaInput> told)
     {
         var answers = new List<DiskAnswer>();
-        bool more = _log.WorkInBackground(isMoment, answers);
+        bool more = _log.WorkInBackground(isTick, answers);
         Deliver(answers, _diskWork, told);
-        more |= _disk.WorkInBackground(isMoment, answers);
+        more |= _disk.WorkInBackground(isTick, answers);
         Deliver(answers, _logWork, told);
         Do([], told);
         return more;

@@ -55,7 +55,7 @@ public sealed class FormationTests
         cluster[1].Kill();
         using (var log = WriteAheadLog.Open(cluster[1].Disk, TestNode.WalOptions, cluster.DrawId, null, out _))
         {
-            log.Append(new WalBatch(new HardState(new Term(1), creator), null, []));
+            log.Append(new WalWrite(new HardState(new Term(1), creator), null, []));
             log.Sync();
         }
 
@@ -127,7 +127,7 @@ public sealed class FormationTests
         using (WriteAheadLog log =
             ReplicaFolder.Open(cluster[3].Disk, new NodeId(3), TestNode.WalOptions, cluster.DrawId, null).Log)
         {
-            log.Append(new WalBatch(new HardState(new Term(26), null), null, []));
+            log.Append(new WalWrite(new HardState(new Term(26), null), null, []));
             log.Sync();
         }
 
@@ -691,7 +691,7 @@ public sealed class FormationTests
         ulong lastId = 0;
         ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, () => ++lastId, null);
         ServerId before = folder.Identity.Server;
-        folder.Log.Append(new WalBatch(new HardState(new Term(3), null), null, []));
+        folder.Log.Append(new WalWrite(new HardState(new Term(3), null), null, []));
         folder.Log.Sync();
         folder.Log.Dispose();
         files.CrashAfter(steps);

@@ -12,27 +12,27 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// On a full disk, batches wait until there is space again. Nothing is half done.
+/// On a full disk, writes wait until there is space again. Nothing is half done.
 /// </summary>
 public sealed class FullDiskTests
 {
     private const int SegmentBytes = 32 * 1024;
 
     [Fact]
-    public void Batches_without_space_wait_in_order_and_are_written_when_there_is_space()
+    public void Writes_without_space_wait_in_order_and_are_written_when_there_is_space()
     {
         var inputs = new List<ReplicaInput>();
         (SimulatedDisk files, ReplicaFolder folder, DiskWorkers disk) = Open(inputs);
         files.CapacityBytes = 2 * SegmentBytes;
 
-        DiskWork[] work = [.. BatchesAt(1, 20)];
+        DiskWork[] work = [.. WritesAt(1, 20)];
         disk.Do(work[..15], inputs);
         disk.Do(work[15..], inputs);
-        disk.WorkInBackground(isMoment: true, inputs);
-        disk.WorkInBackground(isMoment: true, inputs);
+        disk.WorkInBackground(isTick: true, inputs);
+        disk.WorkInBackground(isTick: true, inputs);
 
-        ulong[] persisted = [.. inputs.OfType<PersistedInput>().Select(input => input.Batch)];
-        persisted.Length.ShouldBe(2, "the first batch, and those that fit");
+        ulong[] persisted = [.. inputs.OfType<PersistedInput>().Select(input => input.WriteId)];
+        persisted.Length.ShouldBe(2, "the first write, and those that fit");
         persisted[1].ShouldBeInRange(3UL, 15UL);
         inputs[^1].ShouldBeOfType<DiskSpaceInput>().Space.ShouldBe(WalSpace.Exhausted);
         folder.Log.LastIndex.Value.ShouldBe(persisted[1] - 1);
@@ -41,10 +41,10 @@ public sealed class FullDiskTests
         files.CapacityBytes = long.MaxValue;
         for (int i = 0; i < 10; i++)
         {
-            disk.WorkInBackground(isMoment: true, inputs);
+            disk.WorkInBackground(isTick: true, inputs);
         }
 
-        inputs.OfType<PersistedInput>().Last().Batch.ShouldBe(21UL);
+        inputs.OfType<PersistedInput>().Last().WriteId.ShouldBe(21UL);
         inputs.OfType<DiskSpaceInput>().Last().Space.ShouldBe(WalSpace.Ample);
         folder.Log.LastIndex.Value.ShouldBe(20UL);
     }
@@ -294,19 +294,19 @@ public sealed class FullDiskTests
     {
         var inputs = new List<ReplicaInput>();
         (SimulatedDisk files, ReplicaFolder folder, DiskWorkers disk) = Open(inputs);
-        while (disk.WorkInBackground(isMoment: false, inputs))
+        while (disk.WorkInBackground(isTick: false, inputs))
         {
         }
 
         files.CapacityBytes = files.UsedBytes + (4 * SegmentBytes);
         long before = folder.Log.FreeBytes;
-        disk.Do([new PersistBatch(2, new WalBatch(null, null, [EntryAt(1)]), null)], inputs);
+        disk.Do([new LogWrite(2, new WalWrite(null, null, [EntryAt(1)]), null)], inputs);
 
         inputs.Clear();
         disk.Do([SaveAt(1)], inputs);
         while (!inputs.OfType<SnapshotSavedInput>().Any())
         {
-            disk.WorkInBackground(isMoment: false, inputs);
+            disk.WorkInBackground(isTick: false, inputs);
         }
 
         long after = inputs.OfType<DiskSpaceInput>().Last().FreeBytes;
@@ -315,21 +315,21 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void Waiting_batches_are_written_under_load_too_when_there_is_space()
+    public void Waiting_writes_are_written_under_load_too_when_there_is_space()
     {
         var inputs = new List<ReplicaInput>();
         (SimulatedDisk files, ReplicaFolder folder, DiskWorkers disk) = Open(inputs);
         files.CapacityBytes = 2 * SegmentBytes;
-        disk.Do([.. BatchesAt(1, 20)], inputs);
-        disk.WorkInBackground(isMoment: false, inputs);
+        disk.Do([.. WritesAt(1, 20)], inputs);
+        disk.WorkInBackground(isTick: false, inputs);
         inputs[^1].ShouldBeOfType<DiskSpaceInput>().Space.ShouldBe(WalSpace.Exhausted);
         files.CapacityBytes = long.MaxValue;
 
         disk.Do([], inputs);
-        disk.WorkInBackground(isMoment: false, inputs);
+        disk.WorkInBackground(isTick: false, inputs);
 
         folder.Log.LastIndex.Value.ShouldBe(20UL);
-        inputs.OfType<PersistedInput>().Last().Batch.ShouldBe(21UL);
+        inputs.OfType<PersistedInput>().Last().WriteId.ShouldBe(21UL);
     }
 
     [Fact]
@@ -337,17 +337,17 @@ public sealed class FullDiskTests
     {
         var inputs = new List<ReplicaInput>();
         (SimulatedDisk files, ReplicaFolder folder, DiskWorkers disk) = Open(inputs);
-        disk.Do([.. BatchesAt(1, 20), SaveAt(20)], inputs);
-        while (disk.WorkInBackground(isMoment: false, inputs))
+        disk.Do([.. WritesAt(1, 20), SaveAt(20)], inputs);
+        while (disk.WorkInBackground(isTick: false, inputs))
         {
         }
 
         inputs.OfType<SnapshotSavedInput>().ShouldHaveSingleItem().Bytes
-            .ShouldBeGreaterThan(0, "batches are written before a snapshot that was requested with them");
+            .ShouldBeGreaterThan(0, "writes are written before a snapshot that was requested with them");
 
         files.CapacityBytes = files.UsedBytes;
         inputs.Clear();
-        disk.Do([.. BatchesAt(21, 60), SaveAt(80)], inputs);
+        disk.Do([.. WritesAt(21, 60), SaveAt(80)], inputs);
         folder.Log.LastIndex.Value.ShouldBeLessThan(80UL);
 
         inputs.OfType<SnapshotSavedInput>().ShouldHaveSingleItem().Bytes.ShouldBe(0);
@@ -360,7 +360,7 @@ public sealed class FullDiskTests
         return new SnapshotSave(metadata, new QueueEngine().Capture(), FreesSpace: false);
     }
 
-    /// <summary>Opens a folder whose log has one batch and no entry.</summary>
+    /// <summary>Opens a folder whose log has one write and no entry.</summary>
     private static (SimulatedDisk Files, ReplicaFolder Folder, DiskWorkers Disk) Open(List<ReplicaInput> inputs)
     {
         var files = new SimulatedDisk(1);
@@ -368,13 +368,13 @@ public sealed class FullDiskTests
         var options = new WalOptions { SegmentBytes = SegmentBytes, MaxPayloadBytes = 8 * 1024, SpareSegments = 1 };
         ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), options, () => ++lastId, null);
         var disk = new DiskWorkers(files, folder);
-        disk.Do([new PersistBatch(1, new WalBatch(new HardState(new Term(1), null), null, []), null)], inputs);
+        disk.Do([new LogWrite(1, new WalWrite(new HardState(new Term(1), null), null, []), null)], inputs);
         return (files, folder, disk);
     }
 
-    /// <summary>Returns batches with one entry each.</summary>
-    private static IEnumerable<PersistBatch> BatchesAt(int first, int count) =>
-        Enumerable.Range(first, count).Select(i => new PersistBatch((ulong)i + 1, new WalBatch(null, null, [EntryAt(i)]), null));
+    /// <summary>Returns writes with one entry each.</summary>
+    private static IEnumerable<LogWrite> WritesAt(int first, int count) =>
+        Enumerable.Range(first, count).Select(i => new LogWrite((ulong)i + 1, new WalWrite(null, null, [EntryAt(i)]), null));
 
     private static LogEntry EntryAt(int index) =>
         new(new LogIndex((ulong)index), new Term(1), EntryKind.Command, new LogTime(index), new byte[3_000]);

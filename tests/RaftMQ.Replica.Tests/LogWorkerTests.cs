@@ -21,22 +21,22 @@ public sealed class LogWorkerTests
     }
 
     [Fact]
-    public void A_batch_waits_until_a_spare_segment_is_left_for_the_next_start()
+    public void A_write_waits_until_a_spare_segment_is_left_for_the_next_start()
     {
-        _worker.Do([BatchOf(1, bytes: 100)], _answers);
+        _worker.Do([WriteOf(1, bytes: 100)], _answers);
         _answers.Select(answer => answer.Message).ShouldBe([new SparesRequired(1)]);
         _worker.Do([], _answers);
         _answers.Count.ShouldBe(1, "it asks once");
 
         _worker.Do(Spares(1), _answers);
 
-        _answers[^1].Input.ShouldBeOfType<PersistedInput>().Batch.ShouldBe(1UL);
+        _answers[^1].Input.ShouldBeOfType<PersistedInput>().WriteId.ShouldBe(1UL);
     }
 
     [Fact]
     public void Entries_can_be_read_before_the_replica_hears_that_they_are_durable()
     {
-        _worker.Do([.. Spares(1), BatchOf(1, bytes: 100)], _answers);
+        _worker.Do([.. Spares(1), WriteOf(1, bytes: 100)], _answers);
 
         DiskAnswer[] answers = [.. _answers];
         answers.Length.ShouldBe(2);
@@ -46,25 +46,25 @@ public sealed class LogWorkerTests
     }
 
     [Fact]
-    public void The_end_of_the_log_is_marked_once_after_a_moment_without_batches()
+    public void The_end_of_the_log_is_marked_once_after_a_tick_without_writes()
     {
-        _worker.Do([.. Spares(1), BatchOf(1, bytes: 100)], _answers);
+        _worker.Do([.. Spares(1), WriteOf(1, bytes: 100)], _answers);
         int syncs = _files.Operations;
-        _worker.WorkInBackground(isMoment: true, _answers);
-        _files.Operations.ShouldBe(syncs, "there was a batch in this moment");
+        _worker.WorkInBackground(isTick: true, _answers);
+        _files.Operations.ShouldBe(syncs, "there was a write in this tick");
 
-        _worker.WorkInBackground(isMoment: true, _answers);
+        _worker.WorkInBackground(isTick: true, _answers);
         int marked = _files.Operations;
-        _worker.WorkInBackground(isMoment: true, _answers);
+        _worker.WorkInBackground(isTick: true, _answers);
 
         marked.ShouldBeGreaterThan(syncs);
         _files.Operations.ShouldBe(marked);
     }
 
-    private static PersistBatch BatchOf(ulong index, int bytes)
+    private static LogWrite WriteOf(ulong index, int bytes)
     {
         var entry = new LogEntry(new LogIndex(index), new Term(1), EntryKind.Command, default, new byte[bytes]);
-        return new PersistBatch(index, new WalBatch(new HardState(new Term(1), null), null, [entry]), null);
+        return new LogWrite(index, new WalWrite(new HardState(new Term(1), null), null, [entry]), null);
     }
 
     private List<DiskWork> Spares(int count)

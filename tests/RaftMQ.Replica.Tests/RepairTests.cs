@@ -257,27 +257,27 @@ public sealed class RepairTests
         var files = new SimulatedDisk(1);
         ulong id = 0;
         ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, () => ++id, null);
-        var disk = new DiskWorkers(files, folder, scrubRestMoments: 3);
+        var disk = new DiskWorkers(files, folder, scrubRestTicks: 3);
         var told = new List<ReplicaInput>();
-        var batch = new WalBatch(new HardState(new Term(1), null), null, [.. Enumerable.Range(1, 10).Select(EntryAt)]);
-        disk.Do([new PersistBatch(1, batch, null)], told);
-        while (disk.WorkInBackground(isMoment: false, told))
+        var write = new WalWrite(new HardState(new Term(1), null), null, [.. Enumerable.Range(1, 10).Select(EntryAt)]);
+        disk.Do([new LogWrite(1, write, null)], told);
+        while (disk.WorkInBackground(isTick: false, told))
         {
         }
 
-        disk.WorkInBackground(isMoment: true, told);
+        disk.WorkInBackground(isTick: true, told);
         files.FlipBit("0000000001.wal", 9_000, 1);
         int reads = files.Reads;
 
-        for (int moment = 0; moment < 3; moment++)
+        for (int tick = 0; tick < 3; tick++)
         {
-            disk.WorkInBackground(isMoment: false, told);
-            disk.WorkInBackground(isMoment: true, told);
+            disk.WorkInBackground(isTick: false, told);
+            disk.WorkInBackground(isTick: true, told);
             files.Reads.ShouldBe(reads);
         }
 
         Should
-            .Throw<StorageDamagedException>(() => disk.WorkInBackground(isMoment: true, told))
+            .Throw<StorageDamagedException>(() => disk.WorkInBackground(isTick: true, told))
             .Message.ShouldContain("0000000001.wal at offset");
     }
 
@@ -291,9 +291,9 @@ public sealed class RepairTests
         var told = new List<ReplicaInput>();
         disk.Do(
             [
-                new PersistBatch(
+                new LogWrite(
                     1,
-                    new WalBatch(new HardState(new Term(1), null), null, [.. Enumerable.Range(1, 10).Select(EntryAt)]),
+                    new WalWrite(new HardState(new Term(1), null), null, [.. Enumerable.Range(1, 10).Select(EntryAt)]),
                     null),
             ],
             told);
@@ -301,10 +301,10 @@ public sealed class RepairTests
 
         Should.Throw<StorageDamagedException>(() =>
         {
-            for (ulong batch = 2; batch < 10; batch++)
+            for (ulong write = 2; write < 10; write++)
             {
-                disk.Do([new PersistBatch(batch, new WalBatch(new HardState(new Term(batch), null), null, []), null)], told);
-                disk.WorkInBackground(isMoment: true, told);
+                disk.Do([new LogWrite(write, new WalWrite(new HardState(new Term(write), null), null, []), null)], told);
+                disk.WorkInBackground(isTick: true, told);
             }
         }).Message.ShouldContain("0000000001.wal at offset");
     }

@@ -103,24 +103,24 @@ public sealed class SnapshotTests
     }
 
     /// <summary>
-    /// Each batch needs at least one page of the log. If only its records counted, the log could
+    /// Each write needs at least one page of the log. If only its records counted, the log could
     /// grow to 2 MB before the next snapshot.
     /// </summary>
     [Fact]
-    public void Many_small_batches_cause_a_snapshot_too()
+    public void Many_small_writes_cause_a_snapshot_too()
     {
         var cluster = new TestCluster(seed: 12, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
         TestNode node = cluster.StartAndElect();
         cluster.Do(1, Ask.Create("orders"));
-        int batches = 0;
+        int writes = 0;
         while (SnapshotsOf(node).Length == 0)
         {
             cluster.Do(1, Ask.Publish("orders", new byte[10]));
             cluster.Do(1, Ask.Pop("orders"));
-            (batches += 3).ShouldBeLessThan(130);
+            (writes += 3).ShouldBeLessThan(130);
         }
 
-        batches.ShouldBeGreaterThan(60, "25 would be enough if the pages were full");
+        writes.ShouldBeGreaterThan(60, "25 would be enough if the pages were full");
     }
 
     /// <summary>

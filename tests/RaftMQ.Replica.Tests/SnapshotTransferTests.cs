@@ -364,7 +364,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public void A_snapshot_replaces_batches_that_wait_for_space_but_not_their_term_and_vote()
+    public void A_snapshot_replaces_writes_that_wait_for_space_but_not_their_term_and_vote()
     {
         using DiskWorkers disk = FullDiskFor(out SnapshotPiece piece, out SimulatedDisk files, out ReplicaFolder to);
         LogPosition snapshot = piece.Snapshot;
@@ -372,19 +372,19 @@ public sealed class SnapshotTransferTests
         byte[] payload = new byte[TestNode.WalOptions.MaxPayloadBytes];
         LogEntry large = new(new LogIndex(1), new Term(1), EntryKind.Command, new LogTime(1), payload);
         LogEntry[] larges = [.. Enumerable.Range(1, 40).Select(index => large with { Index = new LogIndex((ulong)index) })];
-        disk.Do([new PersistBatch(1, new WalBatch(null, null, larges), null)], inputs);
+        disk.Do([new LogWrite(1, new WalWrite(null, null, larges), null)], inputs);
         inputs.ShouldBeEmpty("there is no space for them");
         files.CapacityBytes = files.UsedBytes + (4 * TestNode.WalOptions.SegmentBytes);
         var state = new HardState(new Term(3), new ServerId(new NodeId(2), 2));
 
-        disk.Do([new SnapshotPieceWrite(piece), new PersistBatch(2, new WalBatch(state, null, []), null)], inputs);
+        disk.Do([new SnapshotPieceWrite(piece), new LogWrite(2, new WalWrite(state, null, []), null)], inputs);
 
-        inputs[0].ShouldBeOfType<PersistedInput>().Batch.ShouldBe(2UL);
+        inputs[0].ShouldBeOfType<PersistedInput>().WriteId.ShouldBe(2UL);
         inputs[1].ShouldBeOfType<SnapshotInstalledInput>().State.Metadata.Last.ShouldBe(snapshot);
         to.Log.LastIndex.ShouldBe(snapshot.Index);
         LogEntry next = large with { Index = snapshot.Index.Next, Payload = new byte[10] };
-        disk.Do([new PersistBatch(3, new WalBatch(null, null, [next]), null)], inputs);
-        inputs[^1].ShouldBeOfType<PersistedInput>().Batch.ShouldBe(3UL);
+        disk.Do([new LogWrite(3, new WalWrite(null, null, [next]), null)], inputs);
+        inputs[^1].ShouldBeOfType<PersistedInput>().WriteId.ShouldBe(3UL);
         files.Crash();
         using ReplicaFolder again = OpenFolder(files);
         again.Recovered.HardState.ShouldBe(state);

@@ -131,7 +131,7 @@ public sealed class StalledDiskTests
     }
 
     /// <summary>
-    /// It counts how long the others are ahead, not how long a batch takes. Otherwise leadership
+    /// It counts how long the others are ahead, not how long a write takes. Otherwise leadership
     /// would change all the time.
     /// </summary>
     [Fact]

@@ -264,7 +264,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     public void RestDisk()
     {
         var done = new List<ReplicaInput>();
-        _disk!.WorkInBackground(isMoment: true, done);
+        _disk!.WorkInBackground(isTick: true, done);
         done.ForEach(Handle);
     }
 
@@ -281,7 +281,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     {
         var done = new List<ReplicaInput>();
         _disk!.Do([], done);
-        while (!UpkeepIsHeld && _disk.WorkInBackground(isMoment: false, done))
+        while (!UpkeepIsHeld && _disk.WorkInBackground(isTick: false, done))
         {
         }
 

@@ -59,7 +59,7 @@ public sealed class CommandLineTests
     [Fact]
     public void A_run_gets_the_options_of_the_command_line()
     {
-        var told = new List<RunOptions>();
+        var told = new List<SimulationOptions>();
 
         Session.Run(
             options =>

@@ -130,7 +130,8 @@ public sealed class RunnerTests
     {
         const int Runs = 200;
         var left = new System.Collections.Concurrent.ConcurrentBag<byte[]>();
-        RunOptions[] plan = [.. Enumerable.Range(1, Runs).Select(seed => new RunOptions { Seed = (ulong)seed, Events = 1_000 })];
+        SimulationOptions[] plan =
+            [.. Enumerable.Range(1, Runs).Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 1_000 })];
         var runner = new Runner(
             options => { left.Add(new byte[leftByARun]); return StubRuns.Passing(options); }, plan)
         { Workers = 2 };
@@ -146,8 +147,8 @@ public sealed class RunnerTests
 
     private static Figures Made(int workers)
     {
-        RunOptions[] plan =
-            [.. Enumerable.Range(1, 200).Select(seed => new RunOptions { Seed = (ulong)seed, Events = 1_000 + seed })];
+        SimulationOptions[] plan =
+            [.. Enumerable.Range(1, 200).Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 1_000 + seed })];
         var runner = new Runner(
             options => options.Seed % 3 == 0 ? StubRuns.Failing(options) : StubRuns.Passing(options), plan)
         { Workers = workers };

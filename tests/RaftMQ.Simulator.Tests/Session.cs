@@ -7,11 +7,11 @@ namespace RaftMQ.Simulator.Tests;
 /// <summary>Runs the program in this process, with a stub instead of the simulation.</summary>
 internal sealed class Session : IDisposable
 {
-    private readonly Func<RunOptions, RunResult> _make;
+    private readonly Func<SimulationOptions, SimulationResult> _make;
     private readonly StringWriter _output = new();
     private readonly StringWriter _errors = new();
 
-    public Session(Func<RunOptions, RunResult> make)
+    public Session(Func<SimulationOptions, SimulationResult> make)
     {
         _make = make;
         Elsewhere = DigestsOfSameProgram;
@@ -25,7 +25,8 @@ internal sealed class Session : IDisposable
 
     public string Errors => _errors.ToString();
 
-    public static (int ExitCode, string Output, string Errors) Run(Func<RunOptions, RunResult> make, string arguments)
+    public static (int ExitCode, string Output, string Errors) Run(
+        Func<SimulationOptions, SimulationResult> make, string arguments)
     {
         using var session = new Session(make);
         return (session.Run(arguments), session.Output, session.Errors);

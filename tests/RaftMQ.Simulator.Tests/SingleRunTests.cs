@@ -21,7 +21,7 @@ public sealed class SingleRunTests
     [InlineData(7, "run=7&events=100&profile=Disks&at=end")]
     public void A_failed_run_is_opened_at_its_end(ulong seed, string address)
     {
-        var options = new RunOptions { Seed = seed, Events = 100, Profile = Profile.Disks };
+        var options = new SimulationOptions { Seed = seed, Events = 100, Profile = Profile.Disks };
 
         OpenAction.AddressOf(options, StubRuns.FailingAt(7)(options)).ShouldBe(address);
     }
@@ -40,7 +40,7 @@ public sealed class SingleRunTests
     {
         // The failure needs a crash, a partition and 137 events. With fewer than 50 events another
         // invariant is broken, which does not count.
-        static RunResult MakeRun(RunOptions options) =>
+        static SimulationResult MakeRun(SimulationOptions options) =>
             options.Without.Contains(FaultKind.Crash) || options.Without.Contains(FaultKind.Partition) ? StubRuns.Passing(options)
             : options.Events >= 137 ? StubRuns.Failing(options)
             : options.Events < 50 ? StubRuns.Failing(options, "I1")
@@ -59,7 +59,7 @@ public sealed class SingleRunTests
     public void A_shrunk_run_is_repeated_with_the_same_horizon()
     {
         var told = new List<(int, int?)>();
-        RunResult MakeRun(RunOptions options)
+        SimulationResult MakeRun(SimulationOptions options)
         {
             told.Add((options.Events, options.Horizon));
             return StubRuns.Passing(options);

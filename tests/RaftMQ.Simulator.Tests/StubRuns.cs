@@ -11,10 +11,10 @@ internal static class StubRuns
     public const int OperationsPerThousandEvents = 30;
 
     /// <summary>A run without a failure that reaches every situation.</summary>
-    public static RunResult Passing(RunOptions options)
+    public static SimulationResult Passing(SimulationOptions options)
     {
         options.Trace?.Invoke($"seed {options.Seed} begins");
-        return new RunResult
+        return new SimulationResult
         {
             Seed = options.Seed,
             Events = options.Events,
@@ -30,13 +30,13 @@ internal static class StubRuns
         };
     }
 
-    public static RunResult Failing(RunOptions options, string invariant = "I13") => Passing(options) with
+    public static SimulationResult Failing(SimulationOptions options, string invariant = "I13") => Passing(options) with
     {
         Failure = new Finding(invariant, "a read at index 7 missed the message of index 5"),
         LastLines = ["the line before", "the last line"],
     };
 
     /// <summary>Runs that fail for some seeds.</summary>
-    public static Func<RunOptions, RunResult> FailingAt(params ulong[] seeds) =>
+    public static Func<SimulationOptions, SimulationResult> FailingAt(params ulong[] seeds) =>
         options => seeds.Contains(options.Seed) ? Failing(options) : Passing(options);
 }

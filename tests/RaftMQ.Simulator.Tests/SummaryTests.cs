@@ -76,7 +76,7 @@ public sealed class SummaryTests
     [Fact]
     public void A_situation_that_is_reached_too_rarely_is_a_failure_only_with_minimums()
     {
-        static RunResult Hole(RunOptions options) => StubRuns.Passing(options) with
+        static SimulationResult Hole(SimulationOptions options) => StubRuns.Passing(options) with
         {
             Operations = 0,
             Reached =

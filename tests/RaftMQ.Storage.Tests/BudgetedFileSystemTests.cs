@@ -218,7 +218,7 @@ public sealed class BudgetedFileSystemTests
         (WriteAheadLog log, RecoveredLog recovered) = Open(files);
         recovered.LastIndex.Value.ShouldBe(39UL);
         (log.Space, log.FreeBytes, files.FreeBytes).ShouldBe((WalSpace.ReserveOnly, 0, 0));
-        log.Append(new WalBatch(null, null, [TestLog.Entry(40, 1, 1_000)]));
+        log.Append(new WalWrite(null, null, [TestLog.Entry(40, 1, 1_000)]));
         log.Sync();
         log.ReleaseOldestSegment(null);
         log.ReleaseOldestSegment(null);
@@ -271,10 +271,10 @@ public sealed class BudgetedFileSystemTests
     {
         var disk = new SimulatedDisk(1);
         (WriteAheadLog log, _) = Open(disk);
-        log.Append(new WalBatch(new HardState(new Term(1), null), null, []));
+        log.Append(new WalWrite(new HardState(new Term(1), null), null, []));
         for (ulong index = 1; index < 40; index++)
         {
-            log.Append(new WalBatch(null, null, [TestLog.Entry(index, 1, 1_000)]));
+            log.Append(new WalWrite(null, null, [TestLog.Entry(index, 1, 1_000)]));
             log.Sync();
         }
 
@@ -303,7 +303,7 @@ public sealed class BudgetedFileSystemTests
     {
         try
         {
-            log.Append(new WalBatch(null, null, [TestLog.Entry(index, 1, 700)]));
+            log.Append(new WalWrite(null, null, [TestLog.Entry(index, 1, 700)]));
             log.Sync();
             log.WorkInBackground(idle: true);
             return false;

@@ -21,7 +21,7 @@ public sealed class FormatDocumentTests
         var disk = new SimulatedDisk(1);
         WriteAheadLog log = WriteAheadLog.Open(
             disk, new WalOptions { SegmentBytes = 16_384, MaxPayloadBytes = 1024 }, () => 0x1122334455667788, null, out _);
-        log.Append(new WalBatch(
+        log.Append(new WalWrite(
             new HardState(new Term(1), new ServerId(new NodeId(2), 0xABCD)),
             null,
             [Entry(1, 1, EntryKind.Command, 1_700_000_000_000, "hello"u8)]));

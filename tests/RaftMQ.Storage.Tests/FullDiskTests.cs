@@ -138,7 +138,7 @@ public sealed class FullDiskTests
     private static int SegmentsOf(TestLog log) => log.Disk.List().Count(name => name.EndsWith(".wal", StringComparison.Ordinal));
 
     [Fact]
-    public void A_batch_without_space_is_refused_completely_and_can_be_repeated()
+    public void A_write_without_space_is_refused_completely_and_can_be_repeated()
     {
         var log = new TestLog(new SimulatedDisk(1), TwoSpares);
         log.WriteAndSync(TermOne);
@@ -213,16 +213,16 @@ public sealed class FullDiskTests
             long freeBytes = log.Log.FreeBytes;
             int largest = random.Next(2) == 0 ? 200 : LargestBytes;
 
-            var batch = new List<LogEntry>();
+            var write = new List<LogEntry>();
             int size = random.Next(largest + 1);
             while (size + WriteAheadLog.RecordOverheadBytes <= freeBytes)
             {
-                batch.Add(TestLog.Entry(log.Log.LastIndex.Value + (ulong)batch.Count + 1, 1, size));
+                write.Add(TestLog.Entry(log.Log.LastIndex.Value + (ulong)write.Count + 1, 1, size));
                 freeBytes -= size + WriteAheadLog.RecordOverheadBytes;
                 size = random.Next(largest + 1);
             }
 
-            log.WriteAndSync(null, null, [.. batch]);
+            log.WriteAndSync(null, null, [.. write]);
         }
     }
 

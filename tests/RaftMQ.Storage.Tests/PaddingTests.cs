@@ -10,7 +10,7 @@ public sealed class PaddingTests
     private const int PageBytes = 4096;
 
     [Fact]
-    public void A_small_batch_is_written_as_a_whole_page()
+    public void A_small_write_is_written_as_a_whole_page()
     {
         var log = new TestLog(new SimulatedDisk(1));
         int before = log.Disk.PartialPageWrites;

@@ -223,7 +223,7 @@ public sealed class PowerLossTests
         Should.Throw<StorageDamagedException>(() => IdentityFile.Read(disk)).Message.ShouldContain("identity file is damaged");
     }
 
-    /// <summary>Writes batches with elections, truncations and several segments.</summary>
+    /// <summary>Appends writes with elections, truncations and several segments.</summary>
     private static class Script
     {
         public static int Run(SimulatedDisk disk, Acknowledged acknowledged, WalOptions? options)

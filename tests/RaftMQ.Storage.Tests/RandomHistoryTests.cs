@@ -163,7 +163,7 @@ public sealed class RandomHistoryTests
             using (WriteAheadLog log = WriteAheadLog.Open(files, options, () => ++id, null, out _))
             {
                 log.Append(
-                    new WalBatch(new HardState(new Term(1), null), null, [TestLog.Entry(1, 1, 10_000), TestLog.Entry(2, 1, 10)]));
+                    new WalWrite(new HardState(new Term(1), null), null, [TestLog.Entry(1, 1, 10_000), TestLog.Entry(2, 1, 10)]));
                 log.Sync();
                 while (log.WorkInBackground(idle: true))
                 {

@@ -121,7 +121,7 @@ public sealed class ReadOnlyFolderTests : IDisposable
         IdentityFile.Write(files, new ServerIdentity(ClusterId.None, new ServerId(new NodeId(1), 7)));
         var sizes = new WalOptions { SegmentBytes = 16_384, MaxPayloadBytes = 1_024, SpareSegments = 1 };
         using WriteAheadLog log = WriteAheadLog.Open(files, sizes, () => 5, null, out _);
-        log.Append(new WalBatch(new HardState(new Term(1), null), null, [TestLog.Entry(1, 1)]));
+        log.Append(new WalWrite(new HardState(new Term(1), null), null, [TestLog.Entry(1, 1)]));
         log.Sync();
     }
 

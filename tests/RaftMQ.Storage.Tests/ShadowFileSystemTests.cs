@@ -16,7 +16,7 @@ public sealed class ShadowFileSystemTests
         for (ulong index = 1; index <= 20; index++)
         {
             log.Log.Append(
-                new WalBatch(index == 1 ? new HardState(new Term(1), null) : null, null, [TestLog.Entry(index, 1, bytes: 900)]));
+                new WalWrite(index == 1 ? new HardState(new Term(1), null) : null, null, [TestLog.Entry(index, 1, bytes: 900)]));
             log.Log.Sync();
         }
 
@@ -30,7 +30,7 @@ public sealed class ShadowFileSystemTests
             recovered.LastIndex.Value.ShouldBe(last, "changes in memory are kept");
             for (ulong index = last + 1; index <= last + 10; index++)
             {
-                opened.Append(new WalBatch(null, null, [TestLog.Entry(index, 1, bytes: 900)]));
+                opened.Append(new WalWrite(null, null, [TestLog.Entry(index, 1, bytes: 900)]));
                 opened.Sync();
             }
         }

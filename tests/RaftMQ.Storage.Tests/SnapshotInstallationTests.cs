@@ -310,7 +310,7 @@ public sealed class SnapshotInstallationTests
     {
         Follower follower = Follower.Open(disk);
         follower.Log.Append(
-            new WalBatch(OldVote, null, [.. Enumerable.Range(1, 40).Select(i => TestLog.Entry((ulong)i, 5, 300))]));
+            new WalWrite(OldVote, null, [.. Enumerable.Range(1, 40).Select(i => TestLog.Entry((ulong)i, 5, 300))]));
         follower.Log.Sync();
         return follower;
     }

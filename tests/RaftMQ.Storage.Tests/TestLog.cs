@@ -70,7 +70,7 @@ internal sealed class TestLog
     }
 
     public void Write(HardState? state = null, ulong? truncateFrom = null, params LogEntry[] entries) =>
-        Log.Append(new WalBatch(state, truncateFrom is { } from ? new LogIndex(from) : null, entries));
+        Log.Append(new WalWrite(state, truncateFrom is { } from ? new LogIndex(from) : null, entries));
 
     public void WriteAndSync(HardState? state = null, ulong? truncateFrom = null, params LogEntry[] entries)
     {

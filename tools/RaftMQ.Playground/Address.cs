@@ -25,7 +25,7 @@ internal sealed record Address
     public int Step { get; init; } = 1;
 
     /// <summary>A run of the simulator, with its own clients and faults; or null.</summary>
-    public RunOptions? Run { get; init; }
+    public SimulationOptions? Run { get; init; }
 
     /// <summary>What the visitor did, in the order of time.</summary>
     public IReadOnlyList<TimedAction> Actions { get; init; } = [];
@@ -69,7 +69,7 @@ internal sealed record Address
         ("step", _) => this with { Step = (int)Number(key, value, 1, 99) },
         ("do", _) => this with { Actions = [.. value.Split(',').Select(ParseAction).OrderBy(action => action.At)] },
         ("at", _) => this with { At = value == "end" ? long.MaxValue : (long)Number(key, value, 0, long.MaxValue) },
-        ("run", _) => this with { Run = new RunOptions { Seed = Number(key, value, 0, ulong.MaxValue), Events = 20_000 } },
+        ("run", _) => this with { Run = new SimulationOptions { Seed = Number(key, value, 0, ulong.MaxValue), Events = 20_000 } },
         ("events", { } run) => this with { Run = run with { Events = (int)Number(key, value, 1, int.MaxValue) } },
         ("horizon", { } run) => this with { Run = run with { Horizon = (int)Number(key, value, 1, int.MaxValue) } },
         ("profile", { } run) => this with { Run = run with { Profile = Name<Profile>(key, value) } },

@@ -3,4 +3,4 @@ using RaftMQ.Simulator.Commands;
 using RaftMQ.Simulator.Runs;
 
 using var stop = StopRequest.OfProcess();
-return new CommandLine(Run.Make, SecondProcess.LinesOf, Console.Out, Console.Error, stop).Run(args);
+return new CommandLine(SimulationRunner.Make, SecondProcess.LinesOf, Console.Out, Console.Error, stop).Run(args);

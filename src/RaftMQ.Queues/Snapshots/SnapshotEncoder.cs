@@ -191,15 +191,15 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             yield return default;
         }
 
-        (ulong last, ulong? run) = (0, null);
+        (ulong last, ulong? group) = (0, null);
         foreach ((ulong position, OriginPages.Reference reference) in queue.Origins.Items())
         {
-            // A length of 0 continues the run of the message before.
-            ReadOnlyMemory<byte> encoded = reference.Run == run ? default : reference.Origin.Encoded;
+            // A length of 0 continues the group of the message before.
+            ReadOnlyMemory<byte> encoded = reference.Group == group ? default : reference.Origin.Encoded;
             _writer.SignedNumber((long)(position - last));
             _writer.Number(encoded.Length);
             _writer.Bytes(encoded.Span);
-            (last, run) = (position, reference.Run);
+            (last, group) = (position, reference.Group);
             yield return default;
         }
 

@@ -3,8 +3,8 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The origins of the messages of a queue, by position. Messages that arrive one after the other with equal origins form a run.
-/// A run shares one object, and its memory counts once. Snapshots keep the runs, so every node counts the same.
+/// The origins of the messages of a queue, by position. Messages that arrive one after the other with equal origins form a group.
+/// A group shares one object, and its memory counts once. Snapshots keep the groups, so every node counts the same.
 /// </summary>
 internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, uint queue)
 {
@@ -25,20 +25,21 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         _pages.TryGet(position - 1, out Reference before) && before.Origin.Equals(origin) ? before
             : new Reference(origin, position));
 
-    /// <summary>Adds a message to a run, or begins one.</summary>
+    /// <summary>Adds a message to a group, or begins one.</summary>
     public void Add(ulong position, Reference reference)
     {
         Origin origin = reference.Origin;
         _pages.Add(position, reference);
         Count(
-            Footprint.OriginReference + (reference.Run == position ? origin.MemoryBytes : 0), HeadBytes + origin.Encoded.Length);
+            Footprint.OriginReference + (reference.Group == position ? origin.MemoryBytes : 0),
+            HeadBytes + origin.Encoded.Length);
         Hash += HashOf(position, origin);
     }
 
     public void Remove(ulong position)
     {
-        (Origin origin, ulong run) = _pages.Remove(position);
-        bool wasLast = !_pages.TryGetFrom(run, out _, out Reference left) || left.Run != run;
+        (Origin origin, ulong group) = _pages.Remove(position);
+        bool wasLast = !_pages.TryGetFrom(group, out _, out Reference left) || left.Group != group;
         Count(-Footprint.OriginReference - (wasLast ? origin.MemoryBytes : 0), -HeadBytes - origin.Encoded.Length);
         Hash -= HashOf(position, origin);
     }
@@ -79,9 +80,9 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         RecordHash.Of(Identity.Of(Identity.Origin, queue), position, origin.Hash);
 
     /// <summary>The origin of one message.</summary>
-    /// <param name="Origin">The object that its run shares.</param>
-    /// <param name="Run">A position at or before the first message of its run, and after all earlier runs.</param>
-    internal readonly record struct Reference(Origin Origin, ulong Run) : IPageValue
+    /// <param name="Origin">The object that its group shares.</param>
+    /// <param name="Group">A position at or before the first message of its group, and after all earlier groups.</param>
+    internal readonly record struct Reference(Origin Origin, ulong Group) : IPageValue
     {
         public uint Bytes => 0;
     }

@@ -66,7 +66,7 @@ public static class BackupRestore
         }
 
         RestoredState state = RestoredState.From(sink, understands, heap);
-        log.Append(new WalBatch(new HardState(state.Metadata.Last.Term, null), null, []));
+        log.Append(new WalWrite(new HardState(state.Metadata.Last.Term, null), null, []));
         log.Sync();
         SnapshotInstallation.Run(sink, log, snapshots, BodyStore.Open(files, options));
         IdentityFile.Write(files, identity);

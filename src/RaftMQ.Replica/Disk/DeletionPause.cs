@@ -9,26 +9,26 @@ internal sealed class DeletionPause
 {
     private const long BytesBetweenPauses = 4 * 1024 * 1024;
 
-    /// <summary>The first moment may come at once, so two give a pause of 50 to 100 ms.</summary>
-    private const int Moments = 2;
+    /// <summary>The first tick may come at once, so two give a pause of 50 to 100 ms.</summary>
+    private const int Ticks = 2;
 
     private long _freedAtLastPause;
-    private int _momentsLeft;
+    private int _ticksLeft;
 
     /// <summary>Whether compaction must wait now.</summary>
     /// <param name="freedBytes">The bytes that compaction has deleted since the start.</param>
-    /// <param name="isMoment">Whether 50 ms have passed since the last moment.</param>
-    public bool Update(long freedBytes, bool isMoment)
+    /// <param name="isTick">Whether 50 ms have passed since the last tick.</param>
+    public bool Update(long freedBytes, bool isTick)
     {
         if (freedBytes - _freedAtLastPause >= BytesBetweenPauses)
         {
-            (_freedAtLastPause, _momentsLeft) = (freedBytes, Moments);
+            (_freedAtLastPause, _ticksLeft) = (freedBytes, Ticks);
         }
-        else if (isMoment && _momentsLeft > 0)
+        else if (isTick && _ticksLeft > 0)
         {
-            _momentsLeft--;
+            _ticksLeft--;
         }
 
-        return _momentsLeft > 0;
+        return _ticksLeft > 0;
     }
 }

@@ -13,7 +13,7 @@ public sealed record LogWritten(LogUpdate Update) : DiskWork
     public override bool IsUrgent => false;
 }
 
-/// <summary>The log worker cannot write its next batch without more spare segments.</summary>
+/// <summary>The log worker cannot write its next write without more spare segments.</summary>
 /// <param name="Count">How many it needs, including those that it has.</param>
 public sealed record SparesRequired(int Count) : DiskWork;
 

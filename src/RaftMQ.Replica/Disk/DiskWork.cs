@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Disk;
 
 /// <summary>
 /// What a replica asks of its disk, and what the two workers of the disk ask of each other. The
-/// <see cref="LogWorker"/> gets the batches, the <see cref="ReplicaDisk"/> everything else. Each
+/// <see cref="LogWorker"/> gets the writes, the <see cref="ReplicaDisk"/> everything else. Each
 /// does its work in order.
 /// </summary>
 public abstract record DiskWork
@@ -19,14 +19,14 @@ public abstract record DiskWork
 }
 
 /// <summary>
-/// Writes a batch to the log. Answered by <see cref="PersistedInput"/> when it and all earlier ones
+/// Appends a write to the log. Answered by <see cref="PersistedInput"/> when it and all earlier ones
 /// are durable.
 /// </summary>
-/// <param name="Id">Increases with each batch.</param>
-/// <param name="Records">The content of the batch.</param>
-/// <param name="Cluster">The cluster that the first entry in this batch creates or joins. It is
+/// <param name="Id">Increases with each write.</param>
+/// <param name="Records">The content of the write.</param>
+/// <param name="Cluster">The cluster that the first entry in this write creates or joins. It is
 /// written to the identity file after the log is durable.</param>
-public sealed record PersistBatch(ulong Id, WalBatch Records, ClusterId? Cluster) : DiskWork;
+public sealed record LogWrite(ulong Id, WalWrite Records, ClusterId? Cluster) : DiskWork;
 
 /// <summary>
 /// Reads durable entries for a follower. Answered by <see cref="PeerEntriesLoadedInput"/>, without
@@ -91,7 +91,7 @@ public sealed record OlderSnapshotDropped : DiskWork;
 public sealed record SnapshotDropped : DiskWork;
 
 /// <summary>
-/// Writes a snapshot in small steps between batches. Answered by <see cref="SnapshotSavedInput"/>.
+/// Writes a snapshot in small steps between writes. Answered by <see cref="SnapshotSavedInput"/>.
 /// Only one is written at a time.
 /// </summary>
 /// <param name="Metadata">The metadata of the snapshot.</param>

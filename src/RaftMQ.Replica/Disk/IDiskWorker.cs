@@ -16,12 +16,12 @@ public interface IDiskWorker
     void Do(IReadOnlyCollection<DiskWork> work, List<DiskAnswer> answers);
 
     /// <summary>Does a small part of the work that nobody asked for.</summary>
-    /// <param name="isMoment">Whether a moment (50 ms) has passed since this was last true.</param>
+    /// <param name="isTick">Whether a tick (50 ms) has passed since this was last true.</param>
     /// <param name="answers">Receives the answers.</param>
     /// <returns>Whether there is more to do at once.</returns>
     /// <exception cref="StorageDamagedException">Data on the disk has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
-    bool WorkInBackground(bool isMoment, List<DiskAnswer> answers);
+    bool WorkInBackground(bool isTick, List<DiskAnswer> answers);
 }
 
 /// <summary>An answer of a disk worker. One of the two is null.</summary>

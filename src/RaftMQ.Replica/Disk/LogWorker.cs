@@ -6,8 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Writes the log. Every commit waits for it, so it does nothing else. It writes all batches that
-/// wait, and makes them durable with one sync (group commit). A batch for which the disk has no
+/// Writes the log. Every commit waits for it, so it does nothing else. It appends all writes that
+/// wait, and makes them durable with one sync (group commit). A write for which the disk has no
 /// space waits until there is some.
 /// </summary>
 public sealed class LogWorker : IDiskWorker
@@ -15,7 +15,7 @@ public sealed class LogWorker : IDiskWorker
     private readonly IFileSystem _files;
     private readonly ServerIdentity _identity;
     private readonly LogWriter _log;
-    private readonly Queue<PersistBatch> _waiting = new();
+    private readonly Queue<LogWrite> _waiting = new();
     private int _requiredSpares;
     private bool _hasWritten = true;
 
@@ -25,7 +25,7 @@ public sealed class LogWorker : IDiskWorker
     public LogWorker(IFileSystem files, ReplicaFolder folder) =>
         (_files, _identity, _log) = (files, folder.Identity, folder.Log.Writer);
 
-    /// <summary>How often batches were made durable.</summary>
+    /// <summary>How often writes were made durable.</summary>
     public long Syncs { get; private set; }
 
     /// <inheritdoc/>
@@ -33,9 +33,9 @@ public sealed class LogWorker : IDiskWorker
     {
         foreach (DiskWork item in work)
         {
-            if (item is PersistBatch batch)
+            if (item is LogWrite write)
             {
-                _waiting.Enqueue(batch);
+                _waiting.Enqueue(write);
             }
             else if (item is SpareAdded added)
             {
@@ -51,27 +51,27 @@ public sealed class LogWorker : IDiskWorker
     }
 
     /// <inheritdoc/>
-    public bool WorkInBackground(bool isMoment, List<DiskAnswer> answers)
+    public bool WorkInBackground(bool isTick, List<DiskAnswer> answers)
     {
-        if (isMoment && !_hasWritten && _log.MarkSynced())
+        if (isTick && !_hasWritten && _log.MarkSynced())
         {
             answers.Add(new LogWritten(_log.TakeUpdate()));
         }
 
-        _hasWritten &= !isMoment;
+        _hasWritten &= !isTick;
         return false;
     }
 
     private void Write(List<DiskAnswer> answers)
     {
-        PersistBatch? last = null;
+        LogWrite? last = null;
         ClusterId? cluster = null;
-        while (_waiting.TryPeek(out PersistBatch? batch) && HasSparesFor(batch))
+        while (_waiting.TryPeek(out LogWrite? write) && HasSparesFor(write))
         {
-            _log.Append(batch.Records);
+            _log.Append(write.Records);
             _waiting.Dequeue();
-            last = batch;
-            cluster = batch.Cluster ?? cluster;
+            last = write;
+            cluster = write.Cluster ?? cluster;
         }
 
         if (last is not null)
@@ -84,22 +84,22 @@ public sealed class LogWorker : IDiskWorker
             answers.Add(new PersistedInput(last.Id, _log.PaddingBytes));
         }
 
-        if (_waiting.TryPeek(out PersistBatch? next) && _log.SparesFor(next.Records) is var spares && spares != _requiredSpares)
+        if (_waiting.TryPeek(out LogWrite? next) && _log.SparesFor(next.Records) is var spares && spares != _requiredSpares)
         {
             _requiredSpares = spares;
             answers.Add(new SparesRequired(spares));
         }
     }
 
-    private bool HasSparesFor(PersistBatch batch)
+    private bool HasSparesFor(LogWrite write)
     {
-        bool hasSpares = _log.SparesFor(batch.Records) <= _log.SpareCount;
+        bool hasSpares = _log.SparesFor(write.Records) <= _log.SpareCount;
         _requiredSpares = hasSpares ? 0 : _requiredSpares;
         return hasSpares;
     }
 
     /// <summary>
-    /// Batches that wait for space are not written: the snapshot replaces their entries, and the
+    /// Writes that wait for space are not written: the snapshot replaces their entries, and the
     /// new log begins with their term and vote. Otherwise they would wait for ever, because only
     /// the snapshot frees space.
     /// </summary>
@@ -113,7 +113,7 @@ public sealed class LogWorker : IDiskWorker
 
         try
         {
-            PersistBatch? state = _waiting.LastOrDefault(batch => batch.Records.HardState is not null);
+            LogWrite? state = _waiting.LastOrDefault(write => write.Records.HardState is not null);
             _log.ReplaceBySnapshot(replacement.Metadata, state?.Records.HardState);
         }
         catch (DiskFullException e)
@@ -125,7 +125,7 @@ public sealed class LogWorker : IDiskWorker
         if (_waiting.Count > 0)
         {
             ulong last = _waiting.Last().Id;
-            RecordCluster(_waiting.LastOrDefault(batch => batch.Cluster is not null)?.Cluster);
+            RecordCluster(_waiting.LastOrDefault(write => write.Cluster is not null)?.Cluster);
             _waiting.Clear();
             _requiredSpares = 0;
             answers.Add(new PersistedInput(last, _log.PaddingBytes));

@@ -46,16 +46,16 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     /// <summary>
-    /// How many bytes are checked for damage in each moment. Default 192 KiB: with moments of 50
+    /// How many bytes are checked for damage in each tick. Default 192 KiB: with ticks of 50
     /// ms, less than 4 MiB per second.
     /// </summary>
     public int ScrubStepBytes { get; init; } = 192 * 1024;
 
     /// <summary>
-    /// How many moments to wait after everything was checked. Default 72,000: with moments of 50
+    /// How many ticks to wait after everything was checked. Default 72,000: with ticks of 50
     /// ms, an hour.
     /// </summary>
-    public int ScrubRestMoments { get; init; } = 72_000;
+    public int ScrubRestTicks { get; init; } = 72_000;
 
     /// <summary>
     /// How many bytes of a snapshot one checksum covers. Default 64 KiB. Smaller only in tests.
@@ -103,7 +103,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     /// <inheritdoc/>
-    public bool WorkInBackground(bool isMoment, List<DiskAnswer> answers)
+    public bool WorkInBackground(bool isTick, List<DiskAnswer> answers)
     {
         if (_installing is not null)
         {
@@ -111,7 +111,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         }
 
         bool upkeepIsUnderWay = _upkeep.HasWork;
-        bool mustWait = _upkeep.MustWait(isMoment);
+        bool mustWait = _upkeep.MustWait(isTick);
         bool more = Log.PrepareSpares() | (upkeepIsUnderWay && !mustWait);
         if (!mustWait && _upkeep.Step(SnapshotStepBytes) is { } savedBytes)
         {
@@ -125,7 +125,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             ReportReleased(answers);
         }
 
-        if (isMoment && !upkeepIsUnderWay)
+        if (isTick && !upkeepIsUnderWay)
         {
             CheckForDamage();
         }
@@ -202,7 +202,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         }
         else if (_scrub.Step(ScrubStepBytes))
         {
-            _scrubRests = ScrubRestMoments;
+            _scrubRests = ScrubRestTicks;
         }
     }
 

@@ -162,9 +162,9 @@ public sealed record ReplicaFolder(
     /// </summary>
     private static void RequireInLog(IFileSystem files, SnapshotMetadata metadata, RecoveredLog recovered)
     {
-        TermRun run = recovered.Terms.LastOrDefault(run => run.First <= metadata.Last.Index);
+        TermRange range = recovered.Terms.LastOrDefault(range => range.First <= metadata.Last.Index);
         bool isInLog =
-            metadata.Last == recovered.Base || (metadata.Last.Index <= recovered.LastIndex && run.Term == metadata.Last.Term);
+            metadata.Last == recovered.Base || (metadata.Last.Index <= recovered.LastIndex && range.Term == metadata.Last.Term);
         bool hasItsConfigurations =
             metadata.Configurations.All(entry => recovered.Configurations.Any(known => IsSame(known, entry)));
         if (!isInLog || !hasItsConfigurations)

@@ -12,7 +12,7 @@ namespace RaftMQ.Replica.Disk;
 /// </summary>
 internal sealed class SnapshotUpkeep
 {
-    /// <summary>The number of bodies that are listed between two batches.</summary>
+    /// <summary>The number of bodies that are listed between two writes.</summary>
     private const int BodiesPerStep = 16_384;
 
     private readonly ReplicaFolder _folder;
@@ -56,9 +56,9 @@ internal sealed class SnapshotUpkeep
     }
 
     /// <summary>Whether the next step must wait, so that commits can use the disk.</summary>
-    /// <param name="isMoment">Whether 50 ms have passed since the last moment.</param>
-    public bool MustWait(bool isMoment) =>
-        _pause.Update(_folder.Compaction.FreedBytes, isMoment) && !IsSaving && _folder.Log.Space == WalSpace.Ample;
+    /// <param name="isTick">Whether 50 ms have passed since the last tick.</param>
+    public bool MustWait(bool isTick) =>
+        _pause.Update(_folder.Compaction.FreedBytes, isTick) && !IsSaving && _folder.Log.Space == WalSpace.Ample;
 
     /// <summary>Does a small part of the work.</summary>
     /// <param name="stepBytes">How much of a snapshot to write.</param>

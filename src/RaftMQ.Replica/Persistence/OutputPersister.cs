@@ -9,7 +9,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>
-/// Gives the disk what the Raft core wants to store, in batches, and tells the core what is durable
+/// Gives the disk what the Raft core wants to store, in writes, and tells the core what is durable
 /// and what was deleted. Messages that depend on the stored data are sent when it is durable
 /// (Figure 2: "updated on stable storage before responding").
 /// </summary>
@@ -25,15 +25,15 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     private const int MaxWaitingMessages = 4_096;
 
     private readonly StalledDiskCheck _stalledDisk = new(context, capacity);
-    private readonly Queue<Batch> _batches = new();
-    private readonly Queue<(ulong Batch, Message Message)> _messages = new();
-    private ulong _lastBatch;
+    private readonly Queue<PendingWrite> _writes = new();
+    private readonly Queue<(ulong WriteId, Message Message)> _messages = new();
+    private ulong _lastWrite;
     private LogIndex _releasedUpTo;
 
-    /// <summary>The lowest truncation that is not durable, and the last batch with one.</summary>
-    private (LogIndex From, ulong Batch)? _truncation;
+    /// <summary>The lowest truncation that is not durable, and the last write with one.</summary>
+    private (LogIndex From, ulong WriteId)? _truncation;
 
-    private Batch? Oldest => _batches.TryPeek(out Batch oldest) ? oldest : null;
+    private PendingWrite? Oldest => _writes.TryPeek(out PendingWrite oldest) ? oldest : null;
 
     /// <summary>Stores the output of a turn, and sends the messages that wait for it.</summary>
     public void Persist(RaftOutput output)
@@ -46,16 +46,16 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
                 context.Clock.Observe(entries[^1].Time);
             }
 
-            _lastBatch++;
+            _lastWrite++;
             if (output.TruncateFrom is { } from)
             {
-                _truncation = (LogIndex.Min(from, _truncation?.From ?? from), _lastBatch);
+                _truncation = (LogIndex.Min(from, _truncation?.From ?? from), _lastWrite);
             }
 
-            _batches.Enqueue(new Batch(_lastBatch, context.Core.CurrentTerm, context.Core.Log.Last, context.NowMs));
+            _writes.Enqueue(new PendingWrite(_lastWrite, context.Core.CurrentTerm, context.Core.Log.Last, context.NowMs));
             context.WritingSinceMs ??= context.NowMs;
-            var records = new WalBatch(output.HardState, output.TruncateFrom, entries);
-            context.Ports.AskDisk(new PersistBatch(_lastBatch, records, bootstrap.TakeClusterToPersist()));
+            var records = new WalWrite(output.HardState, output.TruncateFrom, entries);
+            context.Ports.AskDisk(new LogWrite(_lastWrite, records, bootstrap.TakeClusterToPersist()));
         }
 
         foreach (Message message in output.SendAfterPersist)
@@ -90,19 +90,19 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     /// <summary>A leader whose disk has stalled hands leadership over.</summary>
     public void OnTick() => _stalledDisk.Update(Oldest);
 
-    /// <summary>All batches up to this one are durable.</summary>
-    public void OnPersisted(ulong batch)
+    /// <summary>All writes up to this one are durable.</summary>
+    public void OnPersisted(ulong write)
     {
-        Batch? last = null;
-        while (_batches.TryPeek(out Batch next) && next.Number <= batch)
+        PendingWrite? last = null;
+        while (_writes.TryPeek(out PendingWrite next) && next.Number <= write)
         {
-            last = _batches.Dequeue();
+            last = _writes.Dequeue();
         }
 
-        Invariant.Require(last is not null, "the disk completes batches in order, and each once");
+        Invariant.Require(last is not null, "the disk completes writes in order, and each once");
         context.WritingSinceMs = Oldest?.GivenMs;
-        _truncation = _truncation?.Batch > batch ? _truncation : null;
-        while (_messages.TryPeek(out (ulong Batch, Message Message) waiting) && waiting.Batch <= batch)
+        _truncation = _truncation?.WriteId > write ? _truncation : null;
+        while (_messages.TryPeek(out (ulong WriteId, Message Message) waiting) && waiting.WriteId <= write)
         {
             _messages.Dequeue();
             context.Ports.Send(new RaftPeerMessage(waiting.Message));
@@ -127,13 +127,13 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
 
     private void SendAfterPersist(Message message)
     {
-        if (_batches.Count == 0)
+        if (_writes.Count == 0)
         {
             context.Ports.Send(new RaftPeerMessage(message));
         }
         else if (_messages.Count < MaxWaitingMessages)
         {
-            _messages.Enqueue((_lastBatch, message));
+            _messages.Enqueue((_lastWrite, message));
         }
     }
 }

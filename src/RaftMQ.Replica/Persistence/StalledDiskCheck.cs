@@ -16,13 +16,13 @@ namespace RaftMQ.Replica.Persistence;
 internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capacity)
 {
     /// <summary>
-    /// The oldest batch that this disk lacks and another server has, and since when.
+    /// The oldest write that this disk lacks and another server has, and since when.
     /// </summary>
-    private (ulong Batch, long SinceMs)? _behind;
+    private (ulong WriteId, long SinceMs)? _behind;
 
     /// <summary>Checks the disk. Called at every tick.</summary>
-    /// <param name="oldest">The oldest batch that is not durable yet, if any.</param>
-    public void Update(Batch? oldest)
+    /// <param name="oldest">The oldest write that is not durable yet, if any.</param>
+    public void Update(PendingWrite? oldest)
     {
         bool isBehind = context.Core.Role == Role.Leader && !capacity.IsExhausted
             && oldest is { } waiting && IsAnotherAhead(waiting.Last.Index);
@@ -32,8 +32,8 @@ internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capa
             return;
         }
 
-        ulong batch = oldest!.Value.Number;
-        _behind = _behind?.Batch == batch ? _behind : (batch, context.NowMs);
+        ulong write = oldest!.Value.Number;
+        _behind = _behind?.WriteId == write ? _behind : (write, context.NowMs);
         long stalledMs = context.NowMs - _behind!.Value.SinceMs;
         if (stalledMs >= context.ElectionTimeoutMs && context.Core.TransferLeadership(null))
         {

@@ -8,7 +8,7 @@ namespace RaftMQ.Storage.Bodies;
 /// Frees disk space that is no longer needed (docs/decisions/0007). It handles the segments of the
 /// log before the oldest snapshot. A segment without needed bodies is deleted. One with many
 /// becomes a body file. From one with few, only they are copied, not their whole entries. Body
-/// files with few needed bodies are merged. The work is done in small steps between batches. After
+/// files with few needed bodies are merged. The work is done in small steps between writes. After
 /// a crash at any step, every needed body is in a file that the next start finds.
 /// </summary>
 /// <param name="files">The folder.</param>
@@ -37,7 +37,7 @@ public sealed class LogCompaction(
     /// <summary>The number of bytes of files that were deleted whole since the start.</summary>
     public long FreedBytes { get; private set; }
 
-    /// <summary>Begins a run. If the previous one is not complete, this one replaces it.</summary>
+    /// <summary>Begins a compaction. If the previous one is not complete, this one replaces it.</summary>
     /// <param name="upTo">The last entry of the oldest snapshot.</param>
     /// <param name="live">The bodies that this snapshot needs.</param>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
@@ -47,7 +47,7 @@ public sealed class LogCompaction(
         _steps = Steps(upTo, live).GetEnumerator();
     });
 
-    /// <summary>Ends a run before it is complete.</summary>
+    /// <summary>Ends a compaction before it is complete.</summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void End() => ReportDiskErrors(() =>
     {

@@ -88,14 +88,14 @@ internal sealed class LogChecker(int indexIntervalBytes)
     {
         LogEntry[] configurations = [.. SnapshotRules.Configurations(_journal.Configurations, oldest)
             .Where(entry => ConfigurationReader.Validate(entry.Index, entry.Kind, entry.Payload) is null)];
-        IReadOnlyList<TermRun> runs = _journal.Terms.Runs;
+        IReadOnlyList<TermRange> ranges = _journal.Terms.Ranges;
         return new InspectedLog
         {
             IsWhole = !_isBroken,
             HardState = _journal.HardState,
             BeginsAfter = _journal.Terms.First.Previous,
-            First = runs.Count > 0 ? new LogPosition(runs[0].First, runs[0].Term) : LogPosition.Zero,
-            Last = runs.Count > 0 ? new LogPosition(_journal.Terms.LastIndex, _journal.Terms.LastTerm) : LogPosition.Zero,
+            First = ranges.Count > 0 ? new LogPosition(ranges[0].First, ranges[0].Term) : LogPosition.Zero,
+            Last = ranges.Count > 0 ? new LogPosition(_journal.Terms.LastIndex, _journal.Terms.LastTerm) : LogPosition.Zero,
             LastTime = new LogTime(Math.Max(_journal.LastTime.Milliseconds, oldest?.Time.Milliseconds ?? 0)),
             Cluster = ConfigurationReader.ClusterOf(configurations),
             Membership = configurations is [.., var last] ? ConfigurationReader.MembersOf(last.Kind, last.Payload) : null,

@@ -13,7 +13,7 @@ internal sealed class Journal(int indexIntervalBytes)
 {
     private readonly List<LogEntry> _configurations = [];
 
-    public TermRuns Terms { get; } = new();
+    public TermRanges Terms { get; } = new();
 
     public SparseIndex Index { get; } = new(indexIntervalBytes);
 

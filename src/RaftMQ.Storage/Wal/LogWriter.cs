@@ -8,7 +8,7 @@ namespace RaftMQ.Storage.Wal;
 /// <summary>
 /// Writes the log: entries, truncations and hard states, appended to segments (format in
 /// <c>FORMAT.md</c>). Every commit waits for it, so it does nothing else. The caller writes
-/// batches, and makes them durable with one sync. A segment begins in a spare segment, which the
+/// writes, and makes them durable with one sync. A segment begins in a spare segment, which the
 /// <see cref="WriteAheadLog"/> has prepared.
 /// </summary>
 public sealed class LogWriter : IDisposable
@@ -61,17 +61,17 @@ public sealed class LogWriter : IDisposable
     private SegmentWriter Segment => _segment!;
 
     /// <summary>
-    /// Returns how many spare segments must be ready for a batch. One more than it uses is needed
+    /// Returns how many spare segments must be ready for a write. One more than it uses is needed
     /// for the next start, which copies the last segment.
     /// </summary>
-    public int SparesFor(in WalBatch batch)
+    public int SparesFor(in WalWrite write)
     {
         int spares = 1;
         int left = BytesLeft;
-        int controlRecords = (batch.HardState is null ? 0 : 1) + (batch.TruncateFrom is null ? 0 : 1);
-        for (int i = -controlRecords; i < batch.Entries.Count; i++)
+        int controlRecords = (write.HardState is null ? 0 : 1) + (write.TruncateFrom is null ? 0 : 1);
+        for (int i = -controlRecords; i < write.Entries.Count; i++)
         {
-            int size = Page.AlignRecord(RecordHeader.Size + (i < 0 ? 0 : batch.Entries[i].Payload.Length));
+            int size = Page.AlignRecord(RecordHeader.Size + (i < 0 ? 0 : write.Entries[i].Payload.Length));
             if (left < size)
             {
                 spares++;
@@ -88,23 +88,23 @@ public sealed class LogWriter : IDisposable
     public void AddSpare(SpareSegment spare) => _spares.Enqueue(spare);
 
     /// <summary>
-    /// Writes a batch, for which enough spare segments must be ready. It is durable only after
-    /// <see cref="Sync"/>. Several batches may be written before one sync.
+    /// Appends a write, for which enough spare segments must be ready. It is durable only after
+    /// <see cref="Sync"/>. Several writes may be appended before one sync.
     /// </summary>
     /// <exception cref="StorageFailedException">The write failed. The log must not be used
     /// again.</exception>
-    public void Append(in WalBatch batch)
+    public void Append(in WalWrite write)
     {
         RequireUsable();
         try
         {
-            if (batch.HardState is { } state)
+            if (write.HardState is { } state)
             {
                 Set(state);
                 Add(RecordHeader.Of(state), default);
             }
 
-            if (batch.TruncateFrom is { } from)
+            if (write.TruncateFrom is { } from)
             {
                 Invariant.Require(_last is not { } last || from <= last.Index.Next, "only entries that exist are truncated");
                 _last = new LogPosition(from.Previous, Term.Zero);
@@ -112,9 +112,9 @@ public sealed class LogWriter : IDisposable
                 Add(new RecordHeader { Type = RecordType.Truncation, Index = from.Value }, default);
             }
 
-            for (int i = 0; i < batch.Entries.Count; i++)
+            for (int i = 0; i < write.Entries.Count; i++)
             {
-                Add(batch.Entries[i]);
+                Add(write.Entries[i]);
             }
         }
         catch (IOException e)

@@ -60,7 +60,7 @@ public sealed record WalOptions
     public int CopyBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// The smallest part of a spare segment that is prepared between two batches. Default 256 KiB.
+    /// The smallest part of a spare segment that is prepared between two writes. Default 256 KiB.
     /// </summary>
     public int SpareStepBytes { get; init; } = 256 * 1024;
 

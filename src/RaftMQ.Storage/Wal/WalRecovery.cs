@@ -48,7 +48,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
         HardState = Journal.HardState,
         LastIndex = Journal.Terms.LastIndex,
         LastTime = Journal.LastTime,
-        Terms = [.. Journal.Terms.Runs],
+        Terms = [.. Journal.Terms.Ranges],
         Configurations = [.. Journal.Configurations],
         Tail = [.. _tail],
     };

@@ -14,17 +14,17 @@ public sealed partial class WriteAheadLog
     public long PaddingBytes => Writer.PaddingBytes;
 
     /// <summary>
-    /// Writes a batch. It is durable only after <see cref="Sync"/>. Several batches may be written
+    /// Appends a write. It is durable only after <see cref="Sync"/>. Several writes may be appended
     /// before one sync.
     /// </summary>
-    /// <exception cref="DiskFullException">The disk has no space for the batch. Nothing was
+    /// <exception cref="DiskFullException">The disk has no space for the write. Nothing was
     /// written, and the caller may try again.</exception>
     /// <exception cref="StorageFailedException">The write failed. The log must not be used
     /// again.</exception>
-    public void Append(in WalBatch batch)
+    public void Append(in WalWrite write)
     {
-        GiveSpares(Writer.SparesFor(batch));
-        Writer.Append(batch);
+        GiveSpares(Writer.SparesFor(write));
+        Writer.Append(write);
         Apply(Writer.TakeUpdate());
     }
 
@@ -38,7 +38,7 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>Does a small part of the background work of log and writer.</summary>
-    /// <param name="idle">Whether no batch has arrived recently.</param>
+    /// <param name="idle">Whether no write has arrived recently.</param>
     /// <returns>Whether there is more to do.</returns>
     /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used
     /// again.</exception>

@@ -168,7 +168,7 @@ public sealed class Section5_3_LogReplicationTests
         follower.Receive(Replicates(S2, 4, At(1, 1), 0, Entry(2, 2), Entry(3, 4)));
         follower.Sent();
 
-        // The first three batches are durable. The disk contained entry 2 of term 2 before, but now
+        // The first three writes are durable. The disk contained entry 2 of term 2 before, but now
         // it contains entry 2 of term 3.
         follower.Core.OnPersisted(new Term(2), At(2, 2));
         follower.Core.OnPersisted(new Term(3), At(2, 3));

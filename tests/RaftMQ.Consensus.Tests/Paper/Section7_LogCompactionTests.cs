@@ -359,7 +359,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     [Fact]
-    public void Older_batches_make_no_entry_after_an_installed_snapshot_durable()
+    public void Older_writes_make_no_entry_after_an_installed_snapshot_durable()
     {
         Server follower = WithLog(1, 1, 1, 1, 1, 1, 1, 1).Receive(Installs(S2, 2, At(5, 2), 0, 4, isLast: true));
         follower.DiskIsHeld = true;

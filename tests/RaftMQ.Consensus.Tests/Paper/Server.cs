@@ -49,7 +49,7 @@ internal sealed class Server
                 LastIndex = new LogIndex((ulong)terms.Length),
                 CommittedIndex = new LogIndex((ulong)compacted),
                 LastTime = new LogTime(lastTime),
-                Terms = [.. log.Skip(compacted).Select(entry => new TermRun(entry.Index, entry.Term))
+                Terms = [.. log.Skip(compacted).Select(entry => new TermRange(entry.Index, entry.Term))
                     .DistinctBy(run => run.Term)],
                 Tail = isInMemory ? log[compacted..] : [],
                 Configurations = [log[0]],
@@ -296,16 +296,16 @@ internal sealed class Server
             }
             else
             {
-                // There is nothing new to write, so these messages wait for the last batch in
+                // There is nothing new to write, so these messages wait for the last write in
                 // progress.
                 (_disk.Count > 0 ? _waitingForLast : _sent).AddRange(_output.SendAfterPersist);
             }
 
             again = false;
-            while (!DiskIsHeld && _disk.TryDequeue(out var batch))
+            while (!DiskIsHeld && _disk.TryDequeue(out var write))
             {
-                _sent.AddRange(batch.Waiting);
-                Core.OnPersisted(batch.Term, batch.Last);
+                _sent.AddRange(write.Waiting);
+                Core.OnPersisted(write.Term, write.Last);
                 again = true;
             }
         }

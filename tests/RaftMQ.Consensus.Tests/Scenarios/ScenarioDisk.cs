@@ -30,7 +30,7 @@ internal sealed class ScenarioDisk
         Base = _base,
         LastIndex = new LogIndex(_base.Index.Value + (ulong)_entries.Count),
         CommittedIndex = NewestSnapshot.Index,
-        Terms = [.. _entries.Select(entry => new TermRun(entry.Index, entry.Term)).DistinctBy(run => run.Term)],
+        Terms = [.. _entries.Select(entry => new TermRange(entry.Index, entry.Term)).DistinctBy(range => range.Term)],
         Tail = _entries.ToArray(),
         Configurations = [.. _configurations],
     };

@@ -275,7 +275,7 @@ internal sealed class ScenarioServer
         _cluster.Trace($"{Name} disk: {string.Join("; ", parts)}");
     }
 
-    /// <summary>A batch or a piece of a snapshot.</summary>
+    /// <summary>A write or a piece of a snapshot.</summary>
     private sealed record DiskWork(
         Term Term, LogPosition Last, HardState? State, LogIndex? TruncateFrom, LogEntry[] Entries, List<Message> Messages,
         SnapshotPiece? Piece);

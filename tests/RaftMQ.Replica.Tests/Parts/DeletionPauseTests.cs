@@ -9,13 +9,13 @@ public sealed class DeletionPauseTests
     private readonly DeletionPause _pause = new();
 
     [Fact]
-    public void Small_files_are_deleted_without_a_pause() => _pause.Update(3 * MiB, isMoment: false).ShouldBeFalse();
+    public void Small_files_are_deleted_without_a_pause() => _pause.Update(3 * MiB, isTick: false).ShouldBeFalse();
 
     [Fact]
-    public void After_a_large_file_compaction_waits_for_the_second_moment()
+    public void After_a_large_file_compaction_waits_for_the_second_tick()
     {
-        bool[] isMoment = [true, false, true, false, true, false];
+        bool[] isTick = [true, false, true, false, true, false];
 
-        isMoment.Select(moment => _pause.Update(16 * MiB, moment)).ShouldBe([true, true, true, true, false, false]);
+        isTick.Select(tick => _pause.Update(16 * MiB, tick)).ShouldBe([true, true, true, true, false, false]);
     }
 }

@@ -47,7 +47,7 @@ internal sealed class FollowerContext : IReplicaPorts
             {
                 HardState = new HardState(entry.Term, null),
                 LastIndex = Log[^1].Index,
-                Terms = [new TermRun(entry.Index, entry.Term)],
+                Terms = [new TermRange(entry.Index, entry.Term)],
                 Tail = isInMemory ? Log : [],
                 Configurations = [entry],
             });

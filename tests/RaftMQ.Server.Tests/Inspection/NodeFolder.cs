@@ -109,7 +109,7 @@ internal sealed class NodeFolder : IDisposable
         using WriteAheadLog log = WriteAheadLog.Open(files, Sizes, () => ++ids, null, out _);
         for (ulong term = 2; term < 30; term++)
         {
-            log.Append(new WalBatch(new HardState(new Term(term), null), null, []));
+            log.Append(new WalWrite(new HardState(new Term(term), null), null, []));
             log.Sync();
         }
 
@@ -136,7 +136,7 @@ internal sealed class NodeFolder : IDisposable
             .Select(index => new LogEntry(
                 new LogIndex((ulong)index), new Term(1), EntryKind.Command, new LogTime(1_700_000_000_000),
                 Requests(3, new Take(Orders, 1, 1))))];
-        log.Append(new WalBatch(null, null, entries));
+        log.Append(new WalWrite(null, null, entries));
         log.Sync();
     }
 
@@ -211,7 +211,7 @@ internal sealed class NodeFolder : IDisposable
         WriteAheadLog log, HardState? state, ulong? truncateFrom, ulong index, EntryKind kind, byte[] payload)
     {
         var entry = new LogEntry(new LogIndex(index), new Term(1), kind, new LogTime(1_700_000_000_000 + (long)index), payload);
-        log.Append(new WalBatch(state, truncateFrom is { } from ? new LogIndex(from) : null, [entry]));
+        log.Append(new WalWrite(state, truncateFrom is { } from ? new LogIndex(from) : null, [entry]));
         log.Sync();
     }
 }

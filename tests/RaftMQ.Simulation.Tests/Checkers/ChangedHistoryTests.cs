@@ -14,8 +14,8 @@ public sealed class ChangedHistoryTests
 
     /// <summary>Not every short run has a transaction that publishes something.</summary>
     private static readonly Lazy<History> _history = new(() => Enumerable.Range(8, 100)
-        .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Profile = Profile.NoFaults })
-        .Select(options => Run.HistoryOf(Run.RunCluster(options)))
+        .Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Profile = Profile.NoFaults })
+        .Select(options => SimulationRunner.HistoryOf(SimulationRunner.RunCluster(options)))
         .First(history => Transactions([.. history.Operations]).Any()));
 
     private static readonly Dictionary<string, Action<List<Operation>, List<CommittedEntry>, RandomSource>> _changes = new()

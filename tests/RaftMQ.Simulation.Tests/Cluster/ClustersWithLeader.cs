@@ -22,7 +22,7 @@ internal static class ClustersWithLeader
         HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(kinds)];
         for (ulong seed = 1; seed <= seeds; seed++)
         {
-            var plan = new Plan(new RunOptions { Seed = seed, Events = 1, Without = without });
+            var plan = new Plan(new SimulationOptions { Seed = seed, Events = 1, Without = without });
             if (!isWanted(plan))
             {
                 continue;

@@ -12,8 +12,8 @@ public sealed class DeterminismTests
     [InlineData(4ul)]
     public void The_same_seed_gives_exactly_the_same_trace(ulong seed)
     {
-        (RunResult first, string firstText) = Traced(seed);
-        (RunResult second, string secondText) = Traced(seed);
+        (SimulationResult first, string firstText) = Traced(seed);
+        (SimulationResult second, string secondText) = Traced(seed);
 
         secondText.ShouldBe(firstText);
         second.TraceHash.ShouldBe(first.TraceHash);
@@ -24,7 +24,7 @@ public sealed class DeterminismTests
     [Fact]
     public void The_hash_does_not_depend_on_whether_the_trace_is_printed()
     {
-        ulong unread = Run.Make(new RunOptions { Seed = 5, Events = 3_000 }).TraceHash;
+        ulong unread = SimulationRunner.Make(new SimulationOptions { Seed = 5, Events = 3_000 }).TraceHash;
 
         Traced(5).Result.TraceHash.ShouldBe(unread);
     }
@@ -33,7 +33,8 @@ public sealed class DeterminismTests
     public void Another_seed_gives_another_run()
     {
         ulong[] hashes =
-            [.. Enumerable.Range(1, 10).Select(seed => Run.Make(new RunOptions { Seed = (ulong)seed, Events = 500 }).TraceHash)];
+            [.. Enumerable.Range(1, 10).Select(seed =>
+                SimulationRunner.Make(new SimulationOptions { Seed = (ulong)seed, Events = 500 }).TraceHash)];
 
         hashes.Distinct().Count().ShouldBe(hashes.Length);
     }
@@ -44,7 +45,8 @@ public sealed class DeterminismTests
         string Shape(params FaultKind[] without)
         {
             var lines = new List<string>();
-            Run.Make(new RunOptions { Seed = 6, Events = 100, Without = without.ToHashSet(), Trace = lines.Add });
+            SimulationRunner.Make(
+                new SimulationOptions { Seed = 6, Events = 100, Without = without.ToHashSet(), Trace = lines.Add });
             return lines[0];
         }
 
@@ -60,7 +62,7 @@ public sealed class DeterminismTests
         string[] RunWithFaults(int events)
         {
             var lines = new List<string>();
-            Run.Make(new RunOptions { Seed = seed, Events = events, Horizon = 3_000, Trace = lines.Add });
+            SimulationRunner.Make(new SimulationOptions { Seed = seed, Events = events, Horizon = 3_000, Trace = lines.Add });
             return [.. lines.TakeWhile(line => !line.Contains("liveness") && !line.Contains("safety only"))];
         }
 
@@ -70,10 +72,10 @@ public sealed class DeterminismTests
         shorter.ShouldContain(line => line.Contains("Fault"));
     }
 
-    private static (RunResult Result, string Text) Traced(ulong seed)
+    private static (SimulationResult Result, string Text) Traced(ulong seed)
     {
         var lines = new List<string>();
-        RunResult result = Run.Make(new RunOptions { Seed = seed, Events = 3_000, Trace = lines.Add });
+        SimulationResult result = SimulationRunner.Make(new SimulationOptions { Seed = seed, Events = 3_000, Trace = lines.Add });
         return (result, string.Join('\n', lines));
     }
 }

@@ -19,9 +19,9 @@ public sealed class DigestTests
     [Fact]
     public void The_digest_covers_every_part_of_a_result()
     {
-        RunResult result = Run.Make(new RunOptions { Seed = 3, Events = 300 });
+        SimulationResult result = SimulationRunner.Make(new SimulationOptions { Seed = 3, Events = 300 });
         var failure = new Finding("I13", "a read missed a message");
-        RunResult[] others =
+        SimulationResult[] others =
         [
             result with { Checks = result.Checks + 1 },
             result with { Messages = result.Messages + 1 },

@@ -14,7 +14,7 @@ public sealed partial class FaultFreeRunTests
         for (ulong seed = 1; seed <= 60; seed++)
         {
             var lines = new List<string>();
-            RunResult result = Run.Make(new RunOptions
+            SimulationResult result = SimulationRunner.Make(new SimulationOptions
             {
                 Seed = seed,
                 Events = 1_500,
@@ -36,7 +36,8 @@ public sealed partial class FaultFreeRunTests
     [Fact]
     public void Invariants_are_checked_at_every_event()
     {
-        RunResult result = Run.Make(new RunOptions { Seed = 3, Events = 2_000, Profile = Profile.NoFaults });
+        SimulationResult result =
+            SimulationRunner.Make(new SimulationOptions { Seed = 3, Events = 2_000, Profile = Profile.NoFaults });
 
         result.Checks.ShouldBeGreaterThan(result.Events);
         result.LastLines.ShouldBeEmpty();

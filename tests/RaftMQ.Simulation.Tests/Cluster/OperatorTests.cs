@@ -17,7 +17,7 @@ public sealed class OperatorTests
         for (ulong seed = 1; seed <= 30; seed++)
         {
             HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(_kinds)];
-            Run.Make(new RunOptions
+            SimulationRunner.Make(new SimulationOptions
             {
                 Seed = seed,
                 Events = 4_000,

@@ -14,7 +14,8 @@ public sealed class SingleFaultTests
         HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Where(other => other != kind)];
         for (ulong seed = 1; seed <= 6; seed++)
         {
-            RunResult result = Run.Make(new RunOptions { Seed = seed, Events = 4_000, Without = without });
+            SimulationResult result =
+                SimulationRunner.Make(new SimulationOptions { Seed = seed, Events = 4_000, Without = without });
 
             result.Failure.ShouldBeNull($"seed {seed}, {kind} alone: {result.Failure}\n{string.Join('\n', result.LastLines)}");
         }
@@ -29,7 +30,8 @@ public sealed class SingleFaultTests
     {
         for (ulong seed = 101; seed <= 112; seed++)
         {
-            RunResult result = Run.Make(new RunOptions { Seed = seed, Events = 5_000, Profile = profile });
+            SimulationResult result =
+                SimulationRunner.Make(new SimulationOptions { Seed = seed, Events = 5_000, Profile = profile });
 
             result.Failure.ShouldBeNull($"seed {seed}, {profile}: {result.Failure}\n{string.Join('\n', result.LastLines)}");
         }

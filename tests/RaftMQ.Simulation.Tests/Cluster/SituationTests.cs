@@ -12,8 +12,9 @@ public sealed class SituationTests
         // continues in the next segment takes two writes, so no process fills a segment here.
         HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Where(other => other != FaultKind.Crash)];
         Enumerable.Range(1, 40)
-            .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Without = without, SegmentBytes = 8 << 20 })
-            .ShouldAllBe(options => Run.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] == 0);
+            .Select(seed =>
+                new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Without = without, SegmentBytes = 8 << 20 })
+            .ShouldAllBe(options => SimulationRunner.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] == 0);
     }
 
     [CiFact]
@@ -23,9 +24,9 @@ public sealed class SituationTests
         FaultKind[] kinds = [FaultKind.PowerLoss, FaultKind.Partition, FaultKind.Loss];
         HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(kinds)];
         Enumerable.Range(1, 2_000)
-            .Select(seed => new RunOptions { Seed = (ulong)seed, Events = 4_000, Without = without })
+            .Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Without = without })
             .Where(options => new Plan(options) is { InitialNodes: >= 3 } plan && kinds.All(plan.IsOn))
-            .Any(options => Run.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] > 0)
+            .Any(options => SimulationRunner.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] > 0)
             .ShouldBeTrue();
     }
 }

@@ -6,14 +6,14 @@ namespace RaftMQ.Playground.Playbacks;
 /// <summary>A run of the simulator, event for event. The visitor can only watch.</summary>
 internal sealed class SimulatorPlayback : Playback
 {
-    private readonly SteppedRun _run;
+    private readonly SteppedSimulation _run;
 
-    public SimulatorPlayback(RunOptions options)
-        : this(new SteppedRun(options), options)
+    public SimulatorPlayback(SimulationOptions options)
+        : this(new SteppedSimulation(options), options)
     {
     }
 
-    private SimulatorPlayback(SteppedRun run, RunOptions options)
+    private SimulatorPlayback(SteppedSimulation run, SimulationOptions options)
         : base(run.Cluster) => (_run, Address, Start) = (run, new Address { Run = options }, 0);
 
     public override Address Address { get; }
@@ -40,7 +40,7 @@ internal sealed class SimulatorPlayback : Playback
         LastPicture = Frames.PictureOf(this);
         try
         {
-            Run.CheckAtEnd(Cluster);
+            SimulationRunner.CheckAtEnd(Cluster);
         }
         catch (Exception e)
         {

@@ -13,7 +13,7 @@ internal enum EventKind : byte
     Deliver,
 
     /// <summary>A node's disk starts all waiting work.</summary>
-    DiskRun,
+    DiskStep,
 
     /// <summary>The disk has finished its work.</summary>
     DiskAnswer,

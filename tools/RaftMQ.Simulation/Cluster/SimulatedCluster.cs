@@ -124,7 +124,7 @@ internal sealed class SimulatedCluster
             case EventKind.Deliver:
                 Network.Deliver(due);
                 break;
-            case EventKind.DiskRun:
+            case EventKind.DiskStep:
                 Nodes[due.Node].ProcessOf(due)?.DiskThreads.Run(due);
                 break;
             case EventKind.DiskAnswer:

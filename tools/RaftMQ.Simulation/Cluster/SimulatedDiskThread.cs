@@ -18,8 +18,8 @@ internal sealed class SimulatedDiskThread(
     IDiskWorker worker,
     int number)
 {
-    /// <summary>The length of a moment, see <see cref="IDiskWorker.WorkInBackground"/>.</summary>
-    public const long MomentUs = 50_000;
+    /// <summary>The length of a tick, see <see cref="IDiskWorker.WorkInBackground"/>.</summary>
+    public const long TickUs = 50_000;
 
     private const long LoopUs = 200;
     private const long LongestGapUs = 1_000;
@@ -31,7 +31,7 @@ internal sealed class SimulatedDiskThread(
     private ulong _nextEvent;
     private bool _isBusy;
     private bool _wakesForWork;
-    private long _nextMomentAt;
+    private long _nextTickAt;
 
     /// <summary>The work that was taken last.</summary>
     public List<DiskWork> Taken { get; } = [];
@@ -58,7 +58,7 @@ internal sealed class SimulatedDiskThread(
     public void Begin()
     {
         RestsSince = cluster.Now;
-        _nextMomentAt = cluster.Now + MomentUs;
+        _nextTickAt = cluster.Now + TickUs;
         _wakesForWork = false;
         if (!_isBusy)
         {
@@ -89,20 +89,20 @@ internal sealed class SimulatedDiskThread(
     public void Run()
     {
         _wakesForWork = false;
-        bool takesOne = cluster.Plan.DiskTakesOne || _node.AppliesNow(cluster.Plan.Settings.ShortensDiskRuns);
+        bool takesOne = cluster.Plan.DiskTakesOne || _node.AppliesNow(cluster.Plan.Settings.ShortensDiskSteps);
         int count = takesOne ? Math.Min(1, _waiting.Count) : _waiting.Count;
         Taken.Clear();
         Taken.AddRange(_waiting.GetRange(0, count));
         _waiting.RemoveRange(0, count);
         worker.Do(Taken, _answers);
-        bool isMoment = cluster.Now >= _nextMomentAt;
-        if (isMoment)
+        bool isTick = cluster.Now >= _nextTickAt;
+        if (isTick)
         {
             bool isShort = _node.AppliesNow(cluster.Plan.Settings.ShortensIdleWait);
-            _nextMomentAt = cluster.Now + (isShort ? random.Between(1, MomentUs) : MomentUs);
+            _nextTickAt = cluster.Now + (isShort ? random.Between(1, TickUs) : TickUs);
         }
 
-        bool hasMore = worker.WorkInBackground(isMoment, _answers);
+        bool hasMore = worker.WorkInBackground(isTick, _answers);
         if (count == 0 && _answers.Count == 0)
         {
             WakeForNext(hasMore);
@@ -154,7 +154,7 @@ internal sealed class SimulatedDiskThread(
         }
         else
         {
-            WakeAt(hasMore ? cluster.Now + LoopUs : Math.Max(cluster.Now + 1, _nextMomentAt));
+            WakeAt(hasMore ? cluster.Now + LoopUs : Math.Max(cluster.Now + 1, _nextTickAt));
         }
     }
 
@@ -171,7 +171,7 @@ internal sealed class SimulatedDiskThread(
         }
     }
 
-    private void WakeAt(long time) => Plan(EventKind.DiskRun, time);
+    private void WakeAt(long time) => Plan(EventKind.DiskStep, time);
 
     private void Plan(EventKind kind, long time) =>
         cluster.Schedule.Add(time, kind, _node.Id, other: number, process: process.Number, otherProcess: ++_nextEvent);

@@ -12,7 +12,7 @@ namespace RaftMQ.Simulation.Cluster;
 internal sealed class SimulatedDiskThreads : IDisposable
 {
     /// <summary>After this time without work, production has marked its log as synced.</summary>
-    private const long RestUs = 3 * SimulatedDiskThread.MomentUs;
+    private const long RestUs = 3 * SimulatedDiskThread.TickUs;
 
     private readonly SimulatedProcess _process;
     private readonly SimulatedCluster _cluster;
@@ -31,7 +31,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
             SnapshotChunkBytes = cluster.Plan.Settings.SnapshotChunkBytes,
             SnapshotStepBytes = cluster.Plan.Settings.SnapshotStepBytes,
             ScrubStepBytes = cluster.Plan.Settings.ScrubStepBytes,
-            ScrubRestMoments = cluster.Plan.Settings.ScrubRestMoments,
+            ScrubRestTicks = cluster.Plan.Settings.ScrubRestTicks,
         };
         _logThread = new SimulatedDiskThread(process, cluster, random, _logWorker, number: 0);
         _diskThread = new SimulatedDiskThread(process, cluster, random, _diskWorker, number: 1);
@@ -42,7 +42,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
     /// </summary>
     public bool LogIsIdle => !_process.IsPaused && _logThread.IsIdle && _cluster.Now - _logThread.RestsSince > RestUs;
 
-    public void Post(DiskWork work) => (work is PersistBatch ? _logThread : _diskThread).Post(work);
+    public void Post(DiskWork work) => (work is LogWrite ? _logThread : _diskThread).Post(work);
 
     /// <summary>The process starts, or continues after a pause.</summary>
     public void Begin()
@@ -90,7 +90,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
             ObserveLog(thread);
             if (_logWorker.Syncs > syncs)
             {
-                // Only after batches. A sync mark may follow later, and is not part of what it
+                // Only after writes. A sync mark may follow later, and is not part of what it
                 // marks.
                 node.Disk.RecordLogEnd(_folder.Log.Writer.BytesLeft);
             }
@@ -120,7 +120,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
         {
             if (answer.Input is PersistedInput persisted)
             {
-                _cluster.Model.Disks.OnSynced(_process.Node, persisted.Batch);
+                _cluster.Model.Disks.OnSynced(_process.Node, persisted.WriteId);
             }
             else if (answer.Message is LogReplaced { Update: not null })
             {

@@ -81,18 +81,18 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
                 }
 
                 break;
-            case PersistBatch batch:
-                cluster.Model.Disks.OnGiven(_node, batch);
-                InjectFaults(batch);
-                CountEndedRuns(batch);
+            case LogWrite write:
+                cluster.Model.Disks.OnGiven(_node, write);
+                InjectFaults(write);
+                CountEndedRuns(write);
                 Trace(
                     TraceKind.Persist,
-                    (long)batch.Id,
-                    (long)(batch.Records.HardState?.CurrentTerm.Value ?? 0),
-                    (long)(batch.Records.TruncateFrom?.Value ?? 0),
-                    batch.Records.Entries.Count);
-                cluster.Trace.Add(batch.Records.HardState?.VotedFor?.Node.Value ?? 0);
-                cluster.Trace.Add(batch.Records.HardState?.VotedFor?.Incarnation ?? 0);
+                    (long)write.Id,
+                    (long)(write.Records.HardState?.CurrentTerm.Value ?? 0),
+                    (long)(write.Records.TruncateFrom?.Value ?? 0),
+                    write.Records.Entries.Count);
+                cluster.Trace.Add(write.Records.HardState?.VotedFor?.Node.Value ?? 0);
+                cluster.Trace.Add(write.Records.HardState?.VotedFor?.Incarnation ?? 0);
                 break;
             default:
                 break;
@@ -164,8 +164,8 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
                 cluster.Model.Messages.OnHandling(_node, peer.Message);
                 break;
             case PersistedInput persisted:
-                cluster.Model.Disks.OnReported(_node, persisted.Batch);
-                Trace(TraceKind.Persisted, (long)persisted.Batch);
+                cluster.Model.Disks.OnReported(_node, persisted.WriteId);
+                Trace(TraceKind.Persisted, (long)persisted.WriteId);
                 break;
             case SnapshotInstalledInput { State.Metadata.Last: var last } installed:
                 process.OnRestored(installed.State);
@@ -202,21 +202,21 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
     /// <summary>
     /// Some moments are especially dangerous for a partition, a power failure or a failed write.
     /// </summary>
-    private void InjectFaults(PersistBatch batch)
+    private void InjectFaults(LogWrite write)
     {
-        bool hasLog = batch.Records.Entries.Count > 0 || batch.Records.TruncateFrom is not null;
-        if (batch.Records.HardState is not null && hasLog)
+        bool hasLog = write.Records.Entries.Count > 0 || write.Records.TruncateFrom is not null;
+        if (write.Records.HardState is not null && hasLog)
         {
             cluster.Faults.OnTermWithLog(_node);
         }
 
-        if (batch.Records.TruncateFrom is not null)
+        if (write.Records.TruncateFrom is not null)
         {
             cluster.Faults.OnTruncation(_node);
         }
 
         // A leader has added a configuration to its log, and no other node knows it yet.
-        foreach (LogEntry entry in batch.Records.Entries)
+        foreach (LogEntry entry in write.Records.Entries)
         {
             if (entry.Kind == EntryKind.Membership && process.Replica.Core.Role == Role.Leader)
             {
@@ -228,9 +228,9 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
     /// <summary>
     /// Counts the runs that this leader ends before their nodes were silent for long.
     /// </summary>
-    private void CountEndedRuns(PersistBatch batch)
+    private void CountEndedRuns(LogWrite write)
     {
-        foreach (LogEntry entry in batch.Records.Entries.Where(entry => entry.Kind == EntryKind.Command))
+        foreach (LogEntry entry in write.Records.Entries.Where(entry => entry.Kind == EntryKind.Command))
         {
             Batch.TryRead(entry.Payload, out Batch requests);
             foreach (Request request in requests)

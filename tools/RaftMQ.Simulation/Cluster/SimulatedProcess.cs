@@ -10,7 +10,7 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A process on a node. It drives a replica in turns, like <c>NodeRun</c> in production. Each start
+/// A process on a node. It drives a replica in turns, like <c>ReplicaHost</c> in production. Each start
 /// of the node creates a new one, so nothing in it survives the end of the process.
 /// </summary>
 internal sealed class SimulatedProcess : IDisposable

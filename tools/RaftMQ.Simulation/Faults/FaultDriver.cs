@@ -149,7 +149,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// A node writes a new term and log entries in one batch. If the power fails now, one of them
+    /// A node writes a new term and log entries in one write. If the power fails now, one of them
     /// may be stored without the other.
     /// </summary>
     public void OnTermWithLog(SimulatedNode node)
@@ -163,7 +163,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// A node writes a truncation and new entries in one batch. If the write fails now, the
+    /// A node writes a truncation and new entries in one write. If the write fails now, the
     /// truncation may be stored without the entries.
     /// </summary>
     public void OnTruncation(SimulatedNode node)

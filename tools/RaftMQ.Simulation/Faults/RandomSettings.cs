@@ -57,7 +57,7 @@ internal sealed class RandomSettings
         MaxInputsPerTurn = Vary(1_024, 1, 3);
         DiskTakesOne = Vary(0, 1) == 1;
         MaxRequests = Vary(16_384, 2, 6);
-        (ShortensTurns, ShortensDiskRuns, DelaysTurns, DelaysTicks, ShortensIdleWait) =
+        (ShortensTurns, ShortensDiskSteps, DelaysTurns, DelaysTicks, ShortensIdleWait) =
             (DrawSometimes(), DrawSometimes(), DrawSometimes(), DrawSometimes(), DrawSometimes());
         MaxBodyBytes = Math.Min(Wal.MaxPayloadBytes / 2, Vary(200, 1, 3_000));
         // A run writes less log than production between two snapshots. So half of all runs take
@@ -70,7 +70,7 @@ internal sealed class RandomSettings
             SnapshotLogBytes = takesSnapshots ? snapshotLogBytes : Replica.SnapshotLogBytes,
         };
         (SnapshotChunkBytes, SnapshotStepBytes) = (Vary(64 * 1024, 1, 100), Vary(256 * 1024, 1, 300));
-        (ScrubStepBytes, ScrubRestMoments) = (Vary(192 * 1024, 300, 2_000), Vary(500, 0, 20));
+        (ScrubStepBytes, ScrubRestTicks) = (Vary(192 * 1024, 300, 2_000), Vary(500, 0, 20));
         AutomaticRepair = _random.Fork(2).Percent(80);
     }
 
@@ -88,7 +88,7 @@ internal sealed class RandomSettings
     public bool ShortensTurns { get; }
 
     /// <summary>Whether the disk does only one piece of work in a quarter of the cases.</summary>
-    public bool ShortensDiskRuns { get; }
+    public bool ShortensDiskSteps { get; }
 
     /// <summary>Whether a quarter of the turns start late.</summary>
     public bool DelaysTurns { get; }
@@ -108,14 +108,14 @@ internal sealed class RandomSettings
     /// <summary>How many bytes of a snapshot share a checksum.</summary>
     public int SnapshotChunkBytes { get; }
 
-    /// <summary>How many bytes of a snapshot are written between two batches.</summary>
+    /// <summary>How many bytes of a snapshot are written between two writes.</summary>
     public int SnapshotStepBytes { get; }
 
-    /// <summary>How many bytes are checked in an idle moment of the disk.</summary>
+    /// <summary>How many bytes are checked in an idle tick of the disk.</summary>
     public int ScrubStepBytes { get; }
 
-    /// <summary>For how many idle moments the check pauses after it has read everything.</summary>
-    public int ScrubRestMoments { get; }
+    /// <summary>For how many idle ticks the check pauses after it has read everything.</summary>
+    public int ScrubRestTicks { get; }
 
     /// <summary>
     /// Whether a damaged folder is set aside. If not, the node waits for an empty disk.

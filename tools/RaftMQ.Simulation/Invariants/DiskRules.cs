@@ -13,15 +13,15 @@ internal sealed class DiskRules(
     SimulatedCluster cluster, Observations observations, ConfigurationRules configurations, LeaderRules leaders)
 {
     /// <summary>
-    /// A batch is written to the disk: terms rise (I3), entries match (I4), committed entries are
+    /// The disk gets a write: terms rise (I3), entries match (I4), committed entries are
     /// not removed (I7).
     /// </summary>
-    public void OnGiven(SimulatedNode node, PersistBatch batch)
+    public void OnGiven(SimulatedNode node, LogWrite write)
     {
         ObservedServer observed = observations.StateOf(node);
         ClusterHistory history = observations.HistoryOf(node);
         ObservedLog given = observed.Given;
-        if (batch.Records.HardState is { } state)
+        if (write.Records.HardState is { } state)
         {
             cluster.Findings.Checks++;
             if (state.CurrentTerm < given.HardState.CurrentTerm)
@@ -33,7 +33,7 @@ internal sealed class DiskRules(
             given.HardState = state;
         }
 
-        if (batch.Records.TruncateFrom is { } from && from.Value <= given.Last)
+        if (write.Records.TruncateFrom is { } from && from.Value <= given.Last)
         {
             history.Committed.RequireNot(observed, from.Value);
             cluster.Situations.Count(Situation.ConflictTruncation);
@@ -43,7 +43,7 @@ internal sealed class DiskRules(
             }
         }
 
-        foreach (LogEntry entry in batch.Records.Entries)
+        foreach (LogEntry entry in write.Records.Entries)
         {
             if (entry.Index.Value != given.Last + 1 || entry.Term > given.HardState.CurrentTerm
                 || entry.Term.Value < given.LastTerm)
@@ -64,21 +64,21 @@ internal sealed class DiskRules(
             given.Append(entry);
         }
 
-        observed.Give(batch.Id, batch.Records);
+        observed.Give(write.Id, write.Records);
     }
 
     /// <summary>The disk was synced, so everything written before is durable.</summary>
-    public void OnSynced(SimulatedNode node, ulong batch)
+    public void OnSynced(SimulatedNode node, ulong write)
     {
         cluster.Findings.Checks++;
         if (node.Disk.UnsyncedLogPages > 0)
         {
             cluster.Findings.Report(
-                "I8", $"node {node.Id} considers batch {batch} durable while {node.Disk.UnsyncedLogPages} pages are not synced");
+                "I8", $"node {node.Id} considers write {write} durable while {node.Disk.UnsyncedLogPages} pages are not synced");
         }
 
         ObservedServer observed = observations.StateOf(node);
-        observed.OnSynced(batch);
+        observed.OnSynced(write);
         observations.RecordVote(observed, node.Replica!.Identity.Cluster);
     }
 
@@ -113,13 +113,13 @@ internal sealed class DiskRules(
         observed.Given.Install(snapshot, committed);
     }
 
-    /// <summary>A node is about to learn that a batch is durable.</summary>
-    public void OnReported(SimulatedNode node, ulong batch)
+    /// <summary>A node is about to learn that a write is durable.</summary>
+    public void OnReported(SimulatedNode node, ulong write)
     {
         cluster.Findings.Checks++;
-        if (!observations.StateOf(node).OnReported(batch))
+        if (!observations.StateOf(node).OnReported(write))
         {
-            cluster.Findings.Report("I8", $"node {node.Id} learns that batch {batch} is durable, and it is not");
+            cluster.Findings.Report("I8", $"node {node.Id} learns that write {write} is durable, and it is not");
         }
     }
 }

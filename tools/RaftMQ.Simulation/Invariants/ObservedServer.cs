@@ -6,14 +6,14 @@ namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
 /// What one incarnation has written to its disk, and what is durable there. It is derived from the
-/// batches and the syncs, and not from what the node says.
+/// writes and the syncs, and not from what the node says.
 /// </summary>
 /// <param name="server">The incarnation.</param>
 /// <param name="memoryTicks">For how many ticks its commits as a leader are remembered.</param>
 internal sealed class ObservedServer(ServerId server, int memoryTicks)
 {
-    private readonly Queue<(ulong Batch, WalBatch Records)> _underWay = new();
-    private readonly Queue<(ulong Batch, WalBatch Records)> _unreported = new();
+    private readonly Queue<(ulong WriteId, WalWrite Records)> _underWay = new();
+    private readonly Queue<(ulong WriteId, WalWrite Records)> _unreported = new();
 
     public ServerId Server { get; } = server;
 
@@ -89,31 +89,31 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         }
     }
 
-    public void Give(ulong batch, in WalBatch records) => _underWay.Enqueue((batch, records));
+    public void Give(ulong write, in WalWrite records) => _underWay.Enqueue((write, records));
 
-    /// <summary>All batches up to this one are durable.</summary>
-    public void OnSynced(ulong batch)
+    /// <summary>All writes up to this one are durable.</summary>
+    public void OnSynced(ulong write)
     {
-        while (_underWay.TryPeek(out (ulong Batch, WalBatch Records) first) && first.Batch <= batch)
+        while (_underWay.TryPeek(out (ulong WriteId, WalWrite Records) first) && first.WriteId <= write)
         {
             _unreported.Enqueue(_underWay.Dequeue());
             Apply(first.Records, Durable);
         }
     }
 
-    /// <summary>The node is about to learn that all batches up to this one are durable.</summary>
+    /// <summary>The node is about to learn that all writes up to this one are durable.</summary>
     /// <returns>False if some of them are not.</returns>
-    public bool OnReported(ulong batch)
+    public bool OnReported(ulong write)
     {
         ulong last = 0;
-        while (_unreported.TryPeek(out (ulong Batch, WalBatch Records) first) && first.Batch <= batch)
+        while (_unreported.TryPeek(out (ulong WriteId, WalWrite Records) first) && first.WriteId <= write)
         {
             _unreported.Dequeue();
             Apply(first.Records, Reported);
-            last = first.Batch;
+            last = first.WriteId;
         }
 
-        return last == batch;
+        return last == write;
     }
 
     /// <summary>
@@ -122,14 +122,14 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     /// </summary>
     /// <param name="recovered">What recovery found.</param>
     /// <param name="committed">The committed log.</param>
-    /// <param name="hasTermWithoutLog">Whether the term or vote of a batch was found, but not all
+    /// <param name="hasTermWithoutLog">Whether the term or vote of a write was found, but not all
     /// of its log entries.</param>
     /// <returns>False if recovery found anything else.</returns>
     public bool StartProcess(RecoveredLog recovered, CommittedLog committed, out bool hasTermWithoutLog)
     {
         hasTermWithoutLog = false;
         bool found = Durable.Equals(recovered) || (Installing is { } snapshot && IsInstalling(snapshot, recovered, committed));
-        while (!found && _underWay.TryDequeue(out (ulong Batch, WalBatch Records) next))
+        while (!found && _underWay.TryDequeue(out (ulong WriteId, WalWrite Records) next))
         {
             found = ApplyUntil(next.Records, recovered, out bool lacksLog);
             hasTermWithoutLog = lacksLog && next.Records.HardState is not null;
@@ -149,7 +149,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     /// <summary>
     /// Whether the disk was installing a snapshot. Then recovery finds the old or the new log. Of
-    /// the batches that were being written only the term and the vote remain, because a new log
+    /// the writes that were being written only the term and the vote remain, because a new log
     /// starts with them.
     /// </summary>
     private bool IsInstalling(LogPosition snapshot, RecoveredLog recovered, CommittedLog committed)
@@ -162,7 +162,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         }
 
         bool found = Durable.Equals(recovered);
-        foreach ((ulong _, WalBatch records) in _underWay)
+        foreach ((ulong _, WalWrite records) in _underWay)
         {
             if (!found)
             {
@@ -179,7 +179,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         return found;
     }
 
-    private static void Apply(in WalBatch records, ObservedLog observed)
+    private static void Apply(in WalWrite records, ObservedLog observed)
     {
         observed.HardState = records.HardState ?? observed.HardState;
         if (records.TruncateFrom is { } from)
@@ -194,9 +194,9 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     }
 
     /// <summary>
-    /// Adds the records of a batch one by one, until the result is what recovery found.
+    /// Adds the records of a write one by one, until the result is what recovery found.
     /// </summary>
-    private bool ApplyUntil(in WalBatch records, RecoveredLog recovered, out bool lacksLog)
+    private bool ApplyUntil(in WalWrite records, RecoveredLog recovered, out bool lacksLog)
     {
         if (records.HardState is { } state)
         {

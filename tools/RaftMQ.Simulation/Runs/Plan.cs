@@ -17,7 +17,7 @@ internal sealed class Plan
 
     private readonly HashSet<FaultKind> _on = [];
 
-    public Plan(RunOptions options)
+    public Plan(SimulationOptions options)
     {
         Random = new RandomSource(options.Seed);
         RandomSource shape = Random.Fork(Purpose.Shape);
@@ -50,7 +50,7 @@ internal sealed class Plan
     /// <param name="nodes">See <see cref="Nodes"/>.</param>
     /// <param name="adjust">Changes the default settings of the replicas.</param>
     public Plan(ulong seed, int initialNodes, int nodes, Func<ReplicaOptions, ReplicaOptions> adjust)
-        : this(new RunOptions { Seed = seed, Events = 0, Profile = Profile.NoFaults })
+        : this(new SimulationOptions { Seed = seed, Events = 0, Profile = Profile.NoFaults })
     {
         (InitialNodes, Nodes, Clients, Vulnerable) = (initialNodes, nodes, 0, []);
         Settings.Replica = adjust(new ReplicaOptions
@@ -156,7 +156,7 @@ internal sealed class Plan
         _ => 7,
     };
 
-    private void DrawKinds(RunOptions options)
+    private void DrawKinds(SimulationOptions options)
     {
         RandomSource random = Random.Fork(Purpose.Kinds);
         foreach (FaultKind kind in Enum.GetValues<FaultKind>())

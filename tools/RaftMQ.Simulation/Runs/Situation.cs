@@ -21,7 +21,7 @@ public enum Situation
     PreVoteRefused,
 
     /// <summary>
-    /// A node stopped during a write. Its next process found the new term or vote of a batch, but
+    /// A node stopped during a write. Its next process found the new term or vote of a write, but
     /// not all of its log entries.
     /// </summary>
     CrashBetweenTermAndLog,

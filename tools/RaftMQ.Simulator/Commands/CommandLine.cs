@@ -14,7 +14,8 @@ namespace RaftMQ.Simulator.Commands;
 /// <param name="errors">The output for errors and progress.</param>
 /// <param name="stop">The user's request to stop.</param>
 internal sealed class CommandLine(
-    Func<RunOptions, RunResult> make, Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere,
+    Func<SimulationOptions, SimulationResult> make,
+    Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere,
     TextWriter output, TextWriter errors,
     StopRequest stop)
 {
@@ -81,7 +82,7 @@ internal sealed class CommandLine(
                 $"{asked[0].Name} and {asked[1].Name} cannot be combined; use one after the other; see --help");
         }
 
-        RunOptions options = _options.Shared(parsed) with { Seed = seed };
+        SimulationOptions options = _options.Shared(parsed) with { Seed = seed };
         return asked[0] == _options.Trace ? TraceAction.Run(make, options, output)
             : asked[0] == _options.Shrink ? ShrinkAction.Run(make, options, output, stop.Token)
             : OpenAction.Run(make, options, output, stop.Token);

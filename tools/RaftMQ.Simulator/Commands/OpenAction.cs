@@ -12,9 +12,10 @@ namespace RaftMQ.Simulator.Commands;
 /// </summary>
 internal static class OpenAction
 {
-    public static int Run(Func<RunOptions, RunResult> make, RunOptions options, TextWriter output, CancellationToken stop)
+    public static int Run(
+        Func<SimulationOptions, SimulationResult> make, SimulationOptions options, TextWriter output, CancellationToken stop)
     {
-        RunResult result = Attempt.Make(make, options);
+        SimulationResult result = Attempt.Make(make, options);
         output.WriteLine(
             FormattableString.Invariant($"seed {options.Seed}: {result.Events:N0} events, trace hash {result.TraceHash:x16}"));
         if (result.Failure is { } failure)
@@ -31,7 +32,7 @@ internal static class OpenAction
         return result.Failure is null ? ExitCode.Success : ExitCode.Failed;
     }
 
-    public static string AddressOf(RunOptions options, RunResult result) =>
+    public static string AddressOf(SimulationOptions options, SimulationResult result) =>
         options.ToAddress() + (result.Failure is null ? string.Empty : "&at=end");
 
     private static bool TryStartBrowser(string url)

@@ -10,9 +10,10 @@ namespace RaftMQ.Simulator.Commands;
 /// </summary>
 internal static class ShrinkAction
 {
-    public static int Run(Func<RunOptions, RunResult> make, RunOptions options, TextWriter output, CancellationToken stop)
+    public static int Run(
+        Func<SimulationOptions, SimulationResult> make, SimulationOptions options, TextWriter output, CancellationToken stop)
     {
-        RunResult first = Attempt.Make(make, options);
+        SimulationResult first = Attempt.Make(make, options);
         if (first.Failure is not { } failure)
         {
             output.WriteLine(
@@ -25,7 +26,7 @@ internal static class ShrinkAction
             FormattableString.Invariant(
                 $"seed {options.Seed} fails after {first.Events:N0} events: {failure.Invariant}: {failure.Message}"));
         var shrink = new Shrink(make, failure.Invariant, output, stop);
-        (RunOptions smallest, RunResult result) = shrink.From(options, first);
+        (SimulationOptions smallest, SimulationResult result) = shrink.From(options, first);
         output.WriteLine(FormattableString.Invariant($"the smallest failing run after {shrink.Attempts} attempts:"));
         FailureReport.Write(output, new Failure(smallest, result.Failure!, result.LastLines));
         return ExitCode.Failed;

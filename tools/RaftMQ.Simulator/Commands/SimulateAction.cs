@@ -8,7 +8,8 @@ namespace RaftMQ.Simulator.Commands;
 
 /// <summary>Runs many seeds and prints the table.</summary>
 internal sealed class SimulateAction(
-    Func<RunOptions, RunResult> make, Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere,
+    Func<SimulationOptions, SimulationResult> make,
+    Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere,
     TextWriter output, TextWriter errors,
     StopRequest stop, SimulationOptions options)
 {

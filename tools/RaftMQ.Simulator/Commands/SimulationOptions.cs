@@ -84,7 +84,7 @@ internal sealed class SimulationOptions
         Double, Json, Trace, Shrink, Open, Digests];
 
     /// <summary>The options that all runs of a command line share. Its seed is not used.</summary>
-    public RunOptions Shared(ParseResult parsed) => new()
+    public SimulationOptions Shared(ParseResult parsed) => new()
     {
         Seed = 0,
         Events = parsed.GetValue(Events) ?? UsualEvents,

@@ -7,9 +7,9 @@ namespace RaftMQ.Simulator.Commands;
 /// <summary><c>--seed N --trace</c>: prints one line for each event of a run.</summary>
 internal static class TraceAction
 {
-    public static int Run(Func<RunOptions, RunResult> make, RunOptions options, TextWriter output)
+    public static int Run(Func<SimulationOptions, SimulationResult> make, SimulationOptions options, TextWriter output)
     {
-        RunResult result = Attempt.Make(make, options with { Trace = output.WriteLine });
+        SimulationResult result = Attempt.Make(make, options with { Trace = output.WriteLine });
         output.WriteLine(
             FormattableString.Invariant($"seed {options.Seed}: {result.Events:N0} events, trace hash {result.TraceHash:x16}"));
         if (result.Failure is not { } failure)

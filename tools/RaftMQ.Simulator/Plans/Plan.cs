@@ -7,15 +7,15 @@ namespace RaftMQ.Simulator.Plans;
 /// <param name="Runs">The runs. Earlier failures come first, because they are the most likely to
 /// fail.</param>
 /// <param name="Seeds">The seeds; null if there are only earlier failures.</param>
-internal sealed record Plan(string Title, IReadOnlyList<RunOptions> Runs, SeedRange? Seeds)
+internal sealed record Plan(string Title, IReadOnlyList<SimulationOptions> Runs, SeedRange? Seeds)
 {
     /// <summary>Creates a plan: first the earlier failures, then the seeds.</summary>
     /// <param name="regressions">Runs that failed before.</param>
     /// <param name="seeds">The seeds, or null.</param>
     /// <param name="shared">The other options of the seeds. Its seed is not used.</param>
-    public static Plan Of(IReadOnlyList<RunOptions> regressions, SeedRange? seeds, RunOptions shared)
+    public static Plan Of(IReadOnlyList<SimulationOptions> regressions, SeedRange? seeds, SimulationOptions shared)
     {
-        var runs = new List<RunOptions>(regressions);
+        var runs = new List<SimulationOptions>(regressions);
         var parts = new List<string>();
         if (seeds is { } range)
         {

@@ -16,7 +16,7 @@ internal static class Regressions
     /// <summary>Reads a file.</summary>
     /// <exception cref="InvalidArgumentsException">The file cannot be read, or a line is
     /// wrong.</exception>
-    public static IReadOnlyList<RunOptions> Load(string path)
+    public static IReadOnlyList<SimulationOptions> Load(string path)
     {
         string[] lines;
         try
@@ -28,7 +28,7 @@ internal static class Regressions
             throw new InvalidArgumentsException($"--regressions: {path} cannot be read: {e.Message}");
         }
 
-        var runs = new List<RunOptions>();
+        var runs = new List<SimulationOptions>();
         for (int i = 0; i < lines.Length; i++)
         {
             string line = lines[i].Trim();
@@ -43,7 +43,7 @@ internal static class Regressions
         return runs;
     }
 
-    private static RunOptions? Parse(string line)
+    private static SimulationOptions? Parse(string line)
     {
         string[] halves = line.Split(Dash, 2);
         string[] words = halves[0].Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -57,6 +57,6 @@ internal static class Regressions
             & int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out int events)
             & Names.TryParse(words[2], out Profile profile);
         return isRun && events is >= 1 and <= SimulationOptions.MaxEvents
-            ? new RunOptions { Seed = seed, Events = events, Profile = profile } : null;
+            ? new SimulationOptions { Seed = seed, Events = events, Profile = profile } : null;
     }
 }

@@ -7,13 +7,13 @@ namespace RaftMQ.Simulator.Reports;
 internal static class ReplayCommand
 {
     /// <summary>Returns the command. It works in the root folder of the repository.</summary>
-    public static string Of(RunOptions options) => string.Create(
+    public static string Of(SimulationOptions options) => string.Create(
         CultureInfo.InvariantCulture,
         $"dotnet run -c Release --project tools/RaftMQ.Simulator -- --seed {options.Seed} "
         + $"{string.Join(' ', SharedArguments(options))}");
 
     /// <summary>Returns all arguments except the seed.</summary>
-    public static IReadOnlyList<string> SharedArguments(RunOptions options)
+    public static IReadOnlyList<string> SharedArguments(SimulationOptions options)
     {
         var arguments = new List<string> { "--events", options.Events.ToString(CultureInfo.InvariantCulture) };
         if (options.Horizon is { } horizon && horizon != options.Events)

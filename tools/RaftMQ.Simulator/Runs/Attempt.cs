@@ -9,7 +9,7 @@ internal static class Attempt
     /// <summary>The name of the invariant that a run with an exception has broken.</summary>
     public const string Defect = "defect";
 
-    public static RunResult Make(Func<RunOptions, RunResult> make, RunOptions options)
+    public static SimulationResult Make(Func<SimulationOptions, SimulationResult> make, SimulationOptions options)
     {
         try
         {
@@ -17,7 +17,7 @@ internal static class Attempt
         }
         catch (Exception e)
         {
-            return new RunResult
+            return new SimulationResult
             {
                 Seed = options.Seed,
                 Events = 0,

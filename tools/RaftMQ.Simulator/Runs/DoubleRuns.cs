@@ -33,7 +33,7 @@ internal static class DoubleRuns
             return (0, []);
         }
 
-        RunOptions shared = plan.Runs[first];
+        SimulationOptions shared = plan.Runs[first];
         string[] arguments =
             ["--seeds", SeedRange.From(seeds.First, compared)
             .ToString(), .. ReplayCommand.SharedArguments(shared), "--workers", "1", "--digests"];

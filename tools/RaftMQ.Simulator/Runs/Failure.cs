@@ -7,4 +7,4 @@ namespace RaftMQ.Simulator.Runs;
 /// <param name="Options">Its options.</param>
 /// <param name="Finding">The problem.</param>
 /// <param name="LastLines">The last lines of its trace.</param>
-internal sealed record Failure(RunOptions Options, Finding Finding, IReadOnlyList<string> LastLines);
+internal sealed record Failure(SimulationOptions Options, Finding Finding, IReadOnlyList<string> LastLines);

@@ -6,7 +6,7 @@ namespace RaftMQ.Simulator.Runs;
 /// <summary>Makes the runs of a plan in several threads.</summary>
 /// <param name="make">Makes one run.</param>
 /// <param name="plan">The runs, in order.</param>
-internal sealed class Runner(Func<RunOptions, RunResult> make, IReadOnlyList<RunOptions> plan)
+internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IReadOnlyList<SimulationOptions> plan)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(200);
 
@@ -110,10 +110,10 @@ internal sealed class Runner(Func<RunOptions, RunResult> make, IReadOnlyList<Run
                 return;
             }
 
-            RunOptions options = plan[place];
+            SimulationOptions options = plan[place];
             long began = Stopwatch.GetTimestamp();
             Volatile.Write(ref _underWay[worker], new RunUnderWay(options.Seed, began));
-            RunResult result = Attempt.Make(make, options);
+            SimulationResult result = Attempt.Make(make, options);
             Interlocked.Add(ref _busyTicks, Stopwatch.GetTimestamp() - began);
             Totals.Add(place, options, result);
             Volatile.Write(ref _underWay[worker], null);

@@ -23,7 +23,7 @@ internal sealed class Totals
     /// <param name="place">Its position in the plan.</param>
     /// <param name="options">Its options.</param>
     /// <param name="result">Its result.</param>
-    public void Add(int place, RunOptions options, RunResult result)
+    public void Add(int place, SimulationOptions options, SimulationResult result)
     {
         lock (_gate)
         {

@@ -12,21 +12,24 @@ namespace RaftMQ.Simulator.Shrinking;
 /// <param name="invariant">The invariant that must be broken.</param>
 /// <param name="progress">The output for each success.</param>
 /// <param name="stop">Ends the search. The result so far is used.</param>
-internal sealed class Shrink(Func<RunOptions, RunResult> make, string invariant, TextWriter progress, CancellationToken stop)
+internal sealed class Shrink(
+    Func<SimulationOptions, SimulationResult> make, string invariant, TextWriter progress, CancellationToken stop)
 {
     public int Attempts { get; private set; }
 
     /// <summary>Returns the smallest failing run that was found, and its result.</summary>
-    public (RunOptions Options, RunResult Result) From(RunOptions options, RunResult result)
+    public (SimulationOptions Options, SimulationResult Result) From(SimulationOptions options, SimulationResult result)
     {
         // With the same horizon, a shorter run is the beginning of the longer one.
-        (RunOptions Options, RunResult Result) smallest = (options with { Horizon = options.Horizon ?? options.Events }, result);
+        (SimulationOptions Options, SimulationResult Result) smallest =
+            (options with { Horizon = options.Horizon ?? options.Events }, result);
         smallest = WithFewerEvents(smallest);
         smallest = WithFewerFaults(smallest);
         return WithFewerEvents(smallest);
     }
 
-    private (RunOptions Options, RunResult Result) WithFewerEvents((RunOptions Options, RunResult Result) smallest)
+    private (SimulationOptions Options, SimulationResult Result) WithFewerEvents(
+        (SimulationOptions Options, SimulationResult Result) smallest)
     {
         // The first attempt ends right after the failure.
         int untilFailure = (int)Math.Min(smallest.Result.Events, smallest.Options.Events);
@@ -35,7 +38,7 @@ internal sealed class Shrink(Func<RunOptions, RunResult> make, string invariant,
         while (smallest.Options.Events - holds > 1 && !stop.IsCancellationRequested)
         {
             int middle = holds + ((smallest.Options.Events - holds) / 2);
-            (RunOptions Options, RunResult Result) tried = Try(smallest, smallest.Options with { Events = middle });
+            (SimulationOptions Options, SimulationResult Result) tried = Try(smallest, smallest.Options with { Events = middle });
             holds = tried.Options.Events == middle ? holds : middle;
             smallest = tried;
         }
@@ -43,7 +46,8 @@ internal sealed class Shrink(Func<RunOptions, RunResult> make, string invariant,
         return smallest;
     }
 
-    private (RunOptions Options, RunResult Result) WithFewerFaults((RunOptions Options, RunResult Result) smallest)
+    private (SimulationOptions Options, SimulationResult Result) WithFewerFaults(
+        (SimulationOptions Options, SimulationResult Result) smallest)
     {
         foreach (FaultKind kind in Enum.GetValues<FaultKind>())
         {
@@ -59,10 +63,11 @@ internal sealed class Shrink(Func<RunOptions, RunResult> make, string invariant,
         return smallest;
     }
 
-    private (RunOptions Options, RunResult Result) Try((RunOptions Options, RunResult Result) smallest, RunOptions smaller)
+    private (SimulationOptions Options, SimulationResult Result) Try(
+        (SimulationOptions Options, SimulationResult Result) smallest, SimulationOptions smaller)
     {
         Attempts++;
-        RunResult result = Attempt.Make(make, smaller);
+        SimulationResult result = Attempt.Make(make, smaller);
         if (result.Failure?.Invariant != invariant)
         {
             return smallest;

@@ -9,4 +9,4 @@ namespace RaftMQ.Storage.Wal;
 /// <param name="TruncateFrom">The first entry to remove, if any.</param>
 /// <param name="Entries">Consecutive entries that follow the end of the log after the
 /// truncation.</param>
-public readonly record struct WalBatch(HardState? HardState, LogIndex? TruncateFrom, IReadOnlyList<LogEntry> Entries);
+public readonly record struct WalWrite(HardState? HardState, LogIndex? TruncateFrom, IReadOnlyList<LogEntry> Entries);

@@ -3,17 +3,17 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// Goes through <see cref="Run.Phases"/> one event at a time, so that the playground can stop a run
+/// Goes through <see cref="SimulationRunner.Phases"/> one event at a time, so that the playground can stop a run
 /// anywhere.
 /// </summary>
-internal sealed class SteppedRun
+internal sealed class SteppedSimulation
 {
     private readonly IEnumerator<Wait> _waits;
 
-    public SteppedRun(RunOptions options)
+    public SteppedSimulation(SimulationOptions options)
     {
         Cluster = new SimulatedCluster(new Plan(options), options.Trace);
-        _waits = Run.Phases(Cluster, options).GetEnumerator();
+        _waits = SimulationRunner.Phases(Cluster, options).GetEnumerator();
         HasEnded = !_waits.MoveNext();
         EndWaits();
     }

@@ -4,7 +4,7 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>The result of a run. It is the same for the same options.</summary>
-public sealed record RunResult
+public sealed record SimulationResult
 {
     /// <summary>The seed.</summary>
     public required ulong Seed { get; init; }

@@ -1,7 +1,7 @@
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>The options of a run.</summary>
-public sealed record RunOptions
+public sealed record SimulationOptions
 {
     /// <summary>The seed, from which all random numbers come.</summary>
     public required ulong Seed { get; init; }

@@ -7,27 +7,27 @@ namespace RaftMQ.Storage.Wal;
 /// The terms of all entries, stored as ranges of equal terms. So the size depends on the number of
 /// elections, not on the length of the log.
 /// </summary>
-internal sealed class TermRuns
+internal sealed class TermRanges
 {
-    private List<TermRun> _runs = [];
+    private List<TermRange> _ranges = [];
 
     /// <summary>The first entry, or <see cref="LastIndex"/> plus one if there is none.</summary>
     public LogIndex First { get; private set; } = new(1);
 
     public LogIndex LastIndex { get; private set; }
 
-    public Term LastTerm => _runs.Count == 0 ? Term.Zero : _runs[^1].Term;
+    public Term LastTerm => _ranges.Count == 0 ? Term.Zero : _ranges[^1].Term;
 
-    public IReadOnlyList<TermRun> Runs => _runs;
+    public IReadOnlyList<TermRange> Ranges => _ranges;
 
     /// <summary>Sets the index of the first entry. The log must be empty.</summary>
     public void StartAt(LogIndex first)
     {
-        Invariant.Require(_runs.Count == 0 && first > LogIndex.Zero, "the first index is set only in an empty log");
+        Invariant.Require(_ranges.Count == 0 && first > LogIndex.Zero, "the first index is set only in an empty log");
         (First, LastIndex) = (first, first.Previous);
     }
 
-    public void Clear() => _runs.Clear();
+    public void Clear() => _ranges.Clear();
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Append(LogPosition position) => Append(position.Index, position.Index, position.Term);
@@ -37,9 +37,9 @@ internal sealed class TermRuns
     {
         Invariant.Require(first == LastIndex.Next && first <= last, "the log has no gaps");
         Invariant.Require(term >= LastTerm, "terms never decrease in the log");
-        if (_runs.Count == 0 || _runs[^1].Term != term)
+        if (_ranges.Count == 0 || _ranges[^1].Term != term)
         {
-            _runs.Add(new TermRun(first, term));
+            _ranges.Add(new TermRange(first, term));
         }
 
         LastIndex = last;
@@ -48,9 +48,9 @@ internal sealed class TermRuns
     public void TruncateFrom(LogIndex index)
     {
         Invariant.Require(index > LogIndex.Zero && index <= LastIndex.Next, "only entries that exist are truncated");
-        while (_runs.Count > 0 && _runs[^1].First >= index)
+        while (_ranges.Count > 0 && _ranges[^1].First >= index)
         {
-            _runs.RemoveAt(_runs.Count - 1);
+            _ranges.RemoveAt(_ranges.Count - 1);
         }
 
         LastIndex = index.Previous;
@@ -63,25 +63,25 @@ internal sealed class TermRuns
         Invariant.Require(first <= LastIndex.Next, "only entries that exist are released");
         if (first > First)
         {
-            _runs = From(first);
+            _ranges = From(first);
             First = first;
         }
     }
 
     /// <summary>Returns the terms of the entries from <paramref name="first"/> on.</summary>
-    public List<TermRun> From(LogIndex first)
+    public List<TermRange> From(LogIndex first)
     {
-        var runs = new List<TermRun>();
-        for (int i = 0; i < _runs.Count; i++)
+        var ranges = new List<TermRange>();
+        for (int i = 0; i < _ranges.Count; i++)
         {
-            LogIndex end = i + 1 < _runs.Count ? _runs[i + 1].First : LastIndex.Next;
+            LogIndex end = i + 1 < _ranges.Count ? _ranges[i + 1].First : LastIndex.Next;
             if (end > first)
             {
-                runs.Add(_runs[i] with { First = LogIndex.Max(first, _runs[i].First) });
+                ranges.Add(_ranges[i] with { First = LogIndex.Max(first, _ranges[i].First) });
             }
         }
 
-        return runs;
+        return ranges;
     }
 
     /// <summary>
@@ -98,13 +98,13 @@ internal sealed class TermRuns
         }
 
         int low = 0;
-        int high = _runs.Count - 1;
+        int high = _ranges.Count - 1;
         while (low < high)
         {
             int middle = (low + high + 1) / 2;
-            (low, high) = _runs[middle].First <= index ? (middle, high) : (low, middle - 1);
+            (low, high) = _ranges[middle].First <= index ? (middle, high) : (low, middle - 1);
         }
 
-        return _runs[low].Term;
+        return _ranges[low].Term;
     }
 }

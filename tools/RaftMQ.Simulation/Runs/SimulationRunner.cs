@@ -9,7 +9,7 @@ namespace RaftMQ.Simulation.Runs;
 /// A run has these phases: the cluster is created; faults happen; the faults end in a quorum, which
 /// must then answer all requests; the history is checked; every disk is recovered and checked.
 /// </summary>
-public static class Run
+public static class SimulationRunner
 {
     private const long Second = 1_000_000;
     private const long FormationUs = 30 * Second;
@@ -18,15 +18,15 @@ public static class Run
     /// <summary>Runs one seed.</summary>
     /// <param name="options">What to run.</param>
     /// <returns>The result. It is the same on every machine for the same options.</returns>
-    public static RunResult Make(RunOptions options) => Finish(new SteppedRun(options), options.Seed);
+    public static SimulationResult Make(SimulationOptions options) => Finish(new SteppedSimulation(options), options.Seed);
 
     /// <summary>Runs the rest of a run, and checks it.</summary>
-    internal static RunResult Finish(SteppedRun run, ulong seed)
+    internal static SimulationResult Finish(SteppedSimulation run, ulong seed)
     {
         SimulatedCluster cluster = run.StepToEnd();
         HistoryResult? result = CheckAtEnd(cluster);
         Finding? failure = cluster.Findings.First;
-        return new RunResult
+        return new SimulationResult
         {
             Seed = seed,
             Events = cluster.Events,
@@ -43,10 +43,10 @@ public static class Run
     }
 
     /// <summary>Runs a cluster until all clients have their answers, or until a failure.</summary>
-    internal static SimulatedCluster RunCluster(RunOptions options) => new SteppedRun(options).StepToEnd();
+    internal static SimulatedCluster RunCluster(SimulationOptions options) => new SteppedSimulation(options).StepToEnd();
 
     /// <summary>What a run waits for. The code between two waits starts the next phase.</summary>
-    internal static IEnumerable<Wait> Phases(SimulatedCluster cluster, RunOptions options)
+    internal static IEnumerable<Wait> Phases(SimulatedCluster cluster, SimulationOptions options)
     {
         foreach (Wait wait in WithFaults(cluster, cluster.Plan, options.Events, options.Horizon ?? options.Events))
         {

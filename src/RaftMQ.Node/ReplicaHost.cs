@@ -17,10 +17,10 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// One run of a replica, from the opened data folder to its end. It steps the replica on the
+/// Hosts one replica, from the opened data folder to its end. It steps the replica on the
 /// calling thread, gives it the time, and connects it to the disk, the network and the clients.
 /// </summary>
-internal sealed class NodeRun : IReplicaPorts
+internal sealed class ReplicaHost : IReplicaPorts
 {
     private readonly BudgetedFileSystem _files;
     private readonly IPeerNetwork _network;
@@ -51,7 +51,7 @@ internal sealed class NodeRun : IReplicaPorts
     /// <param name="onTurn">Is called after each turn, with whether the replica is
     /// stopping.</param>
     /// <param name="replies">The clients that wait for replies, by name.</param>
-    public NodeRun(
+    public ReplicaHost(
         NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report,
         Inbox<ReplicaInput> inbox, Action<QueueReplica, bool, DiskGauges> onTurn,
         IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
@@ -72,8 +72,8 @@ internal sealed class NodeRun : IReplicaPorts
 
         var log = new LogWorker(shared, _folder);
         _log = new DiskThread("raftmq-log", log, isUrgent: true, inbox, () => log.Syncs, OnDiskFailure);
-        int scrubRestMoments = options.ScrubPauseMs / MomentTimer.MomentMs;
-        _diskWorker = new ReplicaDisk(shared, _folder) { ScrubRestMoments = scrubRestMoments };
+        int scrubRestTicks = options.ScrubPauseMs / BackgroundTimer.TickMs;
+        _diskWorker = new ReplicaDisk(shared, _folder) { ScrubRestTicks = scrubRestTicks };
         _disk = new DiskThread("raftmq-disk", _diskWorker, isUrgent: false, inbox, () => files.UsedBytes, OnDiskFailure);
         _progress.OnRecovered(_folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero, _folder.Recovered.LastIndex);
         var now = new ClockInput(MonotonicMs(), WallMs());
@@ -94,7 +94,7 @@ internal sealed class NodeRun : IReplicaPorts
 
     /// <summary>Steps the replica until it ends.</summary>
     /// <returns>Why the node has ended; null if the replica has abandoned its cluster, and the
-    /// folder is to be emptied for a new run.</returns>
+    /// folder is to be emptied for a new replica.</returns>
     /// <exception cref="StorageDamagedException">Data on the disk is damaged.</exception>
     public NodeEnd? Run()
     {
@@ -153,7 +153,7 @@ internal sealed class NodeRun : IReplicaPorts
         }
         finally
         {
-            // Clients among them are served by the next run, or refused when the node ends.
+            // Clients among them are served by the next replica, or refused when the node ends.
             foreach (ReplicaInput input in inputs)
             {
                 _inbox.Post(input);
@@ -246,12 +246,12 @@ internal sealed class NodeRun : IReplicaPorts
 
     void IReplicaPorts.AskDisk(DiskWork work)
     {
-        if (work is PersistBatch)
+        if (work is LogWrite)
         {
             _stages.OnAppended();
         }
 
-        (work is PersistBatch ? _log : _disk).Post(work);
+        (work is LogWrite ? _log : _disk).Post(work);
     }
 
     void IReplicaPorts.Complete(PendingRequest request)

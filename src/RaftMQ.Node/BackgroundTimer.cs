@@ -3,45 +3,45 @@ using RaftMQ.Replica.Disk;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Tells a disk thread when a moment has passed (<see cref="IDiskWorker.WorkInBackground"/>). After
-/// a second without work, the thread sleeps for a second at a time, and then does the moments of
+/// Tells a disk thread when a tick has passed (<see cref="IDiskWorker.WorkInBackground"/>). After
+/// a second without work, the thread sleeps for a second at a time, and then does the ticks of
 /// that second in one go. Waking up costs more than their work.
 /// </summary>
 /// <param name="startMs">The time, in monotonic milliseconds.</param>
-internal sealed class MomentTimer(long startMs)
+internal sealed class BackgroundTimer(long startMs)
 {
-    /// <summary>The length of a moment.</summary>
-    public const int MomentMs = 50;
+    /// <summary>The length of a tick.</summary>
+    public const int TickMs = 50;
 
     private const int IdleMs = 1_000;
 
     private long _lastMs = startMs;
     private long _lastWorkMs = startMs;
-    private int _momentsOwed;
+    private int _ticksOwed;
     private volatile bool _isIdle;
 
     /// <summary>Whether the thread sleeps long. May be read from any thread.</summary>
     public bool IsIdle => _isIdle;
 
     /// <summary>How long the thread waits for work, in milliseconds.</summary>
-    public int WaitMs => _momentsOwed > 0 ? 0 : _isIdle ? IdleMs : MomentMs;
+    public int WaitMs => _ticksOwed > 0 ? 0 : _isIdle ? IdleMs : TickMs;
 
     /// <summary>Call this after each wait.</summary>
     /// <param name="nowMs">The time, in monotonic milliseconds.</param>
-    /// <param name="hasWork">Whether there is other work than that of a moment.</param>
-    /// <returns>Whether a moment has passed.</returns>
+    /// <param name="hasWork">Whether there is other work than that of a tick.</param>
+    /// <returns>Whether a tick has passed.</returns>
     public bool Update(long nowMs, bool hasWork)
     {
-        if (_momentsOwed == 0 && nowMs - _lastMs >= MomentMs)
+        if (_ticksOwed == 0 && nowMs - _lastMs >= TickMs)
         {
-            _momentsOwed = _isIdle ? IdleMs / MomentMs : 1;
+            _ticksOwed = _isIdle ? IdleMs / TickMs : 1;
         }
 
         _lastWorkMs = hasWork ? nowMs : _lastWorkMs;
         _isIdle = nowMs - _lastWorkMs >= IdleMs;
-        bool isMoment = _momentsOwed > 0;
-        _lastMs = isMoment ? nowMs : _lastMs;
-        _momentsOwed = isMoment && _isIdle ? _momentsOwed - 1 : 0;
-        return isMoment;
+        bool isTick = _ticksOwed > 0;
+        _lastMs = isTick ? nowMs : _lastMs;
+        _ticksOwed = isTick && _isIdle ? _ticksOwed - 1 : 0;
+        return isTick;
     }
 }

@@ -6,9 +6,9 @@ using RaftMQ.Storage;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// The runs of a replica in one process. A new run begins with an empty folder if the replica
+/// The successive replicas of one process. A new replica begins with an empty folder if the replica
 /// abandons its cluster, or if its data is damaged. Requests that were not handled yet go to the
-/// new run.
+/// new replica.
 /// </summary>
 public sealed partial class RaftNode
 {
@@ -41,17 +41,17 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Runs a replica to its end.</summary>
-    /// <returns>Why the node ends; null if another run has to begin.</returns>
+    /// <returns>Why the node ends; null if another replica has to begin.</returns>
     private NodeEnd? RunOnce()
     {
-        NodeRun? run = null;
+        ReplicaHost? host = null;
         NodeEnd? end;
         try
         {
-            run = new NodeRun(
+            host = new ReplicaHost(
                 _options, _files, _network, _logger, _report, _inbox, OnTurn, _replies);
-            Introduce(run);
-            end = run.Run();
+            Introduce(host);
+            end = host.Run();
             if (end is null)
             {
                 DataFolder.Discard(_files);
@@ -63,7 +63,7 @@ public sealed partial class RaftNode
             end = null;
         }
 
-        return end ?? (run?.IsStopping == true ? new NodeEnd(NodeEndReason.Stopped, "stopped") : null);
+        return end ?? (host?.IsStopping == true ? new NodeEnd(NodeEndReason.Stopped, "stopped") : null);
     }
 
     private void SetAside(StorageDamagedException damage)
@@ -96,22 +96,22 @@ public sealed partial class RaftNode
         Log.SetAside(_logger, _options.Node.Value, damage.Message);
     }
 
-    private void Introduce(NodeRun run)
+    private void Introduce(ReplicaHost host)
     {
         if (_networkStarted)
         {
-            _network.SetVersions(run.Versions);
-            _network.Identify(run.Identity);
+            _network.SetVersions(host.Versions);
+            _network.Identify(host.Identity);
         }
         else
         {
             _networkStarted = true;
-            _network.Start(run.Identity, run.Versions, this);
+            _network.Start(host.Identity, host.Versions, this);
         }
     }
 
     /// <summary>
-    /// Drops answers of the disk and messages of peers: they were for the previous run.
+    /// Drops answers of the disk and messages of peers: they were for the previous replica.
     /// </summary>
     private void KeepRequestsOnly()
     {
