@@ -92,4 +92,7 @@ public sealed record RaftOptions
 
     /// <summary>The largest number of reads that wait for a confirmation of leadership.</summary>
     public int MaxPendingReads { get; init; } = 65_536;
+
+    /// <summary>Converts a duration to whole ticks. The result is rounded down, and is at least 1.</summary>
+    public int TicksOf(int milliseconds) => Math.Max(1, milliseconds / TickMilliseconds);
 }

@@ -58,7 +58,7 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     /// <summary>
     /// The limits of the cluster. Until the node knows them, those of its configuration.
     /// </summary>
-    internal EngineLimits Limits => queues.Status.Limits ?? options.Limits;
+    internal EngineLimits Limits => queues.Status.Limits ?? options.Replica.Limits;
 
     /// <summary>Null unless <see cref="StartMetrics"/> was called.</summary>
     internal NodeMetrics? Metrics { get; private set; }

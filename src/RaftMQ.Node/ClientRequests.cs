@@ -139,7 +139,7 @@ internal sealed class ClientRequests(NodeOptions options, Inbox<ReplicaInput> in
     private async ValueTask<TResult> RunAfterRecoveryAsync<TResult>(
         PendingRequest<TResult> request, CancellationToken cancellation)
     {
-        var timeout = TimeSpan.FromMilliseconds(options.LeaderWaitMilliseconds);
+        var timeout = TimeSpan.FromMilliseconds(options.Replica.LeaderWaitMilliseconds);
         await Task.WhenAny(_recovery.Task, Task.Delay(timeout, cancellation)).ConfigureAwait(false);
         if (_recovery.Task.IsCompleted)
         {

@@ -33,7 +33,7 @@ public sealed partial class RaftNode
             || before.AcceptsPublishes != core.AcceptsPublishes || before.IsClusterFull != replica.Space.IsFull
             || before.Gauges.FreeBytes != replica.Space.FreeBytes
             || before.Gauges.FolderBytes != disk.FolderBytes
-            || before.ElectionTimeoutMs != core.ElectionTimeoutTicks * _options.TickMilliseconds
+            || before.ElectionTimeoutMs != replica.ElectionTimeoutMs
             || phase == NodePhase.Uninitialised || !before.Followers.SequenceEqual(followers)
             || !ReferenceEquals(before.Membership, core.Membership)
             || !ReferenceEquals(before.UnderstoodByLinked, replica.UnderstoodByLinked)
@@ -67,7 +67,7 @@ public sealed partial class RaftNode
                 ClusterVersion = replica.ClusterVersion,
                 Understands = replica.Understands,
                 UnderstoodByLinked = replica.UnderstoodByLinked,
-                ElectionTimeoutMs = core.ElectionTimeoutTicks * _options.TickMilliseconds,
+                ElectionTimeoutMs = replica.ElectionTimeoutMs,
                 AcceptsPublishes = core.AcceptsPublishes,
                 IsClusterFull = replica.Space.IsFull,
                 DiskShare = replica.DiskShare,

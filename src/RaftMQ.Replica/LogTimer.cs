@@ -36,7 +36,7 @@ internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource he
             }
         }
 
-        _rest.OnTick(context.NowMs, context.Options.TickMilliseconds);
+        _rest.OnTick(context.NowMs, context.Options.Raft.TickMilliseconds);
         _mayPropose = !IsUnderWay && !_rest.IsOn;
     }
 

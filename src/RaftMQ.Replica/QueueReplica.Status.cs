@@ -127,7 +127,8 @@ public sealed partial class QueueReplica
     /// <summary>How many invalid messages and entries of peers were found.</summary>
     public long WrongMessages => _context.WrongMessages.Count;
 
-    private int ElectionTimeoutMs => _context.ElectionTimeoutMs;
+    /// <summary>The election timeout in force, which adapts to the response times.</summary>
+    public int ElectionTimeoutMs => _context.ElectionTimeoutMs;
 
     /// <summary>
     /// How long a follower has not answered this leader, in milliseconds; null if that is less than

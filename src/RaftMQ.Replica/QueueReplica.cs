@@ -56,17 +56,7 @@ public sealed partial class QueueReplica
         ReplicaOptions options, ServerIdentity identity, RecoveredLog recovered, RestoredState? restored, ClockInput start,
         IReplicaPorts ports)
     {
-        var core = new RaftCore(
-            options.Raft with
-            {
-                Self = identity.Server,
-                Seed = options.Seed,
-                TickMilliseconds = options.TickMilliseconds,
-                ElectionTimeoutTicks = options.ElectionTimeoutTicks,
-                MaxElectionTimeoutTicks = options.MaxElectionTimeoutTicks,
-                HeartbeatTicks = options.HeartbeatTicks,
-            },
-            recovered);
+        var core = new RaftCore(options.Raft with { Self = identity.Server, Seed = options.Seed }, recovered);
         _context = new ReplicaContext(options, identity, core, restored?.Machine ?? new QueueEngine(), ports);
         _context.Clock.Observe(recovered.LastTime);
         _context.UpdateTime(start);

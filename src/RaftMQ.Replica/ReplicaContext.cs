@@ -126,7 +126,7 @@ internal sealed class ReplicaContext(
         && Applied.Index >= (Core.Role == Role.Leader ? Core.CommitIndex : Core.LeaderCommit);
 
     /// <summary>The election timeout in force.</summary>
-    public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.TickMilliseconds;
+    public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.Raft.TickMilliseconds;
 
     /// <summary>In this time a disk completes a write, and a leader repeats a lost entry.</summary>
     private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);

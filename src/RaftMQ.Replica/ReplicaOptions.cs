@@ -26,6 +26,9 @@ public enum BootstrapPolicy
 /// </summary>
 public sealed record ReplicaOptions
 {
+    /// <summary>The default settings. The owner still has to set the three required values for each start.</summary>
+    public static ReplicaOptions Default { get; } = new() { Members = [], Seed = 0, FreshCluster = ClusterId.None };
+
     /// <summary>The configured members, including this node. Their incarnations are 0.</summary>
     public required IReadOnlyList<Member> Members { get; init; }
 
@@ -42,10 +45,7 @@ public sealed record ReplicaOptions
     /// <summary>The initial limits of a new cluster.</summary>
     public EngineLimits Limits { get; init; } = new();
 
-    /// <summary>
-    /// The limits of the Raft core. Its server, seed and times are ignored: they come from the
-    /// identity and from these options.
-    /// </summary>
+    /// <summary>The timeouts and limits of the Raft core. The replica fills in its server id and its seed.</summary>
     public RaftOptions Raft { get; init; } = new() { Self = default, Seed = 0 };
 
     /// <summary>The cluster versions that this program supports. Only tests change them.</summary>
@@ -59,23 +59,11 @@ public sealed record ReplicaOptions
     /// </summary>
     public bool Forward { get; init; } = true;
 
-    /// <summary>The length of a tick. 1 to 1,000.</summary>
-    public int TickMilliseconds { get; init; } = 10;
-
-    /// <summary>The shortest election timeout, in ticks.</summary>
-    public int ElectionTimeoutTicks { get; init; } = 20;
-
-    /// <summary>The longest election timeout, in ticks.</summary>
-    public int MaxElectionTimeoutTicks { get; init; } = 500;
-
-    /// <summary>Ticks between heartbeats.</summary>
-    public int HeartbeatTicks { get; init; } = 5;
-
     /// <summary>
     /// After how long without work a node is idle; null for never. If all nodes are idle, they tick
     /// slowly (docs/decisions/0029).
     /// </summary>
-    public int? IdleAfterMilliseconds { get; init; }
+    public int? IdleAfterMilliseconds { get; init; } = 2_000;
 
     /// <summary>
     /// How long a majority waits for the other members before it creates a cluster, if it may.

@@ -83,7 +83,10 @@ public sealed class CutOffNodeTests
     public async Task A_node_that_reaches_no_leader_closes_a_new_connection_before_it_asks_for_a_password()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
-            3, options => options with { LeaderWaitMilliseconds = 300, CutOffMilliseconds = 60_000 });
+            3, options => options with
+            {
+                Replica = options.Replica with { LeaderWaitMilliseconds = 300, CutOffMilliseconds = 60_000 },
+            });
         cluster.Lose(1, _ => true);
         await TestCluster.EventuallyAsync(() => cluster.Leader is not (null or 1));
         using var client = new RawConnection(cluster);
@@ -140,7 +143,10 @@ public sealed class CutOffNodeTests
     }
 
     private static Task<AmqpCluster> StartAsync() => AmqpCluster.StartAsync(
-        3, options => options with { CutOffMilliseconds = 3_000, LostNodeMilliseconds = 5_000 });
+        3, options => options with
+        {
+            Replica = options.Replica with { CutOffMilliseconds = 3_000, LostNodeMilliseconds = 5_000 },
+        });
 
     private static (uint, uint) FollowersOf(AmqpCluster cluster)
     {

@@ -208,7 +208,7 @@ public sealed class FrameworkFeatureTests
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(configure: options => options with
         {
             Wal = new WalOptions { SpareSegments = 1 },
-            Limits = new EngineLimits { MaxMessageBytes = MessageContent.MaxBodyBytes },
+            Replica = options.Replica with { Limits = new EngineLimits { MaxMessageBytes = MessageContent.MaxBodyBytes } },
         });
         await using IConnection connection = await cluster.ConnectAsync();
         await using IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
@@ -230,8 +230,11 @@ public sealed class FrameworkFeatureTests
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(configure: options => options with
         {
-            MemoryBudgetBytes = 3_200_000,
-            Limits = new EngineLimits { MaxMessageBytes = 100_000 },
+            Replica = options.Replica with
+            {
+                MemoryBudgetBytes = 3_200_000,
+                Limits = new EngineLimits { MaxMessageBytes = 100_000 },
+            },
         });
         await using IConnection connection = await cluster.ConnectAsync();
         await using IChannel channel = await connection.CreateChannelAsync();

@@ -16,7 +16,11 @@ public sealed class FullDiskTests
     public async Task A_publisher_is_paused_until_the_disk_has_space_again()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
+            1, options => options with
+            {
+                DiskBudgetBytes = DiskBudget,
+                Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
+            });
         await using IConnection connection = await cluster.ConnectAsync();
         await using IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
         await channel.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
@@ -48,7 +52,11 @@ public sealed class FullDiskTests
     public async Task A_consumer_can_declare_bind_and_consume_while_the_disk_is_full()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
+            1, options => options with
+            {
+                DiskBudgetBytes = DiskBudget,
+                Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
+            });
         foreach (int bytes in (int[])[50_000, 1_000, 1])
         {
             IConnection publisher = await cluster.ConnectAsync();
@@ -79,7 +87,11 @@ public sealed class FullDiskTests
     public async Task A_small_message_does_not_overtake_a_large_one_that_the_disk_has_refused()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
+            1, options => options with
+            {
+                DiskBudgetBytes = DiskBudget,
+                Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
+            });
         await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
         var chain = new PublishChain(0);
         async Task<RequestOutcome> PublishAsync(int bytes, PublishChain after) => (await cluster.Queues.SubmitAsync(

@@ -20,8 +20,8 @@ internal sealed class NewerProgram : IAsyncDisposable
     private NewerProgram(ServeCluster cluster, int id, NodePlan plan)
     {
         (_cluster, _id) = (cluster, id);
-        _running = NodeProcess.RunAsync(
-            plan with { Node = plan.Node with { Understands = Understands } }, NullLoggerFactory.Instance, _stop);
+        plan = plan with { Node = plan.Node with { Replica = plan.Node.Replica with { Understands = Understands } } };
+        _running = NodeProcess.RunAsync(plan, NullLoggerFactory.Instance, _stop);
         cluster.InThisProcess.Add(id);
     }
 

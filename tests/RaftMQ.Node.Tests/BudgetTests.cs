@@ -13,7 +13,11 @@ public sealed class BudgetTests
     public async Task A_data_folder_never_exceeds_its_limit_and_consuming_allows_publishes_again()
     {
         await using var cluster = new TestCluster(
-            1, options => options with { DiskBudgetBytes = DiskBudget, SnapshotAfterBytes = 1024 * 1024 });
+            1, options => options with
+            {
+                DiskBudgetBytes = DiskBudget,
+                Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
+            });
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("orders"), Never);
         QueueRequest publish = Ask.Publish("orders", new byte[50_000]);
@@ -84,8 +88,7 @@ public sealed class BudgetTests
         {
             MaxRequests = 2,
             MaxRequestBytes = 1_000,
-            LeaderWaitMilliseconds = 600_000,
-            RequestTimeoutMilliseconds = 600_000,
+            Replica = options.Replica with { LeaderWaitMilliseconds = 600_000, RequestTimeoutMilliseconds = 600_000 },
         });
         await cluster.StartAllAsync();
 
@@ -98,8 +101,7 @@ public sealed class BudgetTests
         {
             MaxRequests = 2,
             MaxRequestBytes = 1_000,
-            LeaderWaitMilliseconds = 600_000,
-            RequestTimeoutMilliseconds = 600_000,
+            Replica = options.Replica with { LeaderWaitMilliseconds = 600_000, RequestTimeoutMilliseconds = 600_000 },
         });
         RaftNode node = lonely.Start(1);
         using var gone = new CancellationTokenSource();
@@ -122,8 +124,7 @@ public sealed class BudgetTests
         await using var lonely = new TestCluster(3, options => options with
         {
             MaxRequestBytes = 1_000,
-            LeaderWaitMilliseconds = 600_000,
-            RequestTimeoutMilliseconds = 600_000,
+            Replica = options.Replica with { LeaderWaitMilliseconds = 600_000, RequestTimeoutMilliseconds = 600_000 },
         });
         RaftNode node = lonely.Start(1);
         using var gone = new CancellationTokenSource();

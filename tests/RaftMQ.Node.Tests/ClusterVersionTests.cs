@@ -15,7 +15,10 @@ public sealed class ClusterVersionTests
     public async Task A_node_that_does_not_support_the_cluster_version_runs_on_but_is_not_ready_and_the_others_continue()
     {
         await using var cluster = new TestCluster(
-            3, options => options with { Understands = options.Node.Value == 3 ? Older : Newer });
+            3, options => options with
+            {
+                Replica = options.Replica with { Understands = options.Node.Value == 3 ? Older : Newer },
+            });
         await cluster.StartAllAsync();
         await TestCluster.EventuallyAsync(() => cluster[1].Status is { ClusterVersion: 1, UnderstoodByLinked.Count: 2 });
         cluster[1].Status.UnderstoodByLinked[new NodeId(3)].ShouldBe(Older);

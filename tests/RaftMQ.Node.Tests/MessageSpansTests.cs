@@ -37,7 +37,10 @@ public sealed class MessageSpansTests : IDisposable
     [Fact]
     public async Task A_slow_disk_of_the_follower_shows_in_replicate_and_commit()
     {
-        await using var cluster = new TestCluster(2, options => options with { ElectionTimeoutMilliseconds = 1_000 });
+        await using var cluster = new TestCluster(2, options => options with
+        {
+            Replica = options.Replica with { Raft = options.Replica.Raft with { ElectionTimeoutTicks = 100 } },
+        });
         uint leader = await cluster.StartAllAsync();
         (RaftNode follower, SimulatedDisk slow) = (cluster[3 - leader], cluster.Disk(3 - leader));
         await cluster[leader].SubmitAsync(Ask.Declare("jobs"), CancellationToken.None);

@@ -166,7 +166,10 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_read_ends_without_a_cluster_and_on_a_stopped_node()
     {
-        await using var cluster = new TestCluster(3, options => options with { LeaderWaitMilliseconds = 200 });
+        await using var cluster = new TestCluster(3, options => options with
+        {
+            Replica = options.Replica with { LeaderWaitMilliseconds = 200 },
+        });
         RaftNode alone = cluster.Start(2);
 
         (await ReadAsync(alone, "orders")).Outcome.ShouldBe(RequestOutcome.NoLeader);

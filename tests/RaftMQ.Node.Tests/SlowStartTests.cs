@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Consensus;
+using RaftMQ.Replica;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Disk;
 
@@ -75,8 +76,11 @@ public sealed class SlowStartTests
         {
             Node = new NodeId(1),
             Members = [new Member(new NodeId(1), 0, "peer1:1", "client1:1")],
-            LeaderWaitMilliseconds = leaderWaitMilliseconds,
-            RequestTimeoutMilliseconds = 30_000,
+            Replica = ReplicaOptions.Default with
+            {
+                LeaderWaitMilliseconds = leaderWaitMilliseconds,
+                RequestTimeoutMilliseconds = 30_000,
+            },
         };
         var network = new LoopNetwork(new ConcurrentDictionary<NodeId, LoopNetwork>());
         return new RaftNode(options, network, NullLogger.Instance, _ => { });

@@ -32,6 +32,7 @@ internal sealed class TestCluster
                 Members = members,
                 Seed = 0,
                 FreshCluster = ClusterId.None,
+                IdleAfterMilliseconds = null,
                 MaxBatchBytes = TestNode.WalOptions.MaxPayloadBytes,
             };
             _nodes.Add(id, new TestNode(this, id, configure?.Invoke(options) ?? options));

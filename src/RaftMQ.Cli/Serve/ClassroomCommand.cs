@@ -4,7 +4,7 @@ using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
-using RaftMQ.Node;
+using RaftMQ.Queues;
 using RaftMQ.Replica;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
@@ -95,22 +95,21 @@ internal static class ClassroomCommand
             .. configuration.Addresses.Select(
                 (address, i) => new Member(Number(i), 0, address.Peer.ToString(), address.Client.ToString())),
         ];
-        var budgets = new Budgets();
         return new NodePlan
         {
-            Node = new NodeOptions
+            Node = MemoryShares.Node with
             {
                 Node = Number(index),
                 Members = members,
-                Forward = false,
-                Bootstrap = BootstrapPolicy.Majority,
+                Replica = MemoryShares.Node.Replica with
+                {
+                    Limits = new EngineLimits(),
+                    Forward = false,
+                    Bootstrap = BootstrapPolicy.Majority,
 
-                // The tests of the course expect a new leader without sending a request to it.
-                IdleAfterMilliseconds = null,
-                MaxRequestBytes = budgets.MaxRequestBytes,
-                MaxUncommittedBytes = budgets.MaxUncommittedBytes,
-                MemoryBudgetBytes = budgets.MemoryBytesHere,
-                Heap = MemoryShares.Heap,
+                    // The tests of the course expect a new leader without sending a request to it.
+                    IdleAfterMilliseconds = null,
+                },
             },
             Listeners = [new Listener(ListenerKind.Client, clients)],
             Peers = new PeerNetworkOptions

@@ -3,7 +3,6 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
-using RaftMQ.Node;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Logging;
@@ -117,7 +116,7 @@ internal static partial class ServeCommand
         ServeAddresses listen = await ServeAddresses.FindAsync(configuration);
         return new NodePlan
         {
-            Node = NodeOptionsOf(configuration),
+            Node = configuration.ToNodeOptions(),
             Http = configuration.Http,
             Listeners = listen.Listeners,
             MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
@@ -142,34 +141,6 @@ internal static partial class ServeCommand
             DataFolder = configuration.DataFolder,
         };
     }
-
-    private static NodeOptions NodeOptionsOf(ServeConfiguration configuration) => new()
-    {
-        Node = Number(configuration.Self),
-        Members =
-        [.. configuration.Members.Select(
-            member => new Member(Number(member), 0, member.Peer.ToString(), member.Client.ToString()))],
-        Limits = configuration.Limits,
-        Wal = configuration.Wal,
-        SnapshotAfterBytes = configuration.SnapshotAfterBytes,
-        AutomaticRepair = configuration.AutomaticRepair,
-        ScrubPauseMs = configuration.ScrubPauseMs,
-        MaxRequests = configuration.Budgets.MaxRequests,
-        MaxRequestBytes = configuration.Budgets.MaxRequestBytes,
-        MaxUncommittedEntries = configuration.Budgets.MaxUncommittedEntries,
-        MaxUncommittedBytes = configuration.Budgets.MaxUncommittedBytes,
-        MemoryBudgetBytes = configuration.Budgets.MemoryBytesHere,
-        Heap = MemoryShares.Heap,
-        DiskBudgetBytes = configuration.Budgets.DiskBytes > 0 ? configuration.Budgets.DiskBytes : null,
-        TickMilliseconds = configuration.Timeouts.TickMs,
-        ElectionTimeoutMilliseconds = configuration.Timeouts.ElectionMs,
-        MaxElectionTimeoutMilliseconds = configuration.Timeouts.MaxElectionMs,
-        HeartbeatMilliseconds = configuration.Timeouts.HeartbeatMs,
-        LeaderWaitMilliseconds = configuration.Timeouts.LeaderWaitMs,
-        RequestTimeoutMilliseconds = configuration.Timeouts.RequestMs,
-        CutOffMilliseconds = configuration.Timeouts.CutOffMs,
-        LostNodeMilliseconds = configuration.Timeouts.LostNodeMs,
-    };
 
     private static void UseDevPages(IApplicationBuilder app)
     {

@@ -155,7 +155,7 @@ internal sealed class ClusterEndpoints(HttpService service)
     private async Task<ChangeVerdict> ForwardAsync(ClusterChange change, NodeId leader)
     {
         // The leader answers within its own request timeout.
-        var timeout = TimeSpan.FromMilliseconds(service.Options.RequestTimeoutMilliseconds + 1_000);
+        var timeout = TimeSpan.FromMilliseconds(service.Options.Replica.RequestTimeoutMilliseconds + 1_000);
         var question = new PeerQuestion { Change = ForwardedChange.Of(change) };
         PeerAnswer answer = await service.Peers.AskAsync(leader, question, timeout);
         return answer.Change

@@ -21,7 +21,7 @@ internal sealed class NodeEndpoints(HttpService service)
         routes.Map("/", AnswerRoot).Requires(Requirement.Anyone);
         routes.MapMethods("/healthz/live", _healthMethods, context => AnswerHealth(context, null)).Requires(Requirement.Anyone);
         routes.MapMethods("/healthz/ready", _healthMethods, context => AnswerHealth(context, Health.ReasonNotReady(
-            service.Queues.Status, service.Options.Forward, service.Connections.IsDraining, Environment.TickCount64)))
+            service.Queues.Status, service.Options.Replica.Forward, service.Connections.IsDraining, Environment.TickCount64)))
             .Requires(Requirement.Anyone);
         routes.MapRead("/v1/node", context => JsonAnswer.Write(context, Report(), NodeReportJson.Default.NodeReport))
             .Requires(Requirement.Monitor with { NeedsNoLeader = true });

@@ -84,7 +84,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
     private Task CheckHealth(HttpContext context)
     {
         Problem? problem = Health.ReasonNotReady(
-            Service.Queues.Status, Service.Options.Forward, Service.Connections.IsDraining, Environment.TickCount64);
+            Service.Queues.Status, Service.Options.Replica.Forward, Service.Connections.IsDraining, Environment.TickCount64);
         return problem is null ? Answer(context, new JsonObject { ["status"] = "ok" })
             : Answer(
                 context,

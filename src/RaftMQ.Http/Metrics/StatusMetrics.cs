@@ -30,7 +30,7 @@ internal sealed class StatusMetrics(HttpService service, Meter meter)
         Gauges("raftmq.node.info", null, "Always 1, with the number of the node and the version of the program", () =>
             [new(1, new("node", $"{service.Options.Node.Value}"), new("version", service.Version))]);
         Flag("raftmq.node.ready", "1 if /healthz/ready succeeds", () => Health.ReasonNotReady(
-            Status, service.Options.Forward, service.Connections.IsDraining, Environment.TickCount64) is null);
+            Status, service.Options.Replica.Forward, service.Connections.IsDraining, Environment.TickCount64) is null);
         Flag("raftmq.node.full", "1 if the disk or the memory of this node is full", () => !Status.AcceptsPublishes);
         Flag("raftmq.nodes.full", "1 if publishes are refused because disks or memory are full", () => Status.IsClusterFull);
         Gauge("raftmq.queues", "{queue}", "Queues", () => Status.Gauges.Queues);

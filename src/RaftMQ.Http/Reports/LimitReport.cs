@@ -36,8 +36,8 @@ internal sealed record LimitReport(string Name, long Used, long? Limit)
             new("budgets.diskBytes", used.FolderBytes, node.DiskBudgetBytes),
             new("budgets.maxRequests", requests.Count, node.MaxRequests),
             new("budgets.maxRequestBytes", requests.Bytes, node.MaxRequestBytes),
-            new("budgets.maxUncommittedEntries", used.UncommittedEntries, node.MaxUncommittedEntries),
-            new("budgets.maxUncommittedBytes", used.UncommittedBytes, node.MaxUncommittedBytes),
+            new("budgets.maxUncommittedEntries", used.UncommittedEntries, node.Replica.Raft.MaxUncommittedEntries),
+            new("budgets.maxUncommittedBytes", used.UncommittedBytes, node.Replica.Raft.MaxUncommittedBytes),
             new("http.maxConnections", connections.Count, connections.Options.MaxConnections),
             new("http.maxLargeBodyBytes", largeBodyBytes, connections.Options.MaxLargeBodyBytes),
         ];

@@ -102,7 +102,7 @@ internal sealed class BatchClient
             _sender.Waiting.RemoveEnded(_context.NowMs);
         }
 
-        _sender.Waiting.OnTick(_context.NowMs, _context.Options.TickMilliseconds);
+        _sender.Waiting.OnTick(_context.NowMs, _context.Options.Raft.TickMilliseconds);
         if (CanSend)
         {
             _sender.OnTick(_context.NowMs, _context.ElectionTimeoutMs);

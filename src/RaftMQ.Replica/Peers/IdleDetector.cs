@@ -34,9 +34,9 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     public bool ReportsIdle => context.Core.Role == Role.Leader ? IsClusterIdle : IsNodeIdle;
 
     /// <summary>The time until the next tick, in milliseconds.</summary>
-    public int TickMs => context.Options.TickMilliseconds * (IsClusterIdle ? Slowdown : 1);
+    public int TickMs => context.Options.Raft.TickMilliseconds * (IsClusterIdle ? Slowdown : 1);
 
-    private bool IsNodeIdle => context.Options is { IdleAfterMilliseconds: { } afterMs, TickMilliseconds: <= LongestTickMs }
+    private bool IsNodeIdle => context.Options is { IdleAfterMilliseconds: { } afterMs, Raft.TickMilliseconds: <= LongestTickMs }
         && context.NowMs - _busyMs >= afterMs;
 
     public void OnInput(ReplicaInput input)
@@ -82,7 +82,7 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     /// tick.
     /// </summary>
     private bool MayLeaderIdle() =>
-        context.Core.ElectionTimeoutTicks == context.Options.ElectionTimeoutTicks
+        context.Core.ElectionTimeoutTicks == context.Options.Raft.ElectionTimeoutTicks
         && context.Core.Peers.All(peer => IsIdle(peer.Server) && (!IsClusterIdle || peer.WaitingTicks <= 1));
 
     private bool IsIdle(ServerId? server) =>

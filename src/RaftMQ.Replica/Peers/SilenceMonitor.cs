@@ -26,7 +26,7 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     /// For how long a follower has not answered; null if it has within an election timeout.
     /// </summary>
     public long? SilentMsOf(PeerProgress peer) =>
-        context.Core.IsActive(peer) ? null : (long)peer.SilentTicks * context.Options.TickMilliseconds;
+        context.Core.IsActive(peer) ? null : (long)peer.SilentTicks * context.Options.Raft.TickMilliseconds;
 
     public void OnTick()
     {
@@ -79,6 +79,6 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     /// </summary>
     private long? SilentMsOnLinkOf(PeerProgress peer) =>
         peers.LinkWith(peer.Server.Node) is { } link && SilentMsOf(peer) is { } silentMs
-            ? Math.Min(silentMs, (context.Ticks - link.SinceTick) * context.Options.TickMilliseconds)
+            ? Math.Min(silentMs, (context.Ticks - link.SinceTick) * context.Options.Raft.TickMilliseconds)
             : null;
 }

@@ -25,7 +25,7 @@ internal static class ConfigurationRules
             "it needs both issuer and audience; without the audience, tokens for other services would log in here");
         CheckTimeouts(configuration.Timeouts);
         CheckSizes(configuration);
-        CheckBudgets(configuration.Budgets, configuration.Wal);
+        CheckBudgets(configuration.Budgets, configuration.Node.Wal);
     }
 
     private static void CheckMembers(ServeConfiguration configuration)
@@ -99,9 +99,9 @@ internal static class ConfigurationRules
 
     private static void CheckSizes(ServeConfiguration configuration)
     {
-        int segment = configuration.Wal.SegmentBytes;
+        int segment = configuration.Node.Wal.SegmentBytes;
         Require(segment % SectorBytes == 0, "wal.segmentBytes", $"{segment} is not a multiple of {SectorBytes}");
-        string? tooFewBytes = ClusterLimits.CheckMaxBytes(configuration.Limits);
+        string? tooFewBytes = ClusterLimits.CheckMaxBytes(configuration.Node.Replica.Limits);
         Require(tooFewBytes is null, "limits.maxBytes", tooFewBytes!);
     }
 

@@ -1,5 +1,8 @@
 using RaftMQ.Http.Connections;
+using RaftMQ.Node;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Replica;
 using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Server.Configuration;
@@ -52,8 +55,21 @@ internal static class MemoryShares
     /// <summary>The largest message of a new cluster.</summary>
     public static int MessageBytes { get; } = MessageBytesOf(AvailableBytes);
 
-    /// <summary>Large messages that are being sent to clients.</summary>
-    public static long PoppedBytes { get; } = PoppedBytesOf(AvailableBytes);
+    /// <summary>The settings of a node with these shares. The caller sets its id and the members.</summary>
+    public static NodeOptions Node { get; } = new()
+    {
+        Node = default,
+        Members = [],
+        MaxRequestBytes = RequestBytes,
+        MaxPoppedBytes = PoppedBytesOf(AvailableBytes),
+        Replica = ReplicaOptions.Default with
+        {
+            Heap = Heap,
+            MemoryBudgetBytes = Heap.DefaultBudgetBytes,
+            Limits = new EngineLimits { MaxMessageBytes = MessageBytes },
+            Raft = ReplicaOptions.Default.Raft with { MaxUncommittedBytes = RequestBytes },
+        },
+    };
 
     /// <summary>What AMQP connections keep in memory, in both directions.</summary>
     public static long AmqpBytes { get; } = AmqpBytesOf(AvailableBytes);

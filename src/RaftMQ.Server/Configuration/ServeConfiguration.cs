@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
-using RaftMQ.Queues;
-using RaftMQ.Storage.Wal;
+using RaftMQ.Node;
+using RaftMQ.Replica;
 
 namespace RaftMQ.Server.Configuration;
 
@@ -71,8 +72,8 @@ internal sealed record ServeConfiguration
 
     public OpenIdSettings OpenId { get; init; } = new();
 
-    /// <summary>The limits of a new cluster.</summary>
-    public EngineLimits Limits { get; init; } = new() { MaxMessageBytes = MemoryShares.MessageBytes };
+    /// <summary>The keys that the node takes as they are. <see cref="ToNodeOptions"/> adds the others.</summary>
+    public NodeOptions Node { get; init; } = MemoryShares.Node;
 
     /// <summary>How much memory and disk this node may use.</summary>
     public Budgets Budgets { get; init; } = new();
@@ -81,26 +82,6 @@ internal sealed record ServeConfiguration
     public HttpOptions Http { get; init; } = MemoryShares.Http;
 
     public Timeouts Timeouts { get; init; } = new();
-
-    public WalOptions Wal { get; init; } = new();
-
-    /// <summary>
-    /// How much log is written between two snapshots, in bytes. The default is that of
-    /// <see cref="Node.NodeOptions"/>.
-    /// </summary>
-    public long SnapshotAfterBytes { get; init; } = 64L * 1024 * 1024;
-
-    /// <summary>
-    /// Whether a damaged folder is set aside, so that the other nodes send this node its data
-    /// again.
-    /// </summary>
-    public bool AutomaticRepair { get; init; } = true;
-
-    /// <summary>
-    /// How long the check of the disk pauses after it has read everything, in milliseconds without
-    /// other disk work. The default is that of <see cref="Node.NodeOptions"/>.
-    /// </summary>
-    public int ScrubPauseMs { get; init; } = 3_600_000;
 
     /// <summary>Whether the node records metrics.</summary>
     public bool MetricsEnabled { get; init; } = true;
@@ -111,6 +92,19 @@ internal sealed record ServeConfiguration
     /// <summary>Returns this configuration with the address of a listener.</summary>
     public ServeConfiguration With(ListenerKind kind, HostPort address) =>
         this with { Listeners = Listeners.SetItem(kind, address) };
+
+    /// <summary>Completes <see cref="Node"/> with the members, and with the keys whose defaults depend on other values.</summary>
+    public NodeOptions ToNodeOptions() => Node with
+    {
+        Node = new NodeId((uint)NodeId),
+        Members =
+        [
+            .. Members.Select(
+                member => new Member(new NodeId((uint)member.Id), 0, member.Peer.ToString(), member.Client.ToString())),
+        ],
+        DiskBudgetBytes = Budgets.DiskBytes > 0 ? Budgets.DiskBytes : null,
+        Replica = Timeouts.ApplyTo(Node.Replica) with { MemoryBudgetBytes = Budgets.MemoryBytesHere },
+    };
 }
 
 /// <summary>A node and its addresses.</summary>
@@ -119,20 +113,9 @@ internal sealed record ServeConfiguration
 /// <param name="Peer">The address for the other nodes.</param>
 internal sealed record MemberAddresses(long Id, HostPort Client, HostPort Peer);
 
-/// <summary>
-/// How much this node may use at the same time. The defaults are those of
-/// <see cref="Node.NodeOptions"/>.
-/// </summary>
+/// <summary>The budgets whose default, 0, depends on the machine.</summary>
 internal sealed record Budgets
 {
-    public int MaxRequests { get; init; } = 16_384;
-
-    public long MaxRequestBytes { get; init; } = MemoryShares.RequestBytes;
-
-    public int MaxUncommittedEntries { get; init; } = 65_536;
-
-    public long MaxUncommittedBytes { get; init; } = MemoryShares.RequestBytes;
-
     /// <summary>How large the state may grow, in bytes; 0 for a share of <see cref="MemoryShares.Heap"/>.</summary>
     public long MemoryBytes { get; init; }
 
@@ -146,43 +129,62 @@ internal sealed record Budgets
     public long MemoryBytesHere => MemoryBytes > 0 ? MemoryBytes : MemoryShares.Heap.DefaultBudgetBytes;
 }
 
-/// <summary>
-/// Times in milliseconds. The defaults are those of <see cref="Node.NodeOptions"/>.
-/// </summary>
+/// <summary>The keys under <c>timeouts</c>. They are in milliseconds, and Raft counts in ticks.</summary>
 internal sealed record Timeouts
 {
-    public int TickMs { get; init; } = 10;
+    private static readonly ReplicaOptions Replica = ReplicaOptions.Default;
+    private static readonly RaftOptions Raft = Replica.Raft;
 
-    public int ElectionMs { get; init; } = 200;
+    public int TickMs { get; init; } = Raft.TickMilliseconds;
+
+    public int ElectionMs { get; init; } = Raft.ElectionTimeoutTicks * Raft.TickMilliseconds;
 
     /// <summary>
     /// The default leaves space to adapt. If the shortest timeout is longer, the timeout is fixed.
     /// </summary>
     public int MaxElectionMs
     {
-        get => field > 0 ? field : Math.Max(5_000, ElectionMs);
+        get => field > 0 ? field : Math.Max(Raft.MaxElectionTimeoutTicks * Raft.TickMilliseconds, ElectionMs);
         init;
     }
 
-    public int HeartbeatMs { get; init; } = 50;
+    public int HeartbeatMs { get; init; } = Raft.HeartbeatTicks * Raft.TickMilliseconds;
 
-    public int LeaderWaitMs { get; init; } = 5_000;
+    public int LeaderWaitMs { get; init; } = Replica.LeaderWaitMilliseconds;
 
-    public int RequestMs { get; init; } = 10_000;
+    public int RequestMs { get; init; } = Replica.RequestTimeoutMilliseconds;
 
     /// <summary>Half of this time is for confirmations, and the other half for an election.</summary>
     public int ShortestCutOffMs => 4 * ElectionMs;
 
     public int CutOffMs
     {
-        get => field > 0 ? field : Math.Max(7_000, ShortestCutOffMs);
+        get => field > 0 ? field : Math.Max(Replica.CutOffMilliseconds, ShortestCutOffMs);
         init;
     }
 
     /// <summary>The default leaves a client three seconds to notice its closed connection.</summary>
     public int LostNodeMs
     {
-        get => field > 0 ? field : CutOffMs + 3_000;
+        get => field > 0 ? field : CutOffMs + Replica.LostNodeMilliseconds - Replica.CutOffMilliseconds;
         init;
+    }
+
+    public ReplicaOptions ApplyTo(ReplicaOptions replica)
+    {
+        RaftOptions raft = replica.Raft with { TickMilliseconds = TickMs };
+        return replica with
+        {
+            Raft = raft with
+            {
+                ElectionTimeoutTicks = raft.TicksOf(ElectionMs),
+                MaxElectionTimeoutTicks = raft.TicksOf(MaxElectionMs),
+                HeartbeatTicks = raft.TicksOf(HeartbeatMs),
+            },
+            LeaderWaitMilliseconds = LeaderWaitMs,
+            RequestTimeoutMilliseconds = RequestMs,
+            CutOffMilliseconds = CutOffMs,
+            LostNodeMilliseconds = LostNodeMs,
+        };
     }
 }

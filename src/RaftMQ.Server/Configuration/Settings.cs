@@ -1,5 +1,8 @@
 using RaftMQ.Broker;
+using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
+using RaftMQ.Node;
+using RaftMQ.Replica;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Server.Configuration;
@@ -44,8 +47,8 @@ internal static class Settings
         .. HttpSettings(),
         .. TimeoutSettings(),
         .. WalSettings(),
-        new SwitchSetting("repair.automatic", (c, v) => c with { AutomaticRepair = v }),
-        new NumberSetting("repair.scrubPauseMs", 0, Week, c => c.ScrubPauseMs, (c, v) => c with { ScrubPauseMs = (int)v }),
+        new SwitchSetting("repair.automatic", (c, v) => c with { Node = c.Node with { AutomaticRepair = v } }),
+        OfNode("repair.scrubPauseMs", 0, Week, n => n.ScrubPauseMs, (n, v) => n with { ScrubPauseMs = (int)v }),
         new SwitchSetting("metrics.enabled", (c, v) => c with { MetricsEnabled = v }),
     ];
 
@@ -71,9 +74,9 @@ internal static class Settings
             $"\"{text}\" is not the address of a node; write it as http://host:port, for example "
             + $"http://10.0.0.1:{ExampleClientPort}");
 
-    private static IEnumerable<Setting> LimitSettings() => ClusterLimits.All.Select(limit => new NumberSetting(
+    private static IEnumerable<Setting> LimitSettings() => ClusterLimits.All.Select(limit => OfReplica(
         LimitPrefix + ClusterLimits.NameOf(limit), ClusterLimits.RangeOf(limit).Min, ClusterLimits.RangeOf(limit).Max,
-        c => c.Limits[limit], (c, v) => c with { Limits = c.Limits.With(limit, v) }));
+        r => r.Limits[limit], (r, v) => r with { Limits = r.Limits.With(limit, v) }));
 
     private static IEnumerable<Setting> TlsSettings() =>
     [
@@ -87,13 +90,16 @@ internal static class Settings
 
     private static IEnumerable<Setting> BudgetSettings() =>
     [
-        Budget("maxRequests", 1, 1_000_000, b => b.MaxRequests, (b, v) => b with { MaxRequests = (int)v }),
-        Budget("maxRequestBytes", MemoryShares.MinShareBytes, Terabyte, b => b.MaxRequestBytes,
-        (b, v) => b with { MaxRequestBytes = v }),
-        Budget("maxUncommittedEntries", 1, 1_000_000, b => b.MaxUncommittedEntries,
-        (b, v) => b with { MaxUncommittedEntries = (int)v }),
-        Budget("maxUncommittedBytes", MemoryShares.MinShareBytes, Terabyte, b => b.MaxUncommittedBytes,
-        (b, v) => b with { MaxUncommittedBytes = v }),
+        OfNode("budgets.maxRequests", 1, 1_000_000, n => n.MaxRequests, (n, v) => n with { MaxRequests = (int)v }),
+        OfNode(
+            "budgets.maxRequestBytes", MemoryShares.MinShareBytes, Terabyte, n => n.MaxRequestBytes,
+            (n, v) => n with { MaxRequestBytes = v }),
+        OfRaft(
+            "budgets.maxUncommittedEntries", 1, 1_000_000, r => r.MaxUncommittedEntries,
+            (r, v) => r with { MaxUncommittedEntries = (int)v }),
+        OfRaft(
+            "budgets.maxUncommittedBytes", MemoryShares.MinShareBytes, Terabyte, r => r.MaxUncommittedBytes,
+            (r, v) => r with { MaxUncommittedBytes = v }),
         Budget("memoryBytes", 0, 1024 * Terabyte, b => b.MemoryBytes, (b, v) => b with { MemoryBytes = v }),
         Budget("diskBytes", 0, 1024 * Terabyte, b => b.DiskBytes, (b, v) => b with { DiskBytes = v }),
     ];
@@ -127,12 +133,24 @@ internal static class Settings
         (w, v) => w with { SegmentBytes = (int)v }),
         Wal("spareSegments", 1, 16, w => w.SpareSegments, (w, v) => w with { SpareSegments = (int)v }),
         Wal("tailBytes", 64 * Kilobyte, 1024 * Megabyte, w => w.TailBytes, (w, v) => w with { TailBytes = v }),
-        new NumberSetting(
-            "wal.snapshotAfterBytes", Megabyte, Terabyte, c => c.SnapshotAfterBytes, (c, v) => c with { SnapshotAfterBytes = v }),
+        OfReplica(
+            "wal.snapshotAfterBytes", Megabyte, Terabyte, r => r.SnapshotLogBytes, (r, v) => r with { SnapshotLogBytes = v }),
     ];
 
     private static TextSetting Listener(ListenerKind kind) =>
         new(kind.Key, (c, v) => c.With(kind, HostPort.Parse(v, kind.ExamplePort)));
+
+    private static NumberSetting OfNode(
+        string key, long min, long max, Func<NodeOptions, long> get, Func<NodeOptions, long, NodeOptions> put) =>
+        new(key, min, max, c => get(c.Node), (c, v) => c with { Node = put(c.Node, v) });
+
+    private static NumberSetting OfReplica(
+        string key, long min, long max, Func<ReplicaOptions, long> get, Func<ReplicaOptions, long, ReplicaOptions> put) =>
+        OfNode(key, min, max, n => get(n.Replica), (n, v) => n with { Replica = put(n.Replica, v) });
+
+    private static NumberSetting OfRaft(
+        string key, long min, long max, Func<RaftOptions, long> get, Func<RaftOptions, long, RaftOptions> put) =>
+        OfReplica(key, min, max, r => get(r.Raft), (r, v) => r with { Raft = put(r.Raft, v) });
 
     private static NumberSetting Budget(
         string name, long min, long max, Func<Budgets, long> get, Func<Budgets, long, Budgets> put) =>
@@ -148,7 +166,7 @@ internal static class Settings
 
     private static NumberSetting Wal(
         string name, long min, long max, Func<WalOptions, long> get, Func<WalOptions, long, WalOptions> put) =>
-        new("wal." + name, min, max, c => get(c.Wal), (c, v) => c with { Wal = put(c.Wal, v) });
+        OfNode("wal." + name, min, max, n => get(n.Wal), (n, v) => n with { Wal = put(n.Wal, v) });
 
     private static string NotEmpty(string value) =>
         value.Length > 0 ? value : throw new FormatException("the path is empty; name a folder");

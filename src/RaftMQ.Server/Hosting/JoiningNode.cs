@@ -168,7 +168,7 @@ internal static partial class JoiningNode
         joining = joining with { Node = joining.Node with { Joins = ClusterId.Parse(report.Cluster!) } };
         Member self = joining.Node.Members[0];
         string nodes = string.Join(", ", report.Members.Select(member => member.Node));
-        if (report.ClusterVersion is { } version && joining.Node.Understands.Validate(version) is { } problem)
+        if (report.ClusterVersion is { } version && joining.Node.Replica.Understands.Validate(version) is { } problem)
         {
             LogTooOld(logger, report.Cluster!, problem);
         }

@@ -50,8 +50,9 @@ public sealed class ServeConfigurationLoaderTests
         configuration.Members[1]
             .ShouldBe(new MemberAddresses(2, new HostPort("127.0.0.1", 8082), new HostPort("127.0.0.1", 7002)));
         configuration.DataFolder.ShouldBe(Path.Combine(file.Folder, "data"));
-        configuration.Limits.ShouldBe(new RaftMQ.Queues.EngineLimits { MaxMessageBytes = MemoryShares.MessageBytes });
-        configuration.Wal.ShouldBe(new Storage.Wal.WalOptions());
+        configuration.Node.Replica.Limits.ShouldBe(
+            new RaftMQ.Queues.EngineLimits { MaxMessageBytes = MemoryShares.MessageBytes });
+        configuration.Node.Wal.ShouldBe(new Storage.Wal.WalOptions());
     }
 
     [Fact]
@@ -75,20 +76,17 @@ public sealed class ServeConfigurationLoaderTests
     [Fact]
     public void The_defaults_equal_the_defaults_of_the_node()
     {
-        var node = new Node.NodeOptions { Node = new(1), Members = [] };
-        var timeouts = new Timeouts();
+        new Timeouts().ApplyTo(Replica.ReplicaOptions.Default).ShouldBe(Replica.ReplicaOptions.Default);
+    }
 
-        (timeouts.TickMs, timeouts.ElectionMs, timeouts.MaxElectionMs, timeouts.HeartbeatMs, timeouts.LeaderWaitMs,
-            timeouts.RequestMs).ShouldBe((
-            node.TickMilliseconds, node.ElectionTimeoutMilliseconds, node.MaxElectionTimeoutMilliseconds,
-            node.HeartbeatMilliseconds, node.LeaderWaitMilliseconds,
-            node.RequestTimeoutMilliseconds));
-        (timeouts.CutOffMs, timeouts.LostNodeMs).ShouldBe((node.CutOffMilliseconds, node.LostNodeMilliseconds));
-        var budgets = new Budgets();
-        (budgets.MaxRequests, budgets.MaxRequestBytes, budgets.MaxUncommittedEntries, budgets.MaxUncommittedBytes).ShouldBe((
-            node.MaxRequests, node.MaxRequestBytes, node.MaxUncommittedEntries, node.MaxUncommittedBytes));
-        var raft = new Consensus.RaftOptions { Self = default, Seed = 0 };
-        (node.MaxUncommittedEntries, node.MaxUncommittedBytes).ShouldBe((raft.MaxUncommittedEntries, raft.MaxUncommittedBytes));
+    [Fact]
+    public void Timeouts_are_converted_to_ticks_of_the_configured_length()
+    {
+        using var file = new ConfigurationFile(Good[..^1] + ", \"timeouts\": {\"electionMs\": 400, \"tickMs\": 25}}");
+
+        Consensus.RaftOptions raft = file.Load().Configuration.ToNodeOptions().Replica.Raft;
+
+        (raft.ElectionTimeoutTicks, raft.MaxElectionTimeoutTicks, raft.HeartbeatTicks).ShouldBe((16, 200, 2));
     }
 
     [Fact]
@@ -266,7 +264,7 @@ public sealed class ServeConfigurationLoaderTests
 
         configuration.NodeId.ShouldBe(2);
         configuration.DataFolder.ShouldBe("/elsewhere");
-        configuration.Limits.MaxQueues.ShouldBe(12);
+        configuration.Node.Replica.Limits.MaxQueues.ShouldBe(12);
         configuration.Timeouts.ElectionMs.ShouldBe(900);
         configuration.AllowInsecure.ShouldBeTrue();
         configuration.ClientListen.ShouldBe(new HostPort("0.0.0.0", 80));
@@ -296,6 +294,6 @@ public sealed class ServeConfigurationLoaderTests
         loaded.Warnings.Count.ShouldBe(2);
         loaded.Warnings[0]
             .ShouldContain("RAFTMQ_LIMITS_MAXQUEUES is not a variable of RaftMQ; the nearest one is RAFTMQ_LIMITS_MAX_QUEUES");
-        loaded.Configuration.Limits.MaxQueues.ShouldBe(30_000);
+        loaded.Configuration.Node.Replica.Limits.MaxQueues.ShouldBe(30_000);
     }
 }

@@ -32,7 +32,7 @@ public sealed class SharedPortTests : IAsyncLifetime
     {
         var connections = new ClientConnections(new HttpOptions { MaxConnections = MaxClients });
         var options = new NodeOptions { Node = new NodeId(1), Members = [] };
-        var service = new HttpService(new FakeNode(options.Limits), options, connections, "0.0.0");
+        var service = new HttpService(new FakeNode(options.Replica.Limits), options, connections, "0.0.0");
         var port = new SharedPort(connections, AnswerPeerAsync, NullLogger.Instance);
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))], connections,

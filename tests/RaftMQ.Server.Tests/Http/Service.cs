@@ -9,6 +9,7 @@ using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Replica;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
@@ -54,7 +55,12 @@ internal sealed class Service : IAsyncDisposable
     {
         limits ??= SmallLimits;
         var node = new FakeNode(limits);
-        var options = new NodeOptions { Node = new(number), Members = [], Limits = limits, MemoryBudgetBytes = 7_000_000 };
+        var options = new NodeOptions
+        {
+            Node = new(number),
+            Members = [],
+            Replica = ReplicaOptions.Default with { Limits = limits, MemoryBudgetBytes = 7_000_000 },
+        };
         var connections = new ClientConnections(http ?? new HttpOptions());
         var api = new HttpService(node, options, connections, "0.0.0") { Access = access(node) };
         ClientListener listener = await ClientListener.StartAsync(

@@ -72,7 +72,7 @@ public sealed class AdaptiveElectionTimeoutTests
             foreach (SimulatedNode node in cluster.Nodes)
             {
                 node.Replica!.Core.ElectionTimeoutTicks.ShouldBe(
-                    cluster.Plan.Replica.ElectionTimeoutTicks, "all go by what the leader announces");
+                    cluster.Plan.Replica.Raft.ElectionTimeoutTicks, "all go by what the leader announces");
             }
         }
     }

@@ -158,5 +158,6 @@ public sealed class PartialFailureTests
     }
 
     private static long TimeoutUs(SimulatedCluster cluster) =>
-        cluster.Nodes.Max(node => node.Replica!.Core.ElectionTimeoutTicks) * cluster.Plan.Replica.TickMilliseconds * Millisecond;
+        cluster.Nodes.Max(node =>
+            node.Replica!.Core.ElectionTimeoutTicks) * cluster.Plan.Replica.Raft.TickMilliseconds * Millisecond;
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
+using RaftMQ.Replica;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Wal;
@@ -55,8 +56,7 @@ public sealed class TestCluster : IAsyncDisposable
             Members = _members,
             Wal = new WalOptions { SegmentBytes = 1024 * 1024, MaxPayloadBytes = 64 * 1024 },
             AutomaticRepair = automaticRepair,
-            LeaderWaitMilliseconds = 20_000,
-            RequestTimeoutMilliseconds = 20_000,
+            Replica = ReplicaOptions.Default with { LeaderWaitMilliseconds = 20_000, RequestTimeoutMilliseconds = 20_000 },
         };
         IFileSystem folder = files ?? new LockedDisk(Disk(id));
         var node = new RaftNode(_configure?.Invoke(options) ?? options, network, NullLogger.Instance, _ => { });

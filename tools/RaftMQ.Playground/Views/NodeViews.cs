@@ -46,7 +46,7 @@ internal static class NodeViews
         _ => replica.Core.Membership is null ? "new" : "learner",
     };
 
-    private static long TickUs(SimulatedCluster cluster) => cluster.Plan.Replica.TickMilliseconds * 1_000L;
+    private static long TickUs(SimulatedCluster cluster) => cluster.Plan.Replica.Raft.TickMilliseconds * 1_000L;
 
     private static NodeView Running(Playback playback, SimulatedProcess process, ulong first)
     {

@@ -247,7 +247,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
                 }
 
                 if (process.Replica.Core.Peers.TryGetValue(new NodeId(run.Node), out PeerProgress? peer)
-                    && peer.SilentTicks * cluster.Plan.Replica.TickMilliseconds < cluster.Plan.Replica.LostNodeMilliseconds)
+                    && peer.SilentTicks * cluster.Plan.Replica.Raft.TickMilliseconds < cluster.Plan.Replica.LostNodeMilliseconds)
                 {
                     cluster.Situations.Count(Situation.DeadRunEnded);
                 }

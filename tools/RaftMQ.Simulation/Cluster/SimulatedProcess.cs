@@ -43,7 +43,7 @@ internal sealed class SimulatedProcess : IDisposable
         DiskThreads = new SimulatedDiskThreads(this, cluster, random, folder);
         _ports = new SimulatedPorts(this, cluster);
         Replica = new QueueReplica(options, folder.Identity, folder.Recovered, folder.Restored, node.Clocks(), _ports);
-        long firstTickMs = node.Clock.MonotonicMs(cluster.Now) + random.Between(0, _plan.Replica.TickMilliseconds);
+        long firstTickMs = node.Clock.MonotonicMs(cluster.Now) + random.Between(0, _plan.Replica.Raft.TickMilliseconds);
         _driver = new ReplicaDriver(Replica, firstTickMs) { OnInput = _ports.OnInput };
         Nonce = options.Seed;
         if (folder.Restored is { } restored)

@@ -16,7 +16,7 @@ internal static class Pauses
             return;
         }
 
-        long longest = 10L * plan.Replica.ElectionTimeoutTicks * plan.Replica.TickMilliseconds * 1_000;
+        long longest = 10L * plan.Replica.Raft.ElectionTimeoutTicks * plan.Replica.Raft.TickMilliseconds * 1_000;
         for (long left = random.Between(5, 50); left > 0; left--)
         {
             (int number, bool isLeader, bool isShort) =

@@ -38,11 +38,13 @@ internal sealed class RandomSettings
             Seed = 0,
             FreshCluster = ClusterId.None,
             Limits = limits,
-            Raft = raft,
-            TickMilliseconds = TickMs,
-            HeartbeatTicks = heartbeat,
-            ElectionTimeoutTicks = election,
-            MaxElectionTimeoutTicks = LongestTimeoutInShortest * election,
+            Raft = raft with
+            {
+                TickMilliseconds = TickMs,
+                HeartbeatTicks = heartbeat,
+                ElectionTimeoutTicks = election,
+                MaxElectionTimeoutTicks = LongestTimeoutInShortest * election,
+            },
             Bootstrap = _random.Fork(3).Percent(20) ? BootstrapPolicy.Majority : BootstrapPolicy.AllMembers,
             IdleAfterMilliseconds = _random.Fork(6).OneOf<int?>([null, null, 50, 2_000]),
             MajorityWaitMilliseconds = Vary(1_000, 0, 50, 3_000),

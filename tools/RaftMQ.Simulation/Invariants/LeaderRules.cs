@@ -1,6 +1,5 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
-using RaftMQ.Replica;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Runs;
 using RaftMQ.Simulation.Traces;
@@ -80,7 +79,7 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         }
 
         cluster.Findings.Checks++;
-        ReplicaOptions options = cluster.Plan.Replica;
+        RaftOptions options = cluster.Plan.Replica.Raft;
         (int shortest, int longest) = (options.ElectionTimeoutTicks, options.MaxElectionTimeoutTicks);
         if (core.ElectionTimeoutTicks < shortest || core.ElectionTimeoutTicks > longest)
         {
@@ -122,7 +121,7 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         long advanceMs = (cluster.Now - _lastCommandAt) * FastestPacePerThousand / 1_000_000;
         _lastCommandAt = cluster.Now;
         long latest = start.StampMs + ((cluster.Now - start.At) * FastestPacePerThousand / 1_000_000)
-            + cluster.Plan.Replica.TickMilliseconds;
+            + cluster.Plan.Replica.Raft.TickMilliseconds;
         bool follows = observed.Leader!.IsInTime(entry.Time.Milliseconds, observed.TickBeforeMs, observed.TickMs)
             && entry.Time.Milliseconds <= latest;
         if (follows)

@@ -20,7 +20,7 @@ internal sealed class Observations(SimulatedCluster cluster)
     {
         if (!_servers.TryGetValue(server, out ObservedServer? observed))
         {
-            observed = new ObservedServer(server, 4 * cluster.Plan.Replica.MaxElectionTimeoutTicks);
+            observed = new ObservedServer(server, 4 * cluster.Plan.Replica.Raft.MaxElectionTimeoutTicks);
             _servers.Add(server, observed);
         }
 

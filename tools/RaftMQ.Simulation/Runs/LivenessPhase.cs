@@ -113,8 +113,8 @@ internal sealed class LivenessPhase
     /// shortest timeout.
     /// </summary>
     private long ElectionTimeoutUs =>
-        Math.Max(2 * _plan.Replica.ElectionTimeoutTicks, _core.Max(node => node.Replica?.Core.ElectionTimeoutTicks ?? 0))
-        * _plan.Replica.TickMilliseconds * 1_250L;
+        Math.Max(2 * _plan.Replica.Raft.ElectionTimeoutTicks, _core.Max(node => node.Replica?.Core.ElectionTimeoutTicks ?? 0))
+        * _plan.Replica.Raft.TickMilliseconds * 1_250L;
 
     /// <summary>
     /// Whether requests to the staying nodes are enough. If nodes do not forward requests, or no

@@ -58,6 +58,7 @@ internal sealed class Plan
             Members = [.. Enumerable.Range(1, initialNodes).Select(MemberOf)],
             Seed = 0,
             FreshCluster = ClusterId.None,
+            IdleAfterMilliseconds = null,
             MaxBatchBytes = Wal.MaxPayloadBytes,
         });
     }

@@ -19,6 +19,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Replica;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
 
@@ -52,7 +53,12 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
     public static async Task<MemoryPort> StartAsync(AccessOptions access)
     {
         var port = new MemoryPort();
-        var options = new NodeOptions { Node = new NodeId(1), Members = [], Limits = Limits };
+        var options = new NodeOptions
+        {
+            Node = new NodeId(1),
+            Members = [],
+            Replica = ReplicaOptions.Default with { Limits = Limits },
+        };
         var api = new HttpService(port.Node, options, port.Connections, "0.0.0")
         {
             Access = new MessageBroker(port.Node, access, port),
