@@ -15,7 +15,7 @@ internal sealed class DiskThread(
 {
     private readonly Inbox<DiskWork> _inbox = new(isUrgent);
     private readonly List<DiskAnswer> _answers = [];
-    private readonly BackgroundTimer _moments = new(Environment.TickCount64);
+    private readonly BackgroundTimer _timer = new(Environment.TickCount64);
     private DiskThread? _other;
     private Thread? _thread;
     private volatile bool _isStopping;
@@ -33,7 +33,7 @@ internal sealed class DiskThread(
         _thread.Start();
     }
 
-    public void Post(DiskWork work) => _inbox.Post(work, wakes: work.IsUrgent || _moments.IsIdle);
+    public void Post(DiskWork work) => _inbox.Post(work, wakes: work.IsUrgent || _timer.IsIdle);
 
     /// <summary>Finishes the work that waits, and ends the thread.</summary>
     public void Stop()
@@ -51,7 +51,7 @@ internal sealed class DiskThread(
             bool hasMore = true;
             while (true)
             {
-                _inbox.Take(ref work, hasMore || _isStopping ? 0 : _moments.WaitMs);
+                _inbox.Take(ref work, hasMore || _isStopping ? 0 : _timer.WaitMs);
                 if (work.Count == 0 && _isStopping)
                 {
                     return;
@@ -62,7 +62,7 @@ internal sealed class DiskThread(
                 work.Clear();
                 Deliver();
 
-                hasMore = worker.WorkInBackground(_moments.Update(Environment.TickCount64, hasWork), _answers);
+                hasMore = worker.WorkInBackground(_timer.Update(Environment.TickCount64, hasWork), _answers);
                 Volatile.Write(ref _gauge, gauge());
                 Deliver();
             }

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Replica;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Runs;
 using RaftMQ.Simulation.Traces;
