@@ -31,7 +31,10 @@ public sealed class HttpService(IQueueService queues, NodeOptions options, Clien
     public Func<double?> CertificateDaysLeft { get; init; } = () => null;
 
     /// <summary>Logs in the clients. By default only the guest and stored users may.</summary>
-    public MessageBroker Access { get; init; } = new(queues, new AccessOptions(), NullLogger.Instance) { ConfiguredLimits = options.Limits };
+    public MessageBroker Access { get; init; } = new(queues, new AccessOptions(), NullLogger.Instance)
+    {
+        ConfiguredLimits = options.Replica.Limits,
+    };
 
     /// <summary>Questions to and from the other nodes.</summary>
     public PeerQuestions Peers => LazyInitializer.EnsureInitialized(ref _peers, () => new PeerQuestions(this));
