@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
@@ -7,12 +8,10 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica;
-using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Storage;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Storage.Transfer;
@@ -20,29 +19,36 @@ using RaftMQ.Storage.Transfer;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// One node of a cluster, with threads of its own. All members may be called from any thread.
+/// One node of a cluster, with threads of its own. It passes the requests of clients to the replica, and limits how many are in
+/// flight. Every request gets a result, also if there is no replica yet or any more. All members are thread-safe.
 /// </summary>
-public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
+public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 {
     /// <summary>
     /// The most inputs that wait for the replica. More messages of peers are dropped.
     /// </summary>
     private const int MaxWaitingInputs = 131_072;
 
-    private NodeOptions _options;
-    private BudgetedFileSystem _files = null!;
+    /// <summary>Reads name no virtual host, so they count as one more virtual host.</summary>
+    private const long Reads = -1;
+
+    private readonly NodeOptions _options;
     private readonly IPeerNetwork _network;
     private readonly ILogger _logger;
     private readonly Action<ReplicaEvent> _report;
     private readonly Inbox<ReplicaInput> _inbox = new();
-    private readonly ClientRequests _requests;
+    private readonly StatusPublisher _status;
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly BodyBudget _popped;
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
-    private ServingPeriod _serving = new();
-    private NodeStatus _status;
+
+    /// <summary>The requests in flight of each virtual host. Its lock also guards the totals.</summary>
+    private readonly Dictionary<long, (int Count, long Bytes)> _ofHosts = [];
+    private readonly Lock _gate = new();
+    private int _count;
+    private long _bytes;
+    private bool _hasEnded;
     private volatile bool _isStarted;
-    private bool _networkStarted;
     private int _stopRequested;
 
     /// <summary>Creates a node that is not started yet. Requests wait as they do during recovery.</summary>
@@ -54,13 +60,8 @@ public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEve
         _network = network;
         _logger = logger;
         _report = report;
-        _requests = new ClientRequests(options, _inbox, () => Status.Leader);
         _popped = new BodyBudget(options.MaxPoppedBytes);
-        _status = new NodeStatus
-        {
-            Identity = new ServerIdentity(ClusterId.None, new ServerId(options.Node, 0)),
-            Serving = _serving,
-        };
+        _status = new StatusPublisher(options.Node);
         Inquiries = new PeerInquiries(network, () => Status.Identity, logger);
     }
 
@@ -68,10 +69,10 @@ public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEve
     public PeerInquiries Inquiries { get; }
 
     /// <inheritdoc/>
-    public NodeStatus Status => Volatile.Read(ref _status);
+    public NodeStatus Status => _status.Current;
 
     /// <inheritdoc/>
-    public (int Count, long Bytes) RequestsUnderWay => (_requests.Count, _requests.Bytes);
+    public (int Count, long Bytes) RequestsUnderWay => (Volatile.Read(ref _count), Volatile.Read(ref _bytes));
 
     /// <summary>Ends when the node has ended, by request or by itself.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
@@ -80,9 +81,10 @@ public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEve
     /// <param name="files">The data folder. The node locks it until the node ends.</param>
     public void Start(IFileSystem files)
     {
-        _files = new BudgetedFileSystem(files, _options.DiskBudgetBytes ?? long.MaxValue, _options.Wal.ReserveBytes);
+        var folder = new BudgetedFileSystem(files, _options.DiskBudgetBytes ?? long.MaxValue, _options.Wal.ReserveBytes);
+        var supervisor = new ReplicaSupervisor(_options, folder, _network, this, _logger, _report, _inbox, _status, _replies);
         _isStarted = true;
-        new Thread(Run) { IsBackground = true, Name = "raftmq-replica" }.Start();
+        new Thread(() => End(supervisor.Run())) { IsBackground = true, Name = "raftmq-replica" }.Start();
     }
 
     /// <inheritdoc/>
@@ -105,7 +107,7 @@ public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEve
 
         BodyReservation? reservation = request.Kind == OperationKind.Take ? new BodyReservation(_popped) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
-        ValueTask<OperationResult> result = _requests.RunLimitedAsync(operation, bytes, cancellation);
+        ValueTask<OperationResult> result = PostLimitedAsync(operation, bytes, cancellation);
         return reservation is null ? result : SettleAsync(reservation, result);
 
         static async ValueTask<OperationResult> SettleAsync(BodyReservation reservation, ValueTask<OperationResult> take)
@@ -132,22 +134,22 @@ public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEve
 
     /// <inheritdoc/>
     public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
-        _requests.RunLimitedAsync(new PendingRead<TValue>(read), 0, cancellation);
+        PostLimitedAsync(new PendingRead<TValue>(read), 0, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         Status.Phase == NodePhase.Recovering
             ? ValueTask.FromResult(new ReadResult<TValue>(RequestOutcome.NotReady, 0, null))
-            : _requests.RunAsync(new PendingRead<TValue>(read) { IsLocal = true }, cancellation);
+            : PostAsync(new PendingRead<TValue>(read) { IsLocal = true }, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
-        _requests.RunLimitedAsync(new PendingMessages(find, isLocal), 0, cancellation);
+        PostLimitedAsync(new PendingMessages(find, isLocal), 0, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation) =>
-        _requests.RunAsync(new PendingChange(change), cancellation);
+        PostAsync(new PendingChange(change), cancellation);
 
     /// <inheritdoc/>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -160,7 +162,7 @@ public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEve
             {
                 bool isFirst = request is null;
                 request = new PendingBackup(request);
-                piece = await _requests.RunAsync(request, cancellation).ConfigureAwait(false);
+                piece = await PostAsync(request, cancellation).ConfigureAwait(false);
                 cancellation.ThrowIfCancellationRequested();
                 if (piece.Outcome != RequestOutcome.Replied)
                 {
@@ -244,45 +246,137 @@ public sealed partial class RaftNode : IQueueService, IAsyncDisposable, IPeerEve
         }
     }
 
-    private void Run()
+    /// <summary>Passes on a request if that exceeds neither a limit nor the share of its virtual host.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="bytes">The size of its command.</param>
+    /// <param name="cancellation">The client has gone.</param>
+    private async ValueTask<TResult> PostLimitedAsync<TResult>(
+        PendingRequest<TResult> request, int bytes, CancellationToken cancellation)
     {
-        NodeEnd end;
+        long host = request is PendingOperation operation ? operation.Request.Client.VirtualHost : Reads;
+
+        // A request above the limit is accepted if it is the only one. It must not take the part that is kept for others.
+        bytes = (int)Math.Min(bytes, SharedLimit.ShareOf(_options.MaxRequestBytes, 0));
+        NodeLimit exceeded = Enter(host, bytes);
         try
         {
-            end = RunUntilEnd();
-        }
-        catch (Exception e) when (e is StorageRefusedException or StorageDamagedException)
-        {
-            end = new NodeEnd(NodeEndReason.DataRefused, e.Message);
-        }
-        catch (EntryFailedException e)
-        {
-            end = new NodeEnd(NodeEndReason.EntryFailed, e.Message) { FailedEntry = e };
-        }
-        catch (TooManyOpenFilesException e)
-        {
-            end = new NodeEnd(NodeEndReason.DiskFailed, e.Message);
-        }
-        catch (UnauthorizedAccessException e)
-        {
-            end = NodeEnd.AccessDenied(_files.Description, e);
-        }
-        catch (Exception e) when (e is StorageFailedException or IOException)
-        {
-            end = new NodeEnd(NodeEndReason.DiskFailed, $"the data folder {_files.Description} cannot be used: {e.Message}");
-        }
-        catch (Exception e)
-        {
-            end = new NodeEnd(NodeEndReason.Defect, e.ToString());
-        }
+            if (exceeded == NodeLimit.None)
+            {
+                return await PostAsync(request, cancellation).ConfigureAwait(false);
+            }
 
-        End(end);
+            var limit =
+                new LimitReached(exceeded, exceeded == NodeLimit.Requests ? _options.MaxRequests : _options.MaxRequestBytes);
+            request.Refuse(RequestOutcome.Overloaded, Status.Leader, limit);
+            return request.Result;
+        }
+        finally
+        {
+            Leave(host, bytes);
+        }
     }
 
+    /// <summary>Passes on a request.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="cancellation">The client has gone.</param>
+    private ValueTask<TResult> PostAsync<TResult>(PendingRequest<TResult> request, CancellationToken cancellation)
+    {
+        if (!_status.Recovered.IsCompleted)
+        {
+            return PostAfterRecoveryAsync(request, cancellation);
+        }
+
+        var source = new RequestSource<TResult>(request, _inbox);
+        if (!TryPost(new RequestInput(request)))
+        {
+            request.Refuse(RequestOutcome.Stopping, Status.Leader);
+            return ValueTask.FromResult(request.Result);
+        }
+
+        return source.WaitAsync(cancellation);
+    }
+
+    /// <summary>The node has ended. Refuses the requests that no replica has handled.</summary>
     private void End(NodeEnd end)
     {
-        _requests.End();
-        Publish(Status with { Phase = NodePhase.Stopped, Role = Role.Follower, Leader = null, IsCaughtUp = false });
+        lock (_gate)
+        {
+            _hasEnded = true;
+        }
+
+        var left = new Queue<ReplicaInput>();
+        _inbox.Take(ref left, 0);
+        foreach (ReplicaInput input in left)
+        {
+            if (input is RequestInput { Request: var request })
+            {
+                request.Refuse(RequestOutcome.Stopping, Status.Leader);
+                ((RequestSource)request.Owner!).Complete();
+            }
+        }
+
+        _status.OnStopped();
         _completion.SetResult(end);
+    }
+
+    /// <summary>Counts a request, also if it must be refused.</summary>
+    /// <returns>The limit that it exceeds, if any.</returns>
+    private NodeLimit Enter(long host, int bytes)
+    {
+        lock (_ofHosts)
+        {
+            ref (int Count, long Bytes) own = ref CollectionsMarshal.GetValueRefOrAddDefault(_ofHosts, host, out _);
+            (own, _count, _bytes) = ((own.Count + 1, own.Bytes + bytes), _count + 1, _bytes + bytes);
+            return own.Count > SharedLimit.ShareOf(_options.MaxRequests, _count - own.Count) ? NodeLimit.Requests
+                : bytes > 0 && own.Bytes > SharedLimit.ShareOf(_options.MaxRequestBytes, _bytes - own.Bytes)
+                    ? NodeLimit.RequestBytes
+                : NodeLimit.None;
+        }
+    }
+
+    private void Leave(long host, int bytes)
+    {
+        lock (_ofHosts)
+        {
+            (_count, _bytes) = (_count - 1, _bytes - bytes);
+            _ofHosts.Remove(host, out (int Count, long Bytes) own);
+            if (own.Count > 1)
+            {
+                _ofHosts.Add(host, (own.Count - 1, own.Bytes - bytes));
+            }
+        }
+    }
+
+    /// <summary>
+    /// While the log is read, nothing handles requests or deadlines. So a request waits here, as
+    /// long as it would wait for a leader.
+    /// </summary>
+    private async ValueTask<TResult> PostAfterRecoveryAsync<TResult>(
+        PendingRequest<TResult> request, CancellationToken cancellation)
+    {
+        var timeout = TimeSpan.FromMilliseconds(_options.Replica.LeaderWaitMilliseconds);
+        await Task.WhenAny(_status.Recovered, Task.Delay(timeout, cancellation)).ConfigureAwait(false);
+        if (_status.Recovered.IsCompleted)
+        {
+            return await PostAsync(request, cancellation).ConfigureAwait(false);
+        }
+
+        request.Refuse(cancellation.IsCancellationRequested ? RequestOutcome.Cancelled : RequestOutcome.NotReady, Status.Leader);
+        return request.Result;
+    }
+
+    /// <summary>Posts an input unless the node has ended: then nobody would answer.</summary>
+    private bool TryPost(ReplicaInput input)
+    {
+        lock (_gate)
+        {
+            if (_hasEnded)
+            {
+                return false;
+            }
+
+            _inbox.Post(input);
+            return true;
+        }
     }
 }

@@ -27,14 +27,13 @@ internal sealed class ReplicaHost : IReplicaPorts
     private readonly ILogger _logger;
     private readonly Action<ReplicaEvent> _report;
     private readonly Inbox<ReplicaInput> _inbox;
-    private readonly Action<QueueReplica, bool, DiskGauges> _onTurn;
+    private readonly StatusPublisher _status;
     private readonly IReadOnlyDictionary<Utf8Text, Action<MessageContent>> _replies;
     private readonly ReplicaFolder _folder;
     private readonly ReplicaDisk _diskWorker;
     private readonly DiskThread _log;
     private readonly DiskThread _disk;
     private readonly QueueReplica _replica;
-    private readonly ReplicaDriver _driver;
     private readonly StartProgress _progress;
     private readonly StageTimer _stages;
     private Exception? _diskFailure;
@@ -42,18 +41,11 @@ internal sealed class ReplicaHost : IReplicaPorts
     private SpokenVersions _versions;
 
     /// <summary>Opens the data folder and recovers what it holds.</summary>
-    /// <param name="options">The settings.</param>
     /// <param name="files">The data folder, locked by the caller.</param>
-    /// <param name="network">The links to other nodes.</param>
-    /// <param name="logger">The log of the node.</param>
-    /// <param name="report">Gets the events of the replica.</param>
-    /// <param name="inbox">The inputs of the replica.</param>
-    /// <param name="onTurn">Is called after each turn, with whether the replica is
-    /// stopping.</param>
-    /// <param name="replies">The clients that wait for replies, by name.</param>
+    /// <param name="replies">The clients that wait for direct replies, by name.</param>
     public ReplicaHost(
         NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report,
-        Inbox<ReplicaInput> inbox, Action<QueueReplica, bool, DiskGauges> onTurn,
+        Inbox<ReplicaInput> inbox, StatusPublisher status,
         IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
     {
         _replies = replies;
@@ -62,7 +54,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         _logger = logger;
         _report = report;
         _inbox = inbox;
-        _onTurn = onTurn;
+        _status = status;
         _progress = new StartProgress(TimeProvider.System, text => Log.Starting(logger, text));
         long started = Stopwatch.GetTimestamp();
         var shared = new SharedFileSystem(files);
@@ -80,7 +72,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         var now = new ClockInput(MonotonicMs(), WallMs());
         _replica = new QueueReplica(options.ForReplica(), _folder.Identity, _folder.Recovered, _folder.Restored, now, this);
         _stages = new StageTimer(_replica.Core);
-        _driver = new ReplicaDriver(_replica, now.MonotonicMs) { OnInput = OnInput };
+        _replica.OnInput = OnInput;
         _versions = Versions;
     }
 
@@ -91,7 +83,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     public SpokenVersions Versions => new(_replica.Understands, _replica.VersionInForce);
 
     /// <summary>Whether the node was asked to stop.</summary>
-    public bool IsStopping => _driver.IsStopping;
+    public bool IsStopping => _replica.IsStopping;
 
     /// <summary>Steps the replica until it ends.</summary>
     /// <returns>Why the node has ended; null if the replica has abandoned its cluster, and the
@@ -131,17 +123,17 @@ internal sealed class ReplicaHost : IReplicaPorts
             {
                 if (inputs.Count == 0)
                 {
-                    int waitMs = _replica.HasWork ? 0 : (int)Math.Max(0, _driver.NextTickMs - MonotonicMs());
+                    int waitMs = _replica.HasWork ? 0 : (int)Math.Max(0, _replica.NextTickMs - MonotonicMs());
                     _inbox.Take(ref inputs, waitMs);
                 }
 
                 _stages.BeginTurn();
-                _driver.Step(inputs, MonotonicMs(), WallMs());
+                ReplicaEnd? end = _replica.Step(inputs, MonotonicMs(), WallMs());
                 _stages.UpdateIndexes();
                 UpdateNetwork();
                 _progress.OnApplied(_replica.AppliedIndex, _replica.Core.Log.Last.Index);
-                _onTurn(_replica, IsStopping, new DiskGauges(_log.Gauge, _disk.Gauge));
-                if (_driver.End is { } end)
+                _status.OnTurn(_replica, new DiskGauges(_log.Gauge, _disk.Gauge));
+                if (end is not null)
                 {
                     return EndOf(end);
                 }

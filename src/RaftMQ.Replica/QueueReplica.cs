@@ -16,22 +16,29 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica;
 
 /// <summary>
-/// One replica of the queues: the Raft core, the state machine and the requests of clients. The
-/// <see cref="ReplicaDriver"/> gives it inputs with <see cref="Handle"/>, and after a few of them
-/// calls <see cref="EndTurn"/>, which does everything that follows: persist, send, apply, reply.
+/// One replica of the queues: the Raft core, the state machine and the requests of clients. The owner calls <see cref="Step"/>
+/// for each turn, and may read the properties between turns. Production and the simulator add only thread, clocks and ports.
 /// </summary>
-public sealed partial class QueueReplica
+public sealed class QueueReplica
 {
+    /// <summary>How long a stop waits for the last requests after leadership was handed over.</summary>
+    private const int LastRequestsMs = 1_000;
+
     private readonly ReplicaContext _context;
     private readonly RaftOutput _output = new();
-    private readonly ApplyLoop _apply;
+    private readonly Applier _applier;
     private readonly ContentLoader _contents;
     private readonly DiskCapacity _capacity;
     private readonly SnapshotScheduler _snapshots;
     private readonly SnapshotRelay _relay;
     private readonly BackupReader _backups;
-    private readonly EntrySources _entries;
-    private readonly RequestTracker _requests;
+    private readonly MemoryLimit _memory;
+    private readonly LogTimer _timer;
+    private readonly BatchSender _sender;
+    private readonly BatchIntake _intake;
+    private readonly LostRuns _lostRuns;
+    private readonly ReadTracker _reads;
+    private readonly ClientRequests _requests;
     private readonly StatusReports _reports;
     private readonly PeerMessageRouter _messages;
     private readonly IdleDetector _idle;
@@ -42,16 +49,12 @@ public sealed partial class QueueReplica
     private readonly VersionController _version;
     private readonly MembershipController _membership;
     private readonly ClusterMonitor _monitor;
+    private long _lastTickMs;
+    private long? _stopStartedMs;
 
-    /// <summary>Continues with the content of a data folder.</summary>
-    /// <param name="options">The settings.</param>
-    /// <param name="identity">Cluster, node and incarnation of the folder.</param>
-    /// <param name="recovered">The log. All of it is durable.</param>
-    /// <param name="restored">The state from the newest snapshot, if there is one. The entries
-    /// after it are applied again.</param>
-    /// <param name="start">The time, for the deadlines of requests that arrive before the first
-    /// tick.</param>
-    /// <param name="ports">The owner of the replica.</param>
+    /// <summary>Continues with the content of a data folder. All of the recovered log is durable.</summary>
+    /// <param name="restored">The state from the newest snapshot, if any. The entries after it are applied again.</param>
+    /// <param name="start">The time, for the deadlines of requests that arrive before the first tick.</param>
     public QueueReplica(
         ReplicaOptions options, ServerIdentity identity, RecoveredLog recovered, RestoredState? restored, ClockInput start,
         IReplicaPorts ports)
@@ -67,28 +70,215 @@ public sealed partial class QueueReplica
         _backups = new BackupReader(_context, _snapshots);
         var peers = new PeerDirectory(_context);
         _cutOff = new CutOffDetector(_context, peers);
-        _entries = new EntrySources(_context, _capacity, peers, _contents);
-        _requests = new RequestTracker(_context, _entries.Own, _contents, _capacity);
-        _apply = new ApplyLoop(_context, _snapshots, _requests.Operations);
+        _intake = new BatchIntake(_context, _capacity);
+        _timer = new LogTimer(_context, new DeadLetterHeaderSource(_context, _contents, _capacity));
+        _lostRuns = new LostRuns(_context, peers);
+        _memory = new MemoryLimit(_context);
+        _sender = new BatchSender(_context, _intake);
+        var deadlines = new Deadlines();
+        _reads = new ReadTracker(_context, deadlines, _contents);
+        _requests = new ClientRequests(_context, deadlines, _reads, _sender, _contents, _capacity);
+        _applier = new Applier(_context, _snapshots, _requests);
         _idle = new IdleDetector(_context, _cutOff);
-        _reports = new StatusReports(
-            _context, _capacity, _entries.MemoryLimit, _requests.Operations, _idle, _cutOff, _entries.LostRuns, peers);
+        _reports = new StatusReports(_context, _capacity, _memory, _requests, _idle, _cutOff, _lostRuns, peers);
         _bootstrap = new Bootstrap(_context, peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, peers, _snapshots);
         _membership = new MembershipController(_context, peers, _version);
-        _messages = new PeerMessageRouter(_context, _bootstrap, _entries, _reports, _version, OnOlderCopy);
+        _messages = new PeerMessageRouter(_context, _bootstrap, _intake, _reports, _version, OnOlderCopy);
         var addresses = new AddressCheck(_context, peers);
-        _links = new PeerLinks(_context, peers, addresses, _bootstrap, _entries);
+        _links = new PeerLinks(_context, peers, addresses, _bootstrap, _sender);
         _monitor = new ClusterMonitor(_context, _bootstrap, addresses, peers);
+        NextTickMs = start.MonotonicMs;
         if (restored is not null)
         {
-            _apply.Restore(restored);
+            _applier.Restore(restored);
         }
     }
 
-    /// <summary>Handles one input. <see cref="EndTurn"/> does what follows from it.</summary>
-    public void Handle(ReplicaInput input)
+    /// <summary>The most inputs in one turn, at least 1. A long turn delays the messages that follow from its inputs.</summary>
+    public int MaxInputsPerTurn { get; set; } = 1_024;
+
+    /// <summary>Is called before each input and each tick.</summary>
+    public Action<ReplicaInput>? OnInput { get; set; }
+
+    /// <summary>When the next tick is due, in monotonic milliseconds.</summary>
+    public long NextTickMs { get => _lastTickMs + TickMs; set => _lastTickMs = value - TickMs; }
+
+    /// <summary>Whether the replica was asked to stop.</summary>
+    public bool IsStopping => _stopStartedMs is not null;
+
+    /// <summary>Cluster, node and incarnation.</summary>
+    public ServerIdentity Identity => _context.Identity;
+
+    /// <summary>The Raft core. Only for reading.</summary>
+    public RaftCore Core => _context.Core;
+
+    /// <summary>The state machine. Only for reading.</summary>
+    public QueueEngine Machine => _context.Machine;
+
+    /// <summary>The highest index applied.</summary>
+    public LogIndex AppliedIndex => _context.Applied.Index;
+
+    /// <summary>
+    /// Whether another member may be stopped without loss of service: this one has applied
+    /// everything that its leader has committed, as far as it has heard, and nothing delays it. A
+    /// new voter is not caught up during its joint configuration, because the old voters still need
+    /// their own majority (thesis §4.3).
+    /// </summary>
+    public bool IsCaughtUp => _context.IsCaughtUp
+        && (!Core.Membership!.IsJoint || Core.Membership.OldVoters.Contains(_context.Identity.Server));
+
+    /// <summary>
+    /// Whether there is still a request that the log may decide: an orderly stop waits for these.
+    /// </summary>
+    public bool HasRequestsUnderWay => _requests.IsBusy;
+
+    /// <summary>
+    /// Until when this node may serve its connections, in monotonic milliseconds. Compare it with
+    /// the clock itself before each delivery, because the process may have been paused. Once the
+    /// time was reached, all connections must be closed, even if it is extended later.
+    /// </summary>
+    public long ServesUntilMs => _cutOff.ServesUntilMs;
+
+    /// <summary>The log time now. It also advances while no entry is appended.</summary>
+    public LogTime Now => _context.Clock.Now;
+
+    /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
+    public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, _capacity.RefusalOfPublish(0) is not null);
+
+    /// <summary>How the virtual hosts share the disk of this node.</summary>
+    public DiskShare DiskShare => _capacity.Share;
+
+    /// <summary>Whether this server is a voter as far as it knows. Its log may be behind.</summary>
+    public bool IsMember => _context.IsMember;
+
+    /// <summary>Whether this node was a member of the cluster and no longer is.</summary>
+    public bool IsRemoved => _context.IsRemoved;
+
+    /// <summary>The configured members that this node cannot reach, while it has no data.</summary>
+    public IReadOnlyList<NodeId> WaitingFor => _bootstrap.MissingMembers;
+
+    /// <summary>
+    /// Voters that returned with an empty data folder, if the others are too few to elect a leader.
+    /// Otherwise empty. A change replaces the whole list.
+    /// </summary>
+    public IReadOnlyList<NodeId> LostFolders => _membership.LostFolders;
+
+    /// <summary>
+    /// The cluster's version after the last applied entry; 0 before the first entry.
+    /// </summary>
+    public int ClusterVersion => _version.Applied;
+
+    /// <summary>
+    /// The version of the configuration in force, committed or not. The node tells it to others. It
+    /// is 0 while the node is uninitialised.
+    /// </summary>
+    public int VersionInForce => Core.Membership?.Version ?? 0;
+
+    /// <summary>The cluster versions that this program supports.</summary>
+    public ClusterVersions Understands => _context.Options.Understands;
+
+    /// <summary>
+    /// The cluster versions that each node with a link supports. A change replaces the whole
+    /// dictionary.
+    /// </summary>
+    public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => _links.UnderstoodByLinked;
+
+    /// <summary>
+    /// Whether there is work without a new input: entries that wait to be applied.
+    /// </summary>
+    public bool HasWork { get; private set; }
+
+    /// <summary>
+    /// Why the replica has ended by itself; null while it runs. After that it takes no input.
+    /// </summary>
+    public ReplicaEnd? End => _context.End;
+
+    /// <summary>
+    /// Whether this leader is stopping and waits until another server leads. It does not wait if
+    /// all others are stopping, too.
+    /// </summary>
+    public bool IsHandingOver => _context.HandsOver && Core.Role == Role.Leader && Core.HasPossibleSuccessor;
+
+    /// <summary>Whether all nodes are idle, so that this one ticks slowly.</summary>
+    public bool IsClusterIdle => _idle.IsClusterIdle;
+
+    /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
+    internal int TickMs => _idle.TickMs;
+
+    /// <summary>
+    /// The nodes to which this one keeps a connection, and their addresses. A change replaces the
+    /// whole dictionary.
+    /// </summary>
+    public IReadOnlyDictionary<NodeId, string> Peers => _links.Targets.Addresses;
+
+    /// <summary>
+    /// How many reads wait until their index is applied. Some of them may have ended already.
+    /// </summary>
+    public int ReadsToServe => _reads.ToServe;
+
+    /// <summary>How many invalid messages and entries of peers were found.</summary>
+    public long WrongMessages => _context.WrongMessages.Count;
+
+    /// <summary>The election timeout in force, which adapts to the response times.</summary>
+    public int ElectionTimeoutMs => _context.ElectionTimeoutMs;
+
+    /// <summary>
+    /// How long a follower has not answered this leader, in milliseconds; null if that is less than
+    /// an election timeout.
+    /// </summary>
+    public long? SilentMsOf(PeerProgress peer) => _links.Silence.SilentMsOf(peer);
+
+    /// <summary>Runs one turn. Call it when there are inputs, when <see cref="HasWork"/> is true, or for a due tick.</summary>
+    /// <param name="inputs">The oldest input first. Inputs that are not handled stay in the queue.</param>
+    /// <param name="wallMs">Unix milliseconds of the wall clock, which may jump.</param>
+    /// <returns>Why the replica has ended; null while it runs.</returns>
+    public ReplicaEnd? Step(Queue<ReplicaInput> inputs, long monotonicMs, long wallMs)
+    {
+        if (IsClusterIdle && inputs.Count > 0)
+        {
+            // The last tick is too long ago for the deadline or the timestamp of a request.
+            Observe(new ClockInput(monotonicMs, wallMs));
+        }
+
+        for (int i = 0; i < MaxInputsPerTurn && End is null && inputs.TryDequeue(out ReplicaInput? input); i++)
+        {
+            if (input is StopInput)
+            {
+                _stopStartedMs ??= monotonicMs;
+            }
+
+            Observe(input);
+        }
+
+        if (End is null && monotonicMs >= NextTickMs)
+        {
+            // Ticks that were missed are not repeated in a burst. An election needs time in which
+            // messages can arrive.
+            _lastTickMs = Math.Max(NextTickMs, monotonicMs - TickMs);
+            Observe(new TickInput(monotonicMs, wallMs));
+        }
+
+        if (End is null)
+        {
+            EndTurn();
+        }
+
+        return End ?? (HasStopped(monotonicMs) ? new ReplicaEnd(ReplicaEndReason.Stopped) : null);
+    }
+
+    /// <summary>Ends everything that still waits: the node is about to end.</summary>
+    public void EndAllRequests()
+    {
+        _context.IsStopping = true;
+        _requests.EndAll(RequestOutcome.Stopping);
+        _membership.EndAll();
+        _backups.Stop();
+    }
+
+    /// <summary>Handles one input. <see cref="EndTurn"/> does what follows from the input.</summary>
+    internal void Handle(ReplicaInput input)
     {
         _idle.OnInput(input);
         switch (input)
@@ -113,7 +303,7 @@ public sealed partial class QueueReplica
                 Cancel(request);
                 break;
             case ApplyEntriesLoadedInput loaded:
-                _apply.OnLoaded(loaded);
+                _applier.OnLoaded(loaded);
                 break;
             case PeerEntriesLoadedInput loaded:
                 Core.OnEntriesLoaded(loaded.Request, loaded.Entries);
@@ -143,7 +333,7 @@ public sealed partial class QueueReplica
                 _relay.OnPieceFailed(failed);
                 break;
             case SnapshotInstalledInput installed:
-                _apply.OnSnapshotInstalled(installed.State);
+                _applier.OnSnapshotInstalled(installed.State);
                 break;
             case ContentsLoadedInput loaded:
                 _requests.OnLoaded(loaded.Contents);
@@ -178,14 +368,21 @@ public sealed partial class QueueReplica
         }
     }
 
-    /// <summary>
-    /// Does what follows from the inputs of this turn: persist, send, apply, reply.
-    /// </summary>
-    public void EndTurn()
+    /// <summary>Does what follows from the inputs of this turn: propose, persist, send, apply, reply.</summary>
+    internal void EndTurn()
     {
-        _entries.Update();
+        // 1. Propose before Drain, so that the new entries share this turn's write and messages. The memory limit and the timer
+        // come first, because batches may use up the limit of uncommitted entries. The leader's own batches pass through the
+        // intake, so the sender precedes the intake. AnnounceCommit follows, because new entries carry the commit index anyway.
+        _memory.Update();
+        _timer.Update();
+        _sender.Update();
+        _intake.Update();
         _reports.AnnounceCommit();
         _membership.Update();
+
+        // 2. Persist before sending: a message that must wait for the disk is tied to the last write. The other messages leave
+        // before any entry is applied, so that the followers and the disk work in the meantime.
         _output.Clear();
         Core.Drain(_output);
         _persister.Persist(_output);
@@ -199,21 +396,31 @@ public sealed partial class QueueReplica
             _context.Ports.AskDisk(new PeerLoad(load));
         }
 
+        // 3. A backup chooses its snapshot before the relay tells the disk which snapshots to keep.
         _backups.Update();
         _relay.Update(_output, isDiskFull: _snapshots.MustFreeSpace, _backups.Snapshot);
-        _requests.Reads.Update(_output);
-        HasWork = _apply.ApplyCommitted();
-        if (_entries.Own.IsReplaced && Core.OlderCopy is null)
+
+        // 4. Apply, which completes operations. An entry may show that a later process of this node has replaced this one.
+        // Then all requests end here, before step 6 can serve a read.
+        _reads.Update(_output);
+        HasWork = _applier.ApplyCommitted();
+        if (_sender.IsReplaced && Core.OlderCopy is null)
         {
             Core.OnReplaced();
             OnOlderCopy(Core.OlderCopy!);
         }
 
+        // 5. Step 4 has delivered messages whose payloads may be only on disk. The disk gets these reads first, because a
+        // received or a new snapshot deletes the files with the payloads.
         _contents.LoadNext();
         _relay.WritePieces(awaitsBodies: _contents.IsBusy);
         _snapshots.Update(isWanted: _backups.WantsSnapshot, isTruncating: _persister.IsTruncatingUpTo(AppliedIndex));
+
+        // 6. Serve the reads whose index step 4 has applied. A served receive may need a batch, so HasWork is completed later.
         _requests.ServeReads();
-        HasWork |= _monitor.Update() || _entries.Own.HasWork;
+
+        // 7. Report what has changed. The monitor notices that this node was removed, which the link targets depend on.
+        HasWork |= _monitor.Update() || _sender.HasWork;
         _version.Report();
         if (_links.Targets.Update())
         {
@@ -222,13 +429,19 @@ public sealed partial class QueueReplica
         }
     }
 
-    /// <summary>Ends everything that still waits: the node is about to end.</summary>
-    public void EndAllRequests()
+    private void Observe(ReplicaInput input)
     {
-        _context.IsStopping = true;
-        _requests.EndAll(RequestOutcome.Stopping);
-        _membership.EndAll();
-        _backups.Stop();
+        OnInput?.Invoke(input);
+        Handle(input);
+    }
+
+    /// <summary>A stop first hands leadership over, then waits for the requests that were sent. Both have a timeout.</summary>
+    private bool HasStopped(long nowMs)
+    {
+        // Time for two attempts of one election timeout each, but no more than the caller of stop waits.
+        int handOverMs = Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
+        return nowMs - _stopStartedMs is { } elapsedMs
+            && (IsHandingOver ? elapsedMs > handOverMs : !HasRequestsUnderWay || elapsedMs > handOverMs + LastRequestsMs);
     }
 
     private void Start(PendingRequest request)
@@ -241,8 +454,11 @@ public sealed partial class QueueReplica
             case PendingBackup backup:
                 _backups.Start(backup);
                 break;
+            case PendingOperation operation:
+                _requests.Start(operation);
+                break;
             default:
-                _requests.Start(request);
+                _reads.Start(request);
                 break;
         }
     }
@@ -275,11 +491,13 @@ public sealed partial class QueueReplica
         _capacity.OnTick();
         _persister.OnTick();
         _requests.OnTick();
-        _entries.OnTick();
-        _cutOff.OnTick(_entries.LostRuns.Contacts.LedMs);
+        _sender.OnTick();
+        _timer.OnTick();
+        _lostRuns.OnTick();
+        _cutOff.OnTick(_lostRuns.Contacts.LedMs);
         if (_cutOff.IsCutOff)
         {
-            _requests.Operations.EndLongPolls();
+            _requests.EndLongPolls();
         }
 
         _idle.OnTick();

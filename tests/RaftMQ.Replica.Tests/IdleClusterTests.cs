@@ -155,16 +155,16 @@ public sealed class IdleClusterTests
     [Fact]
     public void The_first_request_gets_the_exact_time_and_the_next_tick_comes_early()
     {
-        var driver = new ReplicaDriver(_leader.Replica, _cluster.NowMs);
+        _leader.Replica.NextTickMs = _cluster.NowMs;
         ClockInput tick = _leader.Clocks;
-        driver.Step([], tick.MonotonicMs, tick.WallMs);
-        driver.NextTickMs.ShouldBe(tick.MonotonicMs + 200);
+        _leader.Replica.Step([], tick.MonotonicMs, tick.WallMs);
+        _leader.Replica.NextTickMs.ShouldBe(tick.MonotonicMs + 200);
 
         var publish = new PendingOperation(Ask.Publish("orders", Ask.Bytes("one")));
-        driver.Step(new([new RequestInput(publish)]), tick.MonotonicMs + 7, tick.WallMs + 7);
+        _leader.Replica.Step(new([new RequestInput(publish)]), tick.MonotonicMs + 7, tick.WallMs + 7);
 
         _leader.Replica.Core.Log.LastTime.Milliseconds.ShouldBe(tick.WallMs + 7);
-        driver.NextTickMs.ShouldBe(tick.MonotonicMs + 10);
+        _leader.Replica.NextTickMs.ShouldBe(tick.MonotonicMs + 10);
     }
 
     private Consensus.Messages.Message[] RaftMessagesDuring(Action action) =>

@@ -1,16 +1,20 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
+using RaftMQ.Replica.Events;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Replica.Snapshots;
 
 namespace RaftMQ.Replica.Apply;
 
 /// <summary>
-/// Applies committed entries to the state machine, each once and in order. Entries that have left
-/// memory are read from disk, the next ones while the previous ones are applied.
+/// Brings the state machine up to date, with committed entries or with a snapshot, and passes the results to the requests.
+/// Entries that have left memory are read from disk, the next ones while the previous ones are applied.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
-internal sealed class Applier(ReplicaContext context)
+internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshots, ClientRequests requests)
 {
+    private readonly EngineResults _results = new();
     private ReadOnlyMemory<LogEntry> _loaded;
     private ReadOnlyMemory<LogEntry> _loadedNext;
     private bool _isLoading;
@@ -18,18 +22,68 @@ internal sealed class Applier(ReplicaContext context)
     /// <summary>The last entry of the newest snapshot that was installed.</summary>
     private LogIndex _installed;
 
-    /// <summary>The results of the last entry, if it had requests.</summary>
-    public EngineResults Results { get; } = new();
-
-    /// <summary>The steps of <see cref="Queues.Work"/> that the last entry took; at least those of one request.</summary>
-    public long Work { get; private set; }
+    /// <summary>The steps of <see cref="Work"/> that the last entry took; at least those of one request.</summary>
+    private long _work;
 
     /// <summary>Whether committed entries can be applied without waiting for the disk.</summary>
     public bool HasWork => context.Applied.Index < context.Core.CommitIndex && (!_isLoading || _loaded.Length > 0);
 
+    /// <summary>Applies committed entries, up to the limit of work for one turn.</summary>
+    /// <returns>Whether more entries can be applied at once.</returns>
+    public bool ApplyCommitted()
+    {
+        if (context.Core.IsInstallingSnapshot)
+        {
+            // The snapshot replaces the log. A message that is taken now would lose its body.
+            return false;
+        }
+
+        for (
+            long work = 0;
+            work < context.Options.MaxWorkPerTurn && TryApplyNext(out LogEntry entry, out bool hasResults);
+            work += _work)
+        {
+            context.Options.Heap.Require(context.Machine.MemoryBytes, context.Machine.Limits);
+            snapshots.OnApplied(entry);
+            if (entry.Kind == EntryKind.Bootstrap)
+            {
+                CompareLimits();
+            }
+
+            if (hasResults)
+            {
+                context.LeaderEntryWork = _results.Run == 0 ? _work : context.LeaderEntryWork;
+                requests.OnApplied(entry, _results);
+            }
+        }
+
+        context.Core.OnApplied(context.Applied.Index);
+        return HasWork;
+    }
+
+    /// <summary>A snapshot from the leader has replaced the log and the state (§7).</summary>
+    public void OnSnapshotInstalled(RestoredState state)
+    {
+        context.Core.OnSnapshotInstalled(state.Metadata.Last, state.Metadata.Time, state.Metadata.Configurations);
+        context.Machine = state.Machine;
+        context.Clock.Observe(state.Metadata.Time);
+        DropLoadedUpTo(state.Metadata.Last.Index);
+        Restore(state);
+        context.Ports.Report(new SnapshotInstalled(state.Metadata.Last, state.Machine.MessageCount, state.Machine.QueueCount));
+        requests.OnSnapshotInstalled();
+    }
+
+    /// <summary>Continues from a snapshot.</summary>
+    public void Restore(RestoredState restored)
+    {
+        context.Applied = restored.Metadata.Last;
+        snapshots.Restore(restored);
+        CompareLimits();
+    }
+
     /// <summary>Applies the next committed entry.</summary>
     /// <param name="stored">The entry as it is in the log, even if its time is wrong.</param>
-    /// <param name="hasResults">Whether <see cref="Results"/> belongs to it.</param>
+    /// <param name="hasResults">Whether the entry had requests, and so has results.</param>
     /// <returns>False if there is none, or if it must be read from disk first.</returns>
     public bool TryApplyNext(out LogEntry stored, out bool hasResults)
     {
@@ -39,7 +93,7 @@ internal sealed class Applier(ReplicaContext context)
             return false;
         }
 
-        LogEntry entry = stored with { Time = AppliedEntry.TimeFor(context.Machine, stored.Time) };
+        LogEntry entry = stored with { Time = TimeFor(context.Machine, stored.Time) };
         Invariant.Require(entry.Index == context.Applied.Index.Next, "entries are applied once, in order");
         Invariant.Require(context.Core.Log.TermAt(entry.Index) == entry.Term, "what is applied is what is committed");
         if (entry.Time != stored.Time)
@@ -48,8 +102,8 @@ internal sealed class Applier(ReplicaContext context)
         }
 
         context.Applied = entry.Position;
-        hasResults = AppliedEntry.To(context.Machine, entry, Results);
-        Work = Math.Max(Queues.Work.Request, hasResults ? Results.Work : 0);
+        hasResults = Execute(context.Machine, entry, _results);
+        _work = Math.Max(Work.Request, hasResults ? _results.Work : 0);
         return true;
     }
 
@@ -72,10 +126,77 @@ internal sealed class Applier(ReplicaContext context)
 
     /// <summary>A snapshot replaced the state. Drops entries read for the old state.</summary>
     /// <param name="last">The last entry of the snapshot.</param>
-    public void OnSnapshotInstalled(LogIndex last)
+    public void DropLoadedUpTo(LogIndex last)
     {
         (_loaded, _loadedNext) = (default, default);
         _installed = last;
+    }
+
+    /// <summary>
+    /// Applies an entry. No-op and membership entries do not change the state machine.
+    /// </summary>
+    /// <param name="machine">The state machine.</param>
+    /// <param name="entry">The entry.</param>
+    /// <param name="results">Receives the results.</param>
+    /// <returns>True if the entry contained requests. Only then are there results.</returns>
+    /// <exception cref="EntryFailedException">The state machine has thrown. It must not be used any more.</exception>
+    public static bool Execute(QueueEngine machine, in LogEntry entry, EngineResults results)
+    {
+        if (RequestsOf(entry) is not { } requests)
+        {
+            return false;
+        }
+
+        Exception cause;
+        try
+        {
+            machine.Apply(requests, results);
+            return true;
+        }
+        catch (Exception thrown)
+        {
+            cause = thrown;
+        }
+
+        if (cause is OutOfMemoryException)
+        {
+            machine.Discard();
+        }
+
+        throw new EntryFailedException(requests, results.Requests.Count, cause);
+    }
+
+    /// <summary>The part of an entry that the state machine applies; null if the entry has no requests.</summary>
+    public static CommittedEntry? RequestsOf(in LogEntry entry)
+    {
+        switch (entry.Kind)
+        {
+            case EntryKind.Bootstrap:
+                ReadOnlyMemory<byte> settings = BootstrapEntry.Decode(entry.Payload).Settings;
+                return new CommittedEntry(entry.Index.Value, entry.Time.Milliseconds, settings);
+            case EntryKind.Command:
+                return new CommittedEntry(entry.Index.Value, entry.Time.Milliseconds, entry.Payload);
+            case EntryKind.NoOp:
+            case EntryKind.Membership:
+                return null;
+            default:
+                Invariant.Require(false, "every kind of entry is applied");
+                return null;
+        }
+    }
+
+    /// <summary>
+    /// The time with which an entry is applied. Raft drops an entry whose time falls, unless the
+    /// entry before it is not in memory. Every node then corrects the time in the same way.
+    /// </summary>
+    public static LogTime TimeFor(QueueEngine machine, LogTime stated) => new(Math.Max(stated.Milliseconds, machine.LastTimeMs));
+
+    private void CompareLimits()
+    {
+        if (context.Machine.Limits with { MaxMemoryBytes = context.Options.Limits.MaxMemoryBytes } != context.Options.Limits)
+        {
+            context.Ports.Report(new LimitsDiffer());
+        }
     }
 
     private bool TryGetNext(out LogEntry entry)

@@ -55,7 +55,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
         // One batch is always accepted, however large it is. A node sends more than the limit only
         // if it repeats itself.
         long bytes = _waitingBytes.GetValueOrDefault(from);
-        if (bytes == 0 || bytes + entry.Length <= BatchSender<PendingOperation>.MaxSentBytes)
+        if (bytes == 0 || bytes + entry.Length <= BatchWindow<PendingOperation>.MaxSentBytes)
         {
             _waiting.Enqueue((from, entry));
             _waitingBytes[from] = bytes + entry.Length;

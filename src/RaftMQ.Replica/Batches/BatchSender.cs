@@ -1,240 +1,205 @@
-using System.Diagnostics.CodeAnalysis;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Peers;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Packs the requests of this node into numbered batches, and sends each batch to the leader until
-/// this node has applied it. The leader appends every batch once and in order
-/// (<see cref="BatchOrder"/>), so it does no harm to send a batch again.
+/// Sends the requests of this node. It opens a run for this process when there is something to
+/// send, or when the previous process still has a run. It sends each batch to the leader of each
+/// term until the batch is applied here.
 /// </summary>
-/// <typeparam name="TRequest">The type of the requests.</typeparam>
-/// <param name="send">Sends a log entry to the leader. The entry may be lost.</param>
-/// <param name="maxBatchBytes">The most bytes of a batch of several requests.</param>
-internal sealed class BatchSender<TRequest>(Action<ReadOnlyMemory<byte>> send, int maxBatchBytes)
-    where TRequest : class, IBatchedRequest
+internal sealed class BatchSender
 {
-    /// <summary>The most batches that are sent and not applied yet.</summary>
-    public const int MaxSent = Batch.MaxInFlight;
+    private const int CleaningMs = 200;
 
-    /// <summary>
-    /// The most bytes that are sent and not applied yet: 8 MiB. One larger batch is sent alone.
-    /// </summary>
-    public const int MaxSentBytes = 8 * 1024 * 1024;
+    private readonly ReplicaContext _context;
+    private readonly BatchIntake _intake;
+    private readonly ProcessRun _run;
+    private readonly BatchWindow<PendingOperation> _window;
+    private (ServerId? Leader, Term Term) _sentTo;
+    private long _noProposalBeforeMs;
+    private long _nextCleaningMs;
+    private bool _mayHaveMoreToSend;
+    private long _appliedMs = long.MinValue;
 
-    /// <summary>The most messages that a batch of several requests delivers or settles, so that the batch is not cut.</summary>
-    public const int MaxBatchMessages = 16_384;
-
-    /// <summary>The longest time between two attempts, as a multiple of the first one.</summary>
-    private const int MaxRetryFactor = 16;
-
-    private readonly Queue<SentBatch<TRequest>> _sent = new();
-    private readonly BatchWriter _writer = new() { MaxBytes = maxBatchBytes };
-    private uint _run;
-    private ulong _lastNumber;
-    private long _sentBytes;
-
-    /// <summary>
-    /// When a batch was applied last, or everything was sent, in monotonic milliseconds.
-    /// </summary>
-    private long _progressMs;
-    private int _retryFactor = 1;
-
-    /// <summary>Whether there is a request that was sent and is not applied yet.</summary>
-    public bool HasSent => _sent.Count > 0;
-
-    /// <summary>The requests that are in no batch yet.</summary>
-    public WaitingRequests<TRequest> Waiting { get; } = new();
-
-    /// <summary>
-    /// The requests that were sent and are not applied yet. Nobody knows whether they will be.
-    /// </summary>
-    public IEnumerable<TRequest> Sent => _sent.SelectMany(batch => batch.Parts).Select(part => part.Request);
-
-    /// <summary>The cluster has opened a run for this process. Its batches begin with 1.</summary>
-    public void Begin(uint run)
+    public BatchSender(ReplicaContext context, BatchIntake intake)
     {
-        Invariant.Require(_sent.Count == 0, "a run begins without batches of another one");
-        (_run, _lastNumber) = (run, 0);
+        (_context, _intake) = (context, intake);
+        _run = new ProcessRun(context.Identity.Server.Node.Value, context.Options.Seed);
+        _window = new BatchWindow<PendingOperation>(Send, context.Options.MaxBatchBytes);
     }
 
-    /// <summary>
-    /// The cluster has ended the run, although this process is alive. What is not applied yet never
-    /// will be. These requests wait for the next run, before all others.
-    /// </summary>
-    public void End()
+    /// <summary>Whether a batch was sent and is not applied yet.</summary>
+    public bool HasSent => _window.HasSent;
+
+    /// <inheritdoc cref="ProcessRun.Number"/>
+    public uint Run => _run.Number;
+
+    /// <inheritdoc cref="ProcessRun.IsReplaced"/>
+    public bool IsReplaced => _run.IsReplaced;
+
+    /// <summary>Whether there is something to send in the next turn.</summary>
+    public bool HasWork => _mayHaveMoreToSend && _window.Waiting.Count > 0 && CanSend;
+
+    /// <summary>The bytes of the requests that are in no batch yet.</summary>
+    public long WaitingBytes => _window.Waiting.Bytes;
+
+    /// <summary>Whether this node has a leader, and may send batches to it.</summary>
+    public bool CanSend =>
+        _context is { IsExcluded: false, IsLagging: false, Core.Leader: not null } && _context.Core.DurableIndex > LogIndex.Zero;
+
+    /// <summary>Whether the cluster has lately applied a batch of this node, so that the later ones only need time.</summary>
+    public bool MakesProgress => CanSend && _appliedMs >= _context.NowMs - _context.Options.LeaderWaitMilliseconds;
+
+    /// <summary>Adds a request to the next batch.</summary>
+    public void Add(PendingOperation operation)
     {
-        Return([.. TakeUpTo(ulong.MaxValue)]);
-        _run = 0;
+        ((IBatchedRequest)operation).IsSent = false;
+        _window.Waiting.Add(operation);
+        _mayHaveMoreToSend = true;
     }
 
-    /// <summary>Sends the waiting requests in batches, as far as the limits allow.</summary>
-    public void Send(long nowMs)
+    /// <summary>Whether a request waits for its turn in a virtual host that is slowed down, and not for a fault.</summary>
+    public bool IsSlowedDown(PendingOperation operation) =>
+        _window.Waiting.IsSlowedDown(operation, _context.NowMs - _context.Options.LeaderWaitMilliseconds);
+
+    /// <summary>Sends the waiting requests to the leader.</summary>
+    public void Update()
     {
-        while (_run != 0 && TryPack(nowMs, out SentBatch<TRequest>? batch))
+        _mayHaveMoreToSend = false;
+        if (!CanSend)
         {
-            if (_sent.Count == 0)
-            {
-                BeginWait(nowMs);
-            }
-
-            _sent.Enqueue(batch);
-            _sentBytes += batch.Payload.Length;
-            send(batch.Payload);
+            return;
         }
-    }
 
-    /// <summary>
-    /// Sends everything again that is not applied yet, because there is a new leader or a new link.
-    /// </summary>
-    public void SendAgain()
-    {
-        foreach (SentBatch<TRequest> batch in _sent)
+        if (_sentTo != (_context.Core.Leader, _context.Core.CurrentTerm))
         {
-            send(batch.Payload);
+            _sentTo = (_context.Core.Leader, _context.Core.CurrentTerm);
+            _noProposalBeforeMs = 0;
+            _window.SendAgain();
         }
+
+        if (_run.Number == 0 && (_window.Waiting.Count > 0 || HasFormerRun) && _context.NowMs >= _noProposalBeforeMs)
+        {
+            _noProposalBeforeMs = _context.NowMs + _context.ElectionTimeoutMs;
+            Send(BatchWriter.Alone(_run.Proposal(OwnRun) with { LostAfterMs = (uint)_context.Options.LostNodeMilliseconds }));
+        }
+
+        _window.Waiting.MaxWorkPerEntry = _context.Machine.Limits.MaxWorkPerEntry;
+        _window.Send(_context.NowMs);
     }
 
     /// <summary>Sends everything again if nothing was applied for a while.</summary>
-    /// <param name="nowMs">Monotonic milliseconds.</param>
-    /// <param name="retryMs">How long to wait for the first result. The time doubles with each
-    /// attempt.</param>
-    public void OnTick(long nowMs, int retryMs)
+    public void OnTick()
     {
-        if (_sent.Count > 0 && nowMs - _progressMs >= (long)_retryFactor * retryMs)
+        if (_context.NowMs >= _nextCleaningMs)
         {
-            _retryFactor = Math.Min(2 * _retryFactor, MaxRetryFactor);
-            _progressMs = nowMs;
-            SendAgain();
+            _nextCleaningMs = _context.NowMs + CleaningMs;
+            _window.Waiting.RemoveEnded(_context.NowMs);
+        }
+
+        _window.Waiting.OnTick(_context.NowMs, _context.Options.Raft.TickMilliseconds);
+        if (CanSend)
+        {
+            _window.OnTick(_context.NowMs, _context.ElectionTimeoutMs);
         }
     }
-
-    /// <summary>Whether the payload of an entry is the oldest batch that was sent.</summary>
-    public bool IsNext(ReadOnlySpan<byte> payload) =>
-        _sent.TryPeek(out SentBatch<TRequest>? oldest) && payload.SequenceEqual(oldest.Payload.Span);
 
     /// <summary>
-    /// This node has applied one of its batches. What was not executed waits again: the rest of a list, and after a cut the rest
-    /// of this batch and all later batches.
+    /// There is a new link to a server. Messages on the previous one may have been lost.
     /// </summary>
-    /// <returns>What was executed, in the order of the results.</returns>
-    public IReadOnlyList<BatchPart<TRequest>> OnApplied(EngineResults results, long nowMs)
+    public void OnLinkUp(ServerId server)
     {
-        Invariant.Require(_sent.TryDequeue(out SentBatch<TRequest>? batch), "only batches that were sent are applied");
-        Invariant.Require(batch!.Number == results.Batch, "batches are applied in order, and each once");
-        _sentBytes -= batch.Payload.Length;
-        BeginWait(nowMs);
-        Waiting.OnLanded(batch.Parts);
-
-        List<TRequest>? unfinished = KeepExecuted(batch.Parts, results);
-        if (results.IsCut)
+        if (server == _context.Core.Leader && CanSend)
         {
-            (unfinished ??= []).AddRange(TakeUpTo(batch.Number + MaxSent));
+            _noProposalBeforeMs = 0;
+            _window.SendAgain();
         }
-
-        Waiting.OnExecuted(batch.Parts, batch.SentMs, nowMs);
-        if (unfinished is not null)
-        {
-            Return(unfinished);
-        }
-
-        return batch.Parts;
     }
 
-    /// <summary>The state has used up the batch numbers up to this one, and no results will come for them.</summary>
-    /// <returns>The requests of these batches.</returns>
-    public IReadOnlyList<TRequest> TakeUpTo(ulong number)
+    /// <summary>An entry was applied.</summary>
+    /// <returns>The requests of this process in it, in the order of their results.</returns>
+    public IReadOnlyList<BatchPart<PendingOperation>> OnApplied(in LogEntry entry, EngineResults results)
     {
-        _lastNumber = Math.Max(_lastNumber, number);
-        var requests = new List<TRequest>();
-        while (_sent.TryPeek(out SentBatch<TRequest>? batch) && batch.Number <= number)
+        if (results.Run == 0)
         {
-            _sent.Dequeue();
-            _sentBytes -= batch.Payload.Length;
-            Waiting.OnLanded(batch.Parts);
-            requests.AddRange(batch.Parts.Select(part => part.Request));
+            UpdateRun();
+            return [];
         }
 
-        return requests;
-    }
-
-    /// <summary>Reduces the parts of a batch to what was executed, and records their work.</summary>
-    /// <returns>The requests that are not completely executed; null if there are none.</returns>
-    private List<TRequest>? KeepExecuted(List<BatchPart<TRequest>> parts, EngineResults results)
-    {
-        List<TRequest>? unfinished = null;
-        for (int i = 0, place = 0; i < parts.Count; i++)
+        if (results.Run != _run.Number || results.IsSkipped)
         {
-            TRequest request = parts[i].Request;
-            int count = Math.Min(parts[i].Count, results.Requests.Count - place);
-            long ordinary = (count * Waiting.OrdinaryWork) + (request.ListCount == 0 ? 3L * Work.Message * request.Messages : 0);
-            parts[i] = parts[i] with { Count = count, ExtraWork = Math.Max(0, results.WorkOf(place, count) - ordinary) };
-            place += count;
-            request.AppliedCount += count;
-            if (request.AppliedCount < Math.Max(1, request.ListCount))
-            {
-                (unfinished ??= []).Add(request);
-            }
-            else
-            {
-                request.AppliedCount = 0;
-            }
+            return [];
         }
 
-        parts.RemoveAll(static part => part.Count == 0);
-        return unfinished;
-    }
-
-    private void Return(List<TRequest> requests)
-    {
-        requests.ForEach(request => request.IsSent = false);
-        Waiting.Return(requests);
-    }
-
-    private bool HasSpaceFor(TRequest next) =>
-        _sent.Count == 0 || (_sent.Count < MaxSent && _sentBytes + Math.Max(next.Encoded.Length, maxBatchBytes) <= MaxSentBytes);
-
-    private void BeginWait(long nowMs) => (_retryFactor, _progressMs) = (1, nowMs);
-
-    private bool TryWrite(in BatchPart<TRequest> part)
-    {
-        TRequest request = part.Request;
-        return request.ListCount == 0 ? _writer.TryAdd(request.Encoded.Span, request.User) : _writer.TryAddList(
-            part.Count == request.ListCount ? request.Encoded.Span
-                : RequestList.Slice(request.Encoded, request.AppliedCount, part.Count),
-            part.Count,
-            request.User);
-    }
-
-    private bool TryPack(long nowMs, [NotNullWhen(true)] out SentBatch<TRequest>? batch)
-    {
-        batch = null;
-        if (!Waiting.TryPeek(out BatchPart<TRequest> next) || !HasSpaceFor(next.Request))
+        _mayHaveMoreToSend = true;
+        if (_window.IsNext(entry.Payload.Span))
         {
-            return false;
+            _appliedMs = _context.NowMs;
+            return _window.OnApplied(results, _context.NowMs);
         }
 
-        var parts = new List<BatchPart<TRequest>>();
-        (int messages, long work) = (0, 0);
-        do
+        // The number of the batch is used up. The requests that were sent with it get no results,
+        // and end at their deadline.
+        _context.WrongMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
+        _window.TakeUpTo(_context.Machine.FindRun(results.Run)!.Value.LastBatch);
+        return [];
+    }
+
+    /// <summary>A snapshot replaced the state.</summary>
+    /// <returns>The requests that it contains, or may contain. Their results are lost.</returns>
+    public IReadOnlyList<PendingOperation> OnSnapshotInstalled()
+    {
+        ulong last = OwnRun is { } run && run.Number == _run.Number ? run.LastBatch : ulong.MaxValue;
+        IReadOnlyList<PendingOperation> lost = _run.Number == 0 ? [] : _window.TakeUpTo(last);
+        UpdateRun();
+        return lost;
+    }
+
+    private RunInfo? OwnRun => _context.Machine.LastRunOf(_context.Identity.Server.Node.Value);
+
+    /// <summary>
+    /// Whether the run of the process before this one has not ended. Nobody else may notice that,
+    /// if the node has restarted quickly.
+    /// </summary>
+    private bool HasFormerRun => _context.IsCaughtUp && OwnRun is { HasEnded: false };
+
+    private void UpdateRun()
+    {
+        uint before = _run.Number;
+        _run.Update(OwnRun);
+        if (_run.Number == before)
         {
-            messages += next.Request.Messages;
-            work += next.ExpectedWork + (next.Count * Waiting.OrdinaryWork);
-            if ((parts.Count > 0 && (messages > MaxBatchMessages || work > Waiting.MaxWorkPerEntry)) || !TryWrite(next))
-            {
-                break;
-            }
-
-            Waiting.Take(next, nowMs);
-            next.Request.IsSent = true;
-            parts.Add(next);
+            return;
         }
-        while (Waiting.TryPeek(out next));
 
-        batch = new SentBatch<TRequest>(++_lastNumber, _writer.Complete(_run, _lastNumber), parts, nowMs);
-        return true;
+        if (before != 0)
+        {
+            _window.End();
+        }
+
+        if (_run.Number != 0)
+        {
+            _window.Begin(_run.Number);
+        }
+
+        _mayHaveMoreToSend = true;
+    }
+
+    private void Send(ReadOnlyMemory<byte> entry)
+    {
+        ServerId self = _context.Identity.Server;
+        if (_context.Core.Leader == self)
+        {
+            _intake.Add(self, entry);
+        }
+        else if (_context.Core.Leader is { } leader)
+        {
+            _context.Ports.Send(new BatchMessage(self, leader, entry));
+        }
     }
 }

@@ -53,7 +53,7 @@ public sealed record MinorityRecovery(
         LogEntry[] configurations = known.Count > 1 ? [known[0], known[^1]] : [.. known];
         Term lastTerm = recovered.Terms.Count > 0 ? recovered.Terms[^1].Term : recovered.Base.Term;
         var last = new LogPosition(recovered.LastIndex, lastTerm);
-        LogTime time = AppliedEntry.TimeFor(machine, recovered.LastTime);
+        LogTime time = Applier.TimeFor(machine, recovered.LastTime);
         var metadata = new SnapshotMetadata(last, time, state.StateHash, configurations);
         IEnumerable<byte[]> frames = SnapshotFrames.Of(
             metadata, state.Encode(ChunkBytes), RestoredState.LiveIn(state), folder.ReadParts);
@@ -77,8 +77,8 @@ public sealed record MinorityRecovery(
             foreach (LogEntry stored in entries)
             {
                 bytes += stored.Payload.Length;
-                LogEntry entry = stored with { Time = AppliedEntry.TimeFor(machine, stored.Time) };
-                if (AppliedEntry.RequestsOf(entry) is not { } requests)
+                LogEntry entry = stored with { Time = Applier.TimeFor(machine, stored.Time) };
+                if (Applier.RequestsOf(entry) is not { } requests)
                 {
                     continue;
                 }
@@ -89,7 +89,7 @@ public sealed record MinorityRecovery(
                     machine.Skip(requests);
                     cuts.OnDropped?.Invoke(requests);
                 }
-                else if (AppliedEntry.To(machine, entry, results) && hasGap)
+                else if (Applier.Execute(machine, entry, results) && hasGap)
                 {
                     cuts.OnAppliedAfterGap?.Invoke(requests, results);
                 }

@@ -10,9 +10,9 @@ namespace RaftMQ.Replica.Peers;
 /// <param name="peers">What is known about the other nodes.</param>
 /// <param name="addresses">Checks the addresses of the members.</param>
 /// <param name="bootstrap">Waits for the links to all members of a new cluster.</param>
-/// <param name="entries">Sends batches again over a new link.</param>
+/// <param name="sender">Sends batches again over a new link.</param>
 internal sealed class PeerLinks(
-    ReplicaContext context, PeerDirectory peers, AddressCheck addresses, Bootstrap bootstrap, EntrySources entries)
+    ReplicaContext context, PeerDirectory peers, AddressCheck addresses, Bootstrap bootstrap, BatchSender sender)
 {
     /// <summary>The nodes to which this one keeps a link.</summary>
     public LinkTargets Targets { get; } = new(context, peers);
@@ -46,7 +46,7 @@ internal sealed class PeerLinks(
         if (context.Identity.Cluster.IsSet)
         {
             context.Core.OnLinkUp(server);
-            entries.Own.OnLinkUp(server);
+            sender.OnLinkUp(server);
         }
     }
 

@@ -19,7 +19,7 @@ namespace RaftMQ.Replica.Peers;
 /// <param name="lostRuns">What this node confirms and asks while it leads.</param>
 /// <param name="peers">Which processes seem to have ended.</param>
 internal sealed class StatusReports(
-    ReplicaContext context, DiskCapacity capacity, MemoryLimit memory, OperationTracker operations, IdleDetector idle,
+    ReplicaContext context, DiskCapacity capacity, MemoryLimit memory, ClientRequests operations, IdleDetector idle,
     CutOffDetector cutOff, LostRuns lostRuns, PeerDirectory peers)
 {
     /// <summary>Workers wait again and again. A shorter pause between two waits does not count.</summary>

@@ -10,7 +10,7 @@ namespace RaftMQ.Replica.Requests;
 /// <param name="context">What all parts of the replica share.</param>
 /// <param name="deadlines">The deadlines of all requests.</param>
 /// <param name="batches">Brings requests into the log.</param>
-internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, BatchClient batches)
+internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, BatchSender batches)
 {
     /// <summary>
     /// Log time may run twice as fast as the clock, and two intervals may pass between two reports.

@@ -1,5 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Apply;
 
 namespace RaftMQ.Replica.Requests;
 
@@ -9,7 +11,7 @@ namespace RaftMQ.Replica.Requests;
 /// any node. A take also needs a read before it may say that its queue is empty.
 /// </summary>
 /// <param name="context">What all parts of the replica share.</param>
-internal sealed class ReadTracker(ReplicaContext context)
+internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, ContentLoader contents)
 {
     /// <summary>
     /// The number of ended reads that may wait for their index before they are removed.
@@ -34,8 +36,68 @@ internal sealed class ReadTracker(ReplicaContext context)
     /// </summary>
     public int ToServe => _toServe.Count;
 
+    /// <summary>A client reads the queues, or messages with their payloads.</summary>
+    public void Start(PendingRequest read)
+    {
+        if (read is IPendingRead { IsLocal: true })
+        {
+            ServeRead(read);
+        }
+        else if (context.Refusal is { } outcome)
+        {
+            End(read, outcome);
+        }
+        else
+        {
+            deadlines.Set(read, context.NowMs + context.Options.LeaderWaitMilliseconds);
+            if (read is PendingMessages { IsLocal: true } messages)
+            {
+                ServeMessages(messages);
+            }
+            else
+            {
+                RequestIndex(read);
+            }
+        }
+    }
+
+    /// <summary>Serves the read of a client, whose index is applied.</summary>
+    public void Serve(PendingRequest read)
+    {
+        if (read is PendingMessages messages)
+        {
+            ServeMessages(messages);
+            return;
+        }
+
+        deadlines.Remove(read);
+        ServeRead(read);
+    }
+
+    /// <summary>The deadline of a client's read has passed.</summary>
+    public void Expire(PendingRequest read)
+    {
+        bool hasLeaderReplied = HasIndex(read) || read is PendingMessages { Index.Value: > 0 };
+        End(read, hasLeaderReplied ? RequestOutcome.NotReady : RequestOutcome.NoLeader);
+    }
+
+    public void End(PendingMessages request, TakenMessage[] messages)
+    {
+        deadlines.Remove(request);
+        request.End(messages, context.Core.Leader?.Node);
+        context.Ports.Complete(request);
+    }
+
+    public void End(PendingRequest read, RequestOutcome outcome)
+    {
+        deadlines.Remove(read);
+        Forget(read);
+        read.Refuse(outcome, context.Core.Leader?.Node);
+        context.Ports.Complete(read);
+    }
+
     /// <summary>Asks the leader for an index, now or as soon as there is a leader.</summary>
-    public void Start(PendingRequest request)
+    public void RequestIndex(PendingRequest request)
     {
         var read = new ReadId(++_lastId);
         if (!context.Core.RequestRead(read))
@@ -104,7 +166,7 @@ internal sealed class ReadTracker(ReplicaContext context)
         {
             if (!request.HasEnded)
             {
-                Start(request);
+                RequestIndex(request);
             }
         }
     }
@@ -128,6 +190,21 @@ internal sealed class ReadTracker(ReplicaContext context)
             _toServe.Clear();
             _toServe.EnqueueRange(live);
             _endedToServe = 0;
+        }
+    }
+
+    private void ServeRead(PendingRequest read)
+    {
+        ((IPendingRead)read).Serve(context.Machine, context.Applied.Index, context.Core.Leader?.Node);
+        context.Ports.Complete(read);
+    }
+
+    private void ServeMessages(PendingMessages request)
+    {
+        request.Find(context.Machine, context.Applied.Index);
+        if (contents.TryLoad(request) is { } messages)
+        {
+            End(request, messages);
         }
     }
 }

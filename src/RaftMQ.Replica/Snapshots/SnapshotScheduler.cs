@@ -162,7 +162,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     public void OnApplied(in LogEntry entry)
     {
         _loggedBytes += WriteAheadLog.RecordOverheadBytes + entry.Payload.Length;
-        _appliedTime = AppliedEntry.TimeFor(context.Machine, entry.Time);
+        _appliedTime = Applier.TimeFor(context.Machine, entry.Time);
         if (entry.Kind is EntryKind.Bootstrap or EntryKind.Membership)
         {
             Configurations = Configurations.Count == 0 ? [entry] : [Configurations[0], entry];

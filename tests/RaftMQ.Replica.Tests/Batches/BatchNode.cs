@@ -27,7 +27,7 @@ internal sealed class BatchNode
 
     public BatchOrder Order { get; } = new();
 
-    public BatchSender<TestRequest> Sender { get; private set; }
+    public BatchWindow<TestRequest> Sender { get; private set; }
 
     public int Applied { get; private set; }
 
@@ -106,9 +106,9 @@ internal sealed class BatchNode
         (_openRun, _nextProposalMs) = (0, 0);
     }
 
-    private (ProcessRun Run, BatchSender<TestRequest> Sender) NewProcess()
+    private (ProcessRun Run, BatchWindow<TestRequest> Sender) NewProcess()
     {
-        var sender = new BatchSender<TestRequest>(_cluster.SendToLeader, BatchWriter.DefaultMaxBytes);
+        var sender = new BatchWindow<TestRequest>(_cluster.SendToLeader, BatchWriter.DefaultMaxBytes);
         sender.Waiting.Add(new TestRequest(string.Empty, BatchCluster.Declaration()));
         return (new ProcessRun(Id, _cluster.NextNonce()), sender);
     }

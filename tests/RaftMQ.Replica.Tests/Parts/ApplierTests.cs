@@ -1,6 +1,10 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Apply;
+using RaftMQ.Replica.Batches;
+using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Disk;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Replica.Snapshots;
 using RaftMQ.Replica.Tests.Batches;
 
 namespace RaftMQ.Replica.Tests.Parts;
@@ -17,7 +21,7 @@ public sealed class ApplierTests
     public void Only_committed_entries_are_applied()
     {
         var node = new FollowerContext(Commands);
-        var applier = new Applier(node.Replica);
+        Applier applier = ApplierOf(node.Replica);
         applier.TryApplyNext(out _, out _).ShouldBeFalse();
 
         node.HearFromLeader();
@@ -32,7 +36,7 @@ public sealed class ApplierTests
     public void Entries_that_are_not_in_memory_are_read_from_disk()
     {
         var node = new FollowerContext(Commands, isInMemory: false);
-        var applier = new Applier(node.Replica);
+        Applier applier = ApplierOf(node.Replica);
         node.HearFromLeader();
         AppliedBy(applier).ShouldBeEmpty();
         node.DiskWork.ShouldHaveSingleItem().ShouldBeOfType<ApplyLoad>().Last.ShouldBe(new LogIndex(3));
@@ -49,15 +53,24 @@ public sealed class ApplierTests
     public void Entries_that_were_read_before_a_snapshot_was_installed_are_dropped()
     {
         var node = new FollowerContext(Commands, isInMemory: false);
-        var applier = new Applier(node.Replica);
+        Applier applier = ApplierOf(node.Replica);
         node.HearFromLeader();
         AppliedBy(applier).ShouldBeEmpty();
 
         node.Replica.Applied = node.Log[1].Position;
-        applier.OnSnapshotInstalled(new LogIndex(2));
+        applier.DropLoadedUpTo(new LogIndex(2));
         applier.OnLoaded(new ApplyEntriesLoadedInput(new LogIndex(1), node.Log));
         AppliedBy(applier).ShouldBeEmpty();
         node.DiskWork[^1].ShouldBeOfType<ApplyLoad>().First.ShouldBe(new LogIndex(3));
+    }
+
+    private static Applier ApplierOf(ReplicaContext context)
+    {
+        var (capacity, contents, deadlines) = (new DiskCapacity(context), new ContentLoader(context), new Deadlines());
+        var sender = new BatchSender(context, new BatchIntake(context, capacity));
+        var reads = new ReadTracker(context, deadlines, contents);
+        var requests = new ClientRequests(context, deadlines, reads, sender, contents, capacity);
+        return new Applier(context, new SnapshotScheduler(context, capacity, contents), requests);
     }
 
     private static List<ulong> AppliedBy(Applier applier)

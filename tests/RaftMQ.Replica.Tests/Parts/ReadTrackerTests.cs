@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Parts;
@@ -11,7 +12,7 @@ public sealed class ReadTrackerTests
 
     public ReadTrackerTests()
     {
-        _reads = new ReadTracker(_node.Replica);
+        _reads = new ReadTracker(_node.Replica, new Deadlines(), new ContentLoader(_node.Replica));
     }
 
     [Fact]
@@ -19,7 +20,7 @@ public sealed class ReadTrackerTests
     {
         _node.HearFromLeader();
         var read = Ask.Queues();
-        _reads.Start(read);
+        _reads.RequestIndex(read);
         ConfirmIndex(read, index: 5);
 
         Apply(4);
@@ -35,7 +36,7 @@ public sealed class ReadTrackerTests
     public void A_read_without_a_leader_is_tried_again()
     {
         var read = Ask.Queues();
-        _reads.Start(read);
+        _reads.RequestIndex(read);
         read.Read.ShouldBeNull();
 
         _node.HearFromLeader();
@@ -48,7 +49,7 @@ public sealed class ReadTrackerTests
     {
         _node.HearFromLeader();
         var read = Ask.Queues();
-        _reads.Start(read);
+        _reads.RequestIndex(read);
         var output = new RaftOutput();
         output.ReadsLost.Add(read.Read!.Value);
         _reads.Update(output);
@@ -63,8 +64,8 @@ public sealed class ReadTrackerTests
     {
         _node.HearFromLeader();
         (PendingRead<string[]> gone, PendingRead<string[]> next) = (Ask.Queues(), Ask.Queues());
-        _reads.Start(gone);
-        _reads.Start(next);
+        _reads.RequestIndex(gone);
+        _reads.RequestIndex(next);
         ConfirmIndex(gone, index: 1);
         ConfirmIndex(next, index: 2);
         gone.Refuse(RequestOutcome.Cancelled, leader: null);

@@ -43,7 +43,7 @@ internal sealed class SingleNode : IReplicaPorts
             default,
             bootstrap.Encode());
         core.Initialise(FirstEntry);
-        AppliedEntry.To(Context.Machine, FirstEntry, Results);
+        Applier.Execute(Context.Machine, FirstEntry, Results);
         Context.Applied = FirstEntry.Position;
         Commit();
         Apply(RunEntries.Open);
@@ -102,7 +102,7 @@ internal sealed class SingleNode : IReplicaPorts
         Context.Core.Propose(default, payload).Outcome.ShouldBe(ProposeOutcome.Proposed);
         Commit();
         Context.Core.Log.TryGet(Context.Core.CommitIndex, out LogEntry entry).ShouldBeTrue();
-        AppliedEntry.To(Context.Machine, entry, Results);
+        Applier.Execute(Context.Machine, entry, Results);
         Context.Applied = entry.Position;
         return entry;
     }

@@ -23,7 +23,6 @@ internal sealed class SimulatedProcess : IDisposable
     private readonly RandomSource _random;
     private readonly ReplicaFolder _folder;
     private readonly SimulatedPorts _ports;
-    private readonly ReplicaDriver _driver;
     private readonly Queue<ReplicaInput> _inbox = new();
     private bool _turnIsDue;
     private int _requestsUnderWay;
@@ -44,7 +43,7 @@ internal sealed class SimulatedProcess : IDisposable
         _ports = new SimulatedPorts(this, cluster);
         Replica = new QueueReplica(options, folder.Identity, folder.Recovered, folder.Restored, node.Clocks(), _ports);
         long firstTickMs = node.Clock.MonotonicMs(cluster.Now) + random.Between(0, _plan.Replica.Raft.TickMilliseconds);
-        _driver = new ReplicaDriver(Replica, firstTickMs) { OnInput = _ports.OnInput };
+        (Replica.NextTickMs, Replica.OnInput) = (firstTickMs, _ports.OnInput);
         Nonce = options.Seed;
         if (folder.Restored is { } restored)
         {
@@ -74,7 +73,7 @@ internal sealed class SimulatedProcess : IDisposable
     public bool IsPaused { get; private set; }
 
     /// <summary>Whether the replica was asked to stop.</summary>
-    public bool IsStopping => _driver.IsStopping;
+    public bool IsStopping => Replica.IsStopping;
 
     /// <summary>Whether a snapshot is on its way, and a part of it is stored.</summary>
     public bool ReceivesSnapshot => _ports.ReceivesSnapshot;
@@ -86,9 +85,9 @@ internal sealed class SimulatedProcess : IDisposable
     public long Turns { get; private set; }
 
     /// <summary>When the next tick is due, in microseconds of simulated time.</summary>
-    public long NextTickAt => Node.Clock.WhenMonotonic(_driver.NextTickMs);
+    public long NextTickAt => Node.Clock.WhenMonotonic(Replica.NextTickMs);
 
-    private bool IsTickDue => Node.Clock.MonotonicMs(_cluster.Now) >= _driver.NextTickMs;
+    private bool IsTickDue => Node.Clock.MonotonicMs(_cluster.Now) >= Replica.NextTickMs;
 
     /// <summary>The attempt of a client that starts with this input, if there is one.</summary>
     public static Attempt? AttemptOf(ReplicaInput input) => (input as RequestInput)?.Request.Owner as Attempt;
@@ -225,13 +224,14 @@ internal sealed class SimulatedProcess : IDisposable
     private void RunTurn()
     {
         IReadOnlyDictionary<NodeId, string> peers = Replica.Peers;
-        long tickDueMs = _driver.NextTickMs;
+        long tickDueMs = Replica.NextTickMs;
+        ReplicaEnd? end = null;
         bool crashed = false;
         Turns++;
         try
         {
-            _driver.MaxInputsPerTurn = Node.AppliesNow(_plan.Settings.ShortensTurns) ? 1 : _plan.MaxInputsPerTurn;
-            _driver.Step(_inbox, Node.Clock.MonotonicMs(_cluster.Now), Node.Clock.WallMs(_cluster.Now));
+            Replica.MaxInputsPerTurn = Node.AppliesNow(_plan.Settings.ShortensTurns) ? 1 : _plan.MaxInputsPerTurn;
+            end = Replica.Step(_inbox, Node.Clock.MonotonicMs(_cluster.Now), Node.Clock.WallMs(_cluster.Now));
         }
         catch (SimulatedCrashException)
         {
@@ -250,7 +250,7 @@ internal sealed class SimulatedProcess : IDisposable
             return;
         }
 
-        if (_driver.NextTickMs != tickDueMs)
+        if (Replica.NextTickMs != tickDueMs)
         {
             ScheduleTick();
         }
@@ -260,7 +260,7 @@ internal sealed class SimulatedProcess : IDisposable
             _cluster.Network.SetPeers(Node);
         }
 
-        if (_driver.End is { } end)
+        if (end is not null)
         {
             Node.OnReplicaEnded(end);
             return;
@@ -285,7 +285,7 @@ internal sealed class SimulatedProcess : IDisposable
 
     private void ScheduleTick()
     {
-        long due = Math.Max(_cluster.Now + 1, Node.Clock.WhenMonotonic(_driver.NextTickMs));
+        long due = Math.Max(_cluster.Now + 1, Node.Clock.WhenMonotonic(Replica.NextTickMs));
         long late = Node.AppliesNow(_plan.Settings.DelaysTicks) ? _random.Between(1, LongestLateTickUs) : 0;
         _cluster.Schedule.Add(due + late, EventKind.Tick, Node.Id, process: Number);
     }

@@ -77,7 +77,8 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
             port.Routes =
             [
                 .. app.ApplicationServices.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
-                    .SelectMany(route => RouteConventions.MethodsOf(route).Select(method => (method, route.RoutePattern.RawText!)))
+                    .SelectMany(route =>
+                        RouteConventions.MethodsOf(route).Select(method => (method, route.RoutePattern.RawText!)))
                     .Where(route => route.method is not ("HEAD" or "OPTIONS")),
             ];
         }

@@ -11,17 +11,11 @@ using RaftMQ.Replica.Consumers;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// The requests of this node's clients to the queues, from arrival to result. A request that is in
-/// no batch yet was certainly not done. After that, this node's own log decides.
+/// The requests of this node's clients, from arrival to result. An operation that is in no batch yet was certainly not executed.
+/// After that, this node's own log decides. Reads need no log entry, and go to the <see cref="ReadTracker"/>.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
-/// <param name="deadlines">The deadlines of all requests.</param>
-/// <param name="reads">Reads, which also tell that a queue is empty.</param>
-/// <param name="batches">Brings requests into the log.</param>
-/// <param name="contents">Reads the messages of takes.</param>
-/// <param name="capacity">Decides whether there is space for a publish.</param>
-internal sealed class OperationTracker(
-    ReplicaContext context, Deadlines deadlines, ReadTracker reads, BatchClient batches, ContentLoader contents,
+internal sealed class ClientRequests(
+    ReplicaContext context, Deadlines deadlines, ReadTracker reads, BatchSender batches, ContentLoader contents,
     DiskCapacity capacity)
 {
     private readonly LongPolls _polls = new(context, deadlines, batches);
@@ -33,7 +27,7 @@ internal sealed class OperationTracker(
     /// <summary>Whether a client of this node waits for a message.</summary>
     public bool AwaitsMessages => _polls.Any || _subscriptions.Any;
 
-    /// <summary>A client of this node has sent a request.</summary>
+    /// <summary>A client of this node has sent an operation.</summary>
     public void Start(PendingOperation operation)
     {
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
@@ -45,7 +39,7 @@ internal sealed class OperationTracker(
         else if (operation.Request.TakesFrom is { } queue && LooksEmpty(queue))
         {
             operation.Stage = OperationStage.Reading;
-            reads.Start(operation);
+            reads.RequestIndex(operation);
         }
         else
         {
@@ -53,12 +47,76 @@ internal sealed class OperationTracker(
         }
     }
 
-    /// <summary>The client has gone.</summary>
-    public void Cancel(PendingOperation operation)
+    /// <summary>The client has disconnected.</summary>
+    public void Cancel(PendingRequest request)
     {
-        if (!operation.HasEnded)
+        if (!request.HasEnded)
         {
-            Refuse(operation, MayHappen(operation) ? RequestOutcome.OutcomeUnknown : RequestOutcome.Cancelled);
+            GiveUp(request, RequestOutcome.Cancelled);
+        }
+    }
+
+    /// <summary>Ends all requests, the oldest first.</summary>
+    /// <param name="ifNotDone">The outcome of the requests that were certainly not executed.</param>
+    public void EndAll(RequestOutcome ifNotDone)
+    {
+        foreach (PendingRequest request in deadlines.ByAge())
+        {
+            GiveUp(request, ifNotDone);
+        }
+    }
+
+    /// <summary>Ends the requests whose deadline has passed.</summary>
+    public void OnTick()
+    {
+        while (deadlines.TakeDue(context.NowMs) is { } due)
+        {
+            if (due is PendingOperation operation)
+            {
+                Expire(operation);
+            }
+            else
+            {
+                reads.Expire(due);
+            }
+        }
+
+        reads.Retry();
+    }
+
+    /// <summary>Serves the reads whose index is applied.</summary>
+    public void ServeReads()
+    {
+        while (reads.TakeNext() is { } request)
+        {
+            if (request is PendingOperation take)
+            {
+                Serve(take);
+            }
+            else
+            {
+                reads.Serve(request);
+            }
+        }
+    }
+
+    /// <summary>Payloads of messages were read from disk.</summary>
+    public void OnLoaded(IReadOnlyList<ReadOnlyMemory<byte>> payloads)
+    {
+        foreach ((IContentRequest request, TakenMessage[] messages) in contents.OnLoaded(payloads))
+        {
+            if (request is PendingOperation take)
+            {
+                EndWith(take, messages);
+            }
+            else if (request is DeadLetterHeaderSource headers)
+            {
+                headers.OnLoaded(messages);
+            }
+            else
+            {
+                reads.End((PendingMessages)request, messages);
+            }
         }
     }
 
@@ -107,32 +165,6 @@ internal sealed class OperationTracker(
     }
 
     /// <summary>
-    /// The read that a take needs is served: this node has applied all that the take has to see.
-    /// </summary>
-    public void Serve(PendingOperation take)
-    {
-        QueueInfo? queue = context.Machine.FindQueue(take.Request.TakesFrom!.Value);
-        take.Applied = (new RequestResult { Number = queue?.Number ?? 0 }, context.Applied.Index);
-        if (queue is null)
-        {
-            take.Applied = (new RequestResult { Refusal = Refusal.NoSuchQueue }, context.Applied.Index);
-            EndWith(take, []);
-        }
-        else if (!LooksEmpty(queue.Name))
-        {
-            take.BeginWait(context, deadlines);
-            batches.Add(take);
-        }
-        else
-        {
-            PollOrEnd(take);
-        }
-    }
-
-    /// <summary>The messages of a take were read from disk.</summary>
-    public void OnLoaded(PendingOperation take, TakenMessage[] messages) => EndWith(take, messages);
-
-    /// <summary>
     /// A snapshot replaced the log. It contains some of the requests, and not their results.
     /// </summary>
     public void OnSnapshotInstalled()
@@ -161,7 +193,7 @@ internal sealed class OperationTracker(
     }
 
     /// <summary>The deadline of a request has passed.</summary>
-    public void Expire(PendingOperation operation)
+    private void Expire(PendingOperation operation)
     {
         switch (operation.Stage)
         {
@@ -202,10 +234,40 @@ internal sealed class OperationTracker(
     }
 
     /// <summary>Ends a request that the cluster will not decide, or not in time.</summary>
-    /// <param name="operation">The request.</param>
-    /// <param name="ifNotDone">How it ends if it was certainly not done.</param>
-    public void GiveUp(PendingOperation operation, RequestOutcome ifNotDone) =>
-        Refuse(operation, MayHappen(operation) ? RequestOutcome.OutcomeUnknown : ifNotDone);
+    private void GiveUp(PendingRequest request, RequestOutcome ifNotDone)
+    {
+        if (request is PendingOperation operation)
+        {
+            Refuse(operation, MayHappen(operation) ? RequestOutcome.OutcomeUnknown : ifNotDone);
+        }
+        else
+        {
+            reads.End(request, ifNotDone);
+        }
+    }
+
+    /// <summary>
+    /// The read that a take needs is served: this node has applied all that the take has to see.
+    /// </summary>
+    private void Serve(PendingOperation take)
+    {
+        QueueInfo? queue = context.Machine.FindQueue(take.Request.TakesFrom!.Value);
+        take.Applied = (new RequestResult { Number = queue?.Number ?? 0 }, context.Applied.Index);
+        if (queue is null)
+        {
+            take.Applied = (new RequestResult { Refusal = Refusal.NoSuchQueue }, context.Applied.Index);
+            EndWith(take, []);
+        }
+        else if (!LooksEmpty(queue.Name))
+        {
+            take.BeginWait(context, deadlines);
+            batches.Add(take);
+        }
+        else
+        {
+            PollOrEnd(take);
+        }
+    }
 
     private static bool MayHappen(PendingOperation operation) =>
         operation is { MayBeInSnapshot: true } or { PartResults: not null }

@@ -1,16 +1,24 @@
+using Microsoft.Extensions.Logging;
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Replica;
+using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Disk;
+using RaftMQ.Replica.Events;
 using RaftMQ.Storage;
+using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Node;
 
 /// <summary>
-/// The successive replicas of one process. A new replica begins with an empty folder if the replica
-/// abandons its cluster, or if its data is damaged. Requests that were not handled yet go to the
-/// new replica.
+/// Runs one replica after the other on the calling thread. A new replica begins with an empty folder if the previous replica
+/// has abandoned its cluster, or if its data is damaged. Requests that were not handled yet go to the new replica.
 /// </summary>
-public sealed partial class RaftNode
+internal sealed class ReplicaSupervisor(
+    NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, IPeerEvents peerEvents, ILogger logger,
+    Action<ReplicaEvent> report, Inbox<ReplicaInput> inbox, StatusPublisher status,
+    IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
 {
     /// <summary>
     /// How many times in a row a folder is set aside before the node has become a member again.
@@ -18,22 +26,57 @@ public sealed partial class RaftNode
     /// </summary>
     private const int MaxRepairsInARow = 3;
 
+    private NodeOptions _options = options;
     private int _repairs;
+    private bool _networkStarted;
+
+    /// <summary>Returns why the node ends. Never throws.</summary>
+    public NodeEnd Run()
+    {
+        try
+        {
+            return RunUntilEnd();
+        }
+        catch (Exception e) when (e is StorageRefusedException or StorageDamagedException)
+        {
+            return new NodeEnd(NodeEndReason.DataRefused, e.Message);
+        }
+        catch (EntryFailedException e)
+        {
+            return new NodeEnd(NodeEndReason.EntryFailed, e.Message) { FailedEntry = e };
+        }
+        catch (TooManyOpenFilesException e)
+        {
+            return new NodeEnd(NodeEndReason.DiskFailed, e.Message);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            return NodeEnd.AccessDenied(files.Description, e);
+        }
+        catch (Exception e) when (e is StorageFailedException or IOException)
+        {
+            return new NodeEnd(NodeEndReason.DiskFailed, $"the data folder {files.Description} cannot be used: {e.Message}");
+        }
+        catch (Exception e)
+        {
+            return new NodeEnd(NodeEndReason.Defect, e.ToString());
+        }
+    }
 
     private NodeEnd RunUntilEnd()
     {
-        using IDisposable? folder = _files.TryLock();
+        using IDisposable? folder = files.TryLock();
         if (folder is null)
         {
             throw new StorageRefusedException(
-                $"the data folder {_files.Description} is in use by another process; stop that one, or name another folder");
+                $"the data folder {files.Description} is in use by another process; stop that one, or name another folder");
         }
 
         NodeEnd? end;
         while ((end = RunOnce()) is null)
         {
             // The next replica does not know the consumers of this one.
-            _serving.End();
+            status.EndServing();
             KeepRequestsOnly();
         }
 
@@ -48,13 +91,12 @@ public sealed partial class RaftNode
         NodeEnd? end;
         try
         {
-            host = new ReplicaHost(
-                _options, _files, _network, _logger, _report, _inbox, OnTurn, _replies);
+            host = new ReplicaHost(_options, files, network, logger, report, inbox, status, replies);
             Introduce(host);
             end = host.Run();
             if (end is null)
             {
-                DataFolder.Discard(_files);
+                DataFolder.Discard(files);
             }
         }
         catch (StorageDamagedException damage)
@@ -68,8 +110,8 @@ public sealed partial class RaftNode
 
     private void SetAside(StorageDamagedException damage)
     {
-        _repairs = Status.Phase == NodePhase.Member ? 1 : _repairs + 1;
-        if (Status.Membership is { } members)
+        _repairs = status.Current.Phase == NodePhase.Member ? 1 : _repairs + 1;
+        if (status.Current.Membership is { } members)
         {
             // The configuration file may be older than the membership. The current members are the
             // ones that can admit this node again.
@@ -84,7 +126,7 @@ public sealed partial class RaftNode
 
         string? refusal = !_options.AutomaticRepair ? "repair.automatic is off"
             : _repairs > MaxRepairsInARow ? $"it has been set aside {MaxRepairsInARow} times in a row, so the disk may be faulty"
-            : DamagedFolder.SetAside(_files, _options.Node, _options.ForReplica(), _options.Wal, damage.Message);
+            : DamagedFolder.SetAside(files, _options.Node, _options.ForReplica(), _options.Wal, damage.Message);
         if (refusal is not null)
         {
             throw new StorageDamagedException(
@@ -93,20 +135,20 @@ public sealed partial class RaftNode
                 + "it receives all data again");
         }
 
-        Log.SetAside(_logger, _options.Node.Value, damage.Message);
+        Log.SetAside(logger, _options.Node.Value, damage.Message);
     }
 
     private void Introduce(ReplicaHost host)
     {
         if (_networkStarted)
         {
-            _network.SetVersions(host.Versions);
-            _network.Identify(host.Identity);
+            network.SetVersions(host.Versions);
+            network.Identify(host.Identity);
         }
         else
         {
             _networkStarted = true;
-            _network.Start(host.Identity, host.Versions, this);
+            network.Start(host.Identity, host.Versions, peerEvents);
         }
     }
 
@@ -116,12 +158,12 @@ public sealed partial class RaftNode
     private void KeepRequestsOnly()
     {
         var left = new Queue<ReplicaInput>();
-        _inbox.Take(ref left, 0);
+        inbox.Take(ref left, 0);
         foreach (ReplicaInput input in left)
         {
             if (input is ClientInput)
             {
-                _inbox.Post(input);
+                inbox.Post(input);
             }
         }
     }

@@ -5,16 +5,16 @@ using RaftMQ.Replica.Batches;
 namespace RaftMQ.Replica.Tests.Batches;
 
 /// <summary>When a node sends its requests, and how often.</summary>
-public sealed class BatchSenderTests
+public sealed class BatchWindowTests
 {
     private const int RetryMs = 100;
 
     private readonly List<(ulong Number, int Requests)> _sent = [];
-    private readonly BatchSender<TestRequest> _sender;
+    private readonly BatchWindow<TestRequest> _sender;
 
-    public BatchSenderTests()
+    public BatchWindowTests()
     {
-        _sender = new BatchSender<TestRequest>(
+        _sender = new BatchWindow<TestRequest>(
             entry =>
             {
                 Batch.TryRead(entry, out Batch batch).ShouldBeTrue();

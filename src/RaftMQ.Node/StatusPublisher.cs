@@ -1,10 +1,11 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica;
+using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
 
 /// <summary>Publishes a new <see cref="NodeStatus"/> after each turn that has changed it.</summary>
-public sealed partial class RaftNode
+internal sealed class StatusPublisher(NodeId node)
 {
     /// <summary>Smaller changes of the memory in use are not published.</summary>
     private const long GaugeStepBytes = 1024 * 1024;
@@ -12,19 +13,38 @@ public sealed partial class RaftNode
     /// <summary>The precision of <see cref="FollowerProgress.SilentMs"/>.</summary>
     private const long SilenceStepMs = 100;
 
-    private void OnTurn(QueueReplica replica, bool stopping, DiskGauges disk)
+    private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private NodeStatus _status = new()
+    {
+        Identity = new ServerIdentity(ClusterId.None, new ServerId(node, 0)),
+        Serving = new ServingPeriod(),
+    };
+
+    /// <summary>May be read from any thread.</summary>
+    public NodeStatus Current => Volatile.Read(ref _status);
+
+    /// <summary>Completes after the first turn of a replica, or when the node has ended without one.</summary>
+    public Task Recovered => _recovered.Task;
+
+    /// <summary>Closes the connections of the current serving period.</summary>
+    public void EndServing() => Current.Serving.End();
+
+    public void OnStopped() =>
+        Publish(Current with { Phase = NodePhase.Stopped, Role = Role.Follower, Leader = null, IsCaughtUp = false });
+
+    public void OnTurn(QueueReplica replica, DiskGauges disk)
     {
         RaftCore core = replica.Core;
-        NodePhase phase = stopping ? NodePhase.Stopping
+        NodePhase phase = replica.IsStopping ? NodePhase.Stopping
             : core.OlderCopy is not null ? NodePhase.OlderCopy
             : !replica.Identity.Cluster.IsSet ? NodePhase.Uninitialised
             : replica.IsMember ? NodePhase.Member
             : replica.IsRemoved ? NodePhase.Removed
             : NodePhase.AwaitingPromotion;
-        NodeStatus before = Status;
-        _serving = _serving.Continue(replica.ServesUntilMs);
+        NodeStatus before = Current;
+        ServingPeriod serving = before.Serving.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
-            || before.Leader != core.Leader?.Node || before.Identity != replica.Identity || before.Serving != _serving;
+            || before.Leader != core.Leader?.Node || before.Identity != replica.Identity || before.Serving != serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];
         bool isCaughtUp = phase == NodePhase.Member && replica.IsCaughtUp;
         bool hasChanged = before.IsCaughtUp != isCaughtUp || before.CommitIndex != core.CommitIndex
@@ -56,7 +76,7 @@ public sealed partial class RaftNode
                 CommitIndex = core.CommitIndex,
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
-                Serving = _serving,
+                Serving = serving,
                 CaughtUpAtMs = before.IsCaughtUp ? Environment.TickCount64 : before.CaughtUpAtMs,
                 LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - Environment.TickCount64 : null,
                 StateHash = isNews || before.AppliedIndex != replica.AppliedIndex ? replica.Machine.StateHash : before.StateHash,
@@ -101,6 +121,6 @@ public sealed partial class RaftNode
     private void Publish(NodeStatus status)
     {
         Volatile.Write(ref _status, status);
-        _requests.OnRecovered();
+        _recovered.TrySetResult();
     }
 }

@@ -2,25 +2,27 @@ using RaftMQ.Consensus;
 using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Batches;
 using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Parts;
 
 /// <summary>How requests on a follower end, without the rest of the replica.</summary>
-public sealed class RequestTrackerTests
+public sealed class ClientRequestsTests
 {
     private readonly FollowerContext _node = new();
-    private readonly RequestTracker _requests;
+    private readonly ReadTracker _reads;
+    private readonly ClientRequests _requests;
 
-    public RequestTrackerTests()
+    public ClientRequestsTests()
     {
         ReplicaContext context = _node.Replica;
         context.UpdateTime(new TickInput(1_000, 1_700_000_000_000));
         var capacity = new DiskCapacity(context);
         var contents = new ContentLoader(context);
-        var entries = new EntrySources(context, capacity, new PeerDirectory(context), contents);
-        _requests = new RequestTracker(context, entries.Own, contents, capacity);
+        var deadlines = new Deadlines();
+        _reads = new ReadTracker(context, deadlines, contents);
+        var sender = new BatchSender(context, new BatchIntake(context, capacity));
+        _requests = new ClientRequests(context, deadlines, _reads, sender, contents, capacity);
     }
 
     private int LeaderWaitMs => _node.Replica.Options.LeaderWaitMilliseconds;
@@ -101,7 +103,7 @@ public sealed class RequestTrackerTests
     private PendingRead<int> StartRead()
     {
         var read = new PendingRead<int>(_ => 42);
-        _requests.Start(read);
+        _reads.Start(read);
         return read;
     }
 
@@ -111,7 +113,7 @@ public sealed class RequestTrackerTests
         PendingRead<int> read = StartRead();
         var output = new RaftOutput();
         output.ReadsReady.Add(new ReadReady(read.Read!.Value, new LogIndex(index)));
-        _requests.Reads.Update(output);
+        _reads.Update(output);
         return read;
     }
 

@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Peers;
@@ -8,29 +9,30 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>The turns in which production and the simulator step a replica.</summary>
-public sealed class ReplicaDriverTests
+public sealed class QueueReplicaTests
 {
     private const int TickMs = 10;
 
     private readonly Queue<ReplicaInput> _inputs = new();
     private readonly List<ReplicaInput> _handled = [];
+    private ReplicaEnd? _end;
 
     [Fact]
     public void A_turn_handles_a_limited_number_of_inputs()
     {
         TestCluster cluster = SingleNode();
-        ReplicaDriver driver = DriverOf(cluster[1], firstTickMs: long.MaxValue);
-        driver.MaxInputsPerTurn = 2;
+        QueueReplica replica = ReplicaOf(cluster[1], firstTickMs: long.MaxValue);
+        replica.MaxInputsPerTurn = 2;
         for (int i = 0; i < 5; i++)
         {
             _inputs.Enqueue(new RequestInput(Ask.Queues()));
         }
 
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
         _inputs.Count.ShouldBe(3);
 
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
         _inputs.ShouldBeEmpty();
     }
 
@@ -67,10 +69,10 @@ public sealed class ReplicaDriverTests
     public void A_tick_comes_after_the_inputs_of_the_same_turn()
     {
         TestCluster cluster = SingleNode();
-        ReplicaDriver driver = DriverOf(cluster[1], cluster.NowMs);
+        QueueReplica replica = ReplicaOf(cluster[1], cluster.NowMs);
         _inputs.Enqueue(new RequestInput(Ask.Queues()));
 
-        driver.Step(_inputs, cluster.NowMs, wallMs: 7);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 7);
 
         _handled.Select(input => input.GetType()).ShouldBe([typeof(RequestInput), typeof(TickInput)]);
         _handled[1].ShouldBe(new TickInput(cluster.NowMs, WallMs: 7));
@@ -80,53 +82,53 @@ public sealed class ReplicaDriverTests
     public void Missed_ticks_are_not_repeated_in_a_burst()
     {
         TestCluster cluster = SingleNode();
-        ReplicaDriver driver = DriverOf(cluster[1], cluster.NowMs);
+        QueueReplica replica = ReplicaOf(cluster[1], cluster.NowMs);
         long lateMs = cluster.NowMs + (50 * TickMs);
 
         for (int i = 0; i < 20; i++)
         {
-            driver.Step(_inputs, lateMs, wallMs: 0);
+            _end = replica.Step(_inputs, lateMs, wallMs: 0);
             lateMs++;
         }
 
         _handled.Count.ShouldBe(3, "one is late, one is due at once, and one a tick later");
-        driver.NextTickMs.ShouldBeGreaterThanOrEqualTo(lateMs);
+        replica.NextTickMs.ShouldBeGreaterThanOrEqualTo(lateMs);
     }
 
     [Fact]
     public void A_stopping_node_ends_when_its_last_request_has_ended()
     {
         TestCluster cluster = SingleNode();
-        ReplicaDriver driver = DriverOf(cluster[1], firstTickMs: long.MaxValue);
+        QueueReplica replica = ReplicaOf(cluster[1], firstTickMs: long.MaxValue);
         cluster[1].DiskIsHeld = true;
         PendingOperation request = cluster[1].Submit(Ask.Publish("orders", "m"u8));
 
         _inputs.Enqueue(new StopInput(HandOver: false));
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
-        driver.IsStopping.ShouldBeTrue();
-        driver.End.ShouldBeNull("a request waits for the disk");
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
+        replica.IsStopping.ShouldBeTrue();
+        _end.ShouldBeNull("a request waits for the disk");
 
         cluster[1].DiskIsHeld = false;
         cluster.Until(() => request.HasEnded);
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
-        driver.End!.Reason.ShouldBe(ReplicaEndReason.Stopped);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
+        _end!.Reason.ShouldBe(ReplicaEndReason.Stopped);
     }
 
     [Fact]
     public void A_stopping_node_does_not_wait_for_ever_for_a_request()
     {
         TestCluster cluster = SingleNode();
-        ReplicaDriver driver = DriverOf(cluster[1], firstTickMs: long.MaxValue);
+        QueueReplica replica = ReplicaOf(cluster[1], firstTickMs: long.MaxValue);
         cluster[1].DiskIsHeld = true;
         cluster[1].Submit(Ask.Publish("orders", "m"u8));
         _inputs.Enqueue(new StopInput(HandOver: false));
 
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
-        driver.Step(_inputs, cluster.NowMs + 2_000, wallMs: 0);
-        driver.End.ShouldBeNull();
-        driver.Step(_inputs, cluster.NowMs + 2_001, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs + 2_000, wallMs: 0);
+        _end.ShouldBeNull();
+        _end = replica.Step(_inputs, cluster.NowMs + 2_001, wallMs: 0);
 
-        driver.End!.Reason.ShouldBe(ReplicaEndReason.Stopped);
+        _end!.Reason.ShouldBe(ReplicaEndReason.Stopped);
     }
 
     [Fact]
@@ -135,13 +137,13 @@ public sealed class ReplicaDriverTests
         var cluster = new TestCluster(seed: 51, nodes: 3);
         TestNode leader = cluster.StartAndElect();
         cluster.Pass(10);
-        ReplicaDriver driver = DriverOf(leader, firstTickMs: long.MaxValue);
+        QueueReplica replica = ReplicaOf(leader, firstTickMs: long.MaxValue);
         _inputs.Enqueue(new StopInput(HandOver: true));
         long? newLeaderSinceMs = null;
 
-        while (driver.End is null)
+        while (_end is null)
         {
-            driver.Step(_inputs, cluster.NowMs, wallMs: 0);
+            _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
             if (leader.Replica.Core.Role != Role.Leader)
             {
                 newLeaderSinceMs ??= cluster.NowMs;
@@ -159,16 +161,16 @@ public sealed class ReplicaDriverTests
         var cluster = new TestCluster(seed: 52, nodes: 3);
         TestNode leader = cluster.StartAndElect();
         cluster.Pass(10);
-        ReplicaDriver driver = DriverOf(leader, firstTickMs: long.MaxValue);
+        QueueReplica replica = ReplicaOf(leader, firstTickMs: long.MaxValue);
         _inputs.Enqueue(new StopInput(HandOver: true));
 
         // The others get no message in the meantime.
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
-        driver.Step(_inputs, cluster.NowMs + 1_000, wallMs: 0);
-        driver.End.ShouldBeNull();
-        driver.Step(_inputs, cluster.NowMs + 1_001, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs + 1_000, wallMs: 0);
+        _end.ShouldBeNull();
+        _end = replica.Step(_inputs, cluster.NowMs + 1_001, wallMs: 0);
 
-        driver.End!.Reason.ShouldBe(ReplicaEndReason.Stopped);
+        _end!.Reason.ShouldBe(ReplicaEndReason.Stopped);
     }
 
     [Fact]
@@ -176,7 +178,7 @@ public sealed class ReplicaDriverTests
     {
         var cluster = new TestCluster(seed: 53, nodes: 2);
         cluster[1].Start();
-        ReplicaDriver driver = DriverOf(cluster[1], cluster.NowMs);
+        QueueReplica replica = ReplicaOf(cluster[1], cluster.NowMs);
         ServerId self = cluster[1].Replica.Identity.Server;
         var creator = new ServerId(new NodeId(2), 1);
         var membership = new Membership([TestCluster.MemberOf(2) with { Incarnation = 1 }]);
@@ -189,11 +191,27 @@ public sealed class ReplicaDriverTests
         _inputs.Enqueue(inOtherCluster);
         _inputs.Enqueue(read);
 
-        driver.Step(_inputs, cluster.NowMs, wallMs: 0);
+        _end = replica.Step(_inputs, cluster.NowMs, wallMs: 0);
 
-        driver.End!.Reason.ShouldBe(ReplicaEndReason.ClusterAbandoned);
+        _end!.Reason.ShouldBe(ReplicaEndReason.ClusterAbandoned);
         _inputs.ShouldBe([read]);
         _handled.Count.ShouldBe(2, "no tick either");
+    }
+
+    [Fact]
+    public void Time_is_advanced_before_requests_can_fill_the_log()
+    {
+        TestCluster cluster = SingleNode();
+        cluster.Do(1, QueueRequest.Of(new Publish(MessageContent.For(QueueName.Of("orders"), default)) { DelayMs = 1 }));
+        QueueReplica replica = ReplicaOf(cluster[1], cluster.NowMs);
+        LogIndex last = replica.Core.Log.Last.Index;
+        _inputs.Enqueue(new RequestInput(new PendingOperation(Ask.Publish("orders", "next"u8))));
+
+        replica.Step(_inputs, cluster.NowMs + 100, cluster[1].Clocks.WallMs + 100);
+
+        replica.Core.Log.TryGet(last.Next, out LogEntry first).ShouldBeTrue();
+        first.Payload.ToArray().ShouldBe(BatchWriter.Alone(default(AdvanceTime)));
+        replica.Core.Log.Last.Index.ShouldBeGreaterThan(last.Next);
     }
 
     private static TestCluster SingleNode()
@@ -204,9 +222,10 @@ public sealed class ReplicaDriverTests
         return cluster;
     }
 
-    /// <summary>
-    /// A driver for a node of the test cluster. The cluster still ticks the node if the driver does
-    /// not.
-    /// </summary>
-    private ReplicaDriver DriverOf(TestNode node, long firstTickMs) => new(node.Replica, firstTickMs) { OnInput = _handled.Add };
+    /// <summary>The test cluster still ticks the node, also if <see cref="QueueReplica.Step"/> does not.</summary>
+    private QueueReplica ReplicaOf(TestNode node, long firstTickMs)
+    {
+        (node.Replica.NextTickMs, node.Replica.OnInput) = (firstTickMs, _handled.Add);
+        return node.Replica;
+    }
 }

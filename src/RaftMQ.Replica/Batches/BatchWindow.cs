@@ -1,0 +1,240 @@
+using System.Diagnostics.CodeAnalysis;
+using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Replica.Batches;
+
+/// <summary>
+/// Packs the requests of this node into numbered batches, and sends each batch to the leader until
+/// this node has applied it. The leader appends every batch once and in order
+/// (<see cref="BatchOrder"/>), so it does no harm to send a batch again.
+/// </summary>
+/// <typeparam name="TRequest">The type of the requests.</typeparam>
+/// <param name="send">Sends a log entry to the leader. The entry may be lost.</param>
+/// <param name="maxBatchBytes">The most bytes of a batch of several requests.</param>
+internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, int maxBatchBytes)
+    where TRequest : class, IBatchedRequest
+{
+    /// <summary>The most batches that are sent and not applied yet.</summary>
+    public const int MaxSent = Batch.MaxInFlight;
+
+    /// <summary>
+    /// The most bytes that are sent and not applied yet: 8 MiB. One larger batch is sent alone.
+    /// </summary>
+    public const int MaxSentBytes = 8 * 1024 * 1024;
+
+    /// <summary>The most messages that a batch of several requests delivers or settles, so that the batch is not cut.</summary>
+    public const int MaxBatchMessages = 16_384;
+
+    /// <summary>The longest time between two attempts, as a multiple of the first one.</summary>
+    private const int MaxRetryFactor = 16;
+
+    private readonly Queue<SentBatch<TRequest>> _sent = new();
+    private readonly BatchWriter _writer = new() { MaxBytes = maxBatchBytes };
+    private uint _run;
+    private ulong _lastNumber;
+    private long _sentBytes;
+
+    /// <summary>
+    /// When a batch was applied last, or everything was sent, in monotonic milliseconds.
+    /// </summary>
+    private long _progressMs;
+    private int _retryFactor = 1;
+
+    /// <summary>Whether there is a request that was sent and is not applied yet.</summary>
+    public bool HasSent => _sent.Count > 0;
+
+    /// <summary>The requests that are in no batch yet.</summary>
+    public WaitingRequests<TRequest> Waiting { get; } = new();
+
+    /// <summary>
+    /// The requests that were sent and are not applied yet. Nobody knows whether they will be.
+    /// </summary>
+    public IEnumerable<TRequest> Sent => _sent.SelectMany(batch => batch.Parts).Select(part => part.Request);
+
+    /// <summary>The cluster has opened a run for this process. Its batches begin with 1.</summary>
+    public void Begin(uint run)
+    {
+        Invariant.Require(_sent.Count == 0, "a run begins without batches of another one");
+        (_run, _lastNumber) = (run, 0);
+    }
+
+    /// <summary>
+    /// The cluster has ended the run, although this process is alive. What is not applied yet never
+    /// will be. These requests wait for the next run, before all others.
+    /// </summary>
+    public void End()
+    {
+        Return([.. TakeUpTo(ulong.MaxValue)]);
+        _run = 0;
+    }
+
+    /// <summary>Sends the waiting requests in batches, as far as the limits allow.</summary>
+    public void Send(long nowMs)
+    {
+        while (_run != 0 && TryPack(nowMs, out SentBatch<TRequest>? batch))
+        {
+            if (_sent.Count == 0)
+            {
+                BeginWait(nowMs);
+            }
+
+            _sent.Enqueue(batch);
+            _sentBytes += batch.Payload.Length;
+            send(batch.Payload);
+        }
+    }
+
+    /// <summary>
+    /// Sends everything again that is not applied yet, because there is a new leader or a new link.
+    /// </summary>
+    public void SendAgain()
+    {
+        foreach (SentBatch<TRequest> batch in _sent)
+        {
+            send(batch.Payload);
+        }
+    }
+
+    /// <summary>Sends everything again if nothing was applied for a while.</summary>
+    /// <param name="nowMs">Monotonic milliseconds.</param>
+    /// <param name="retryMs">How long to wait for the first result. The time doubles with each
+    /// attempt.</param>
+    public void OnTick(long nowMs, int retryMs)
+    {
+        if (_sent.Count > 0 && nowMs - _progressMs >= (long)_retryFactor * retryMs)
+        {
+            _retryFactor = Math.Min(2 * _retryFactor, MaxRetryFactor);
+            _progressMs = nowMs;
+            SendAgain();
+        }
+    }
+
+    /// <summary>Whether the payload of an entry is the oldest batch that was sent.</summary>
+    public bool IsNext(ReadOnlySpan<byte> payload) =>
+        _sent.TryPeek(out SentBatch<TRequest>? oldest) && payload.SequenceEqual(oldest.Payload.Span);
+
+    /// <summary>
+    /// This node has applied one of its batches. What was not executed waits again: the rest of a list, and after a cut the rest
+    /// of this batch and all later batches.
+    /// </summary>
+    /// <returns>What was executed, in the order of the results.</returns>
+    public IReadOnlyList<BatchPart<TRequest>> OnApplied(EngineResults results, long nowMs)
+    {
+        Invariant.Require(_sent.TryDequeue(out SentBatch<TRequest>? batch), "only batches that were sent are applied");
+        Invariant.Require(batch!.Number == results.Batch, "batches are applied in order, and each once");
+        _sentBytes -= batch.Payload.Length;
+        BeginWait(nowMs);
+        Waiting.OnLanded(batch.Parts);
+
+        List<TRequest>? unfinished = KeepExecuted(batch.Parts, results);
+        if (results.IsCut)
+        {
+            (unfinished ??= []).AddRange(TakeUpTo(batch.Number + MaxSent));
+        }
+
+        Waiting.OnExecuted(batch.Parts, batch.SentMs, nowMs);
+        if (unfinished is not null)
+        {
+            Return(unfinished);
+        }
+
+        return batch.Parts;
+    }
+
+    /// <summary>The state has used up the batch numbers up to this one, and no results will come for them.</summary>
+    /// <returns>The requests of these batches.</returns>
+    public IReadOnlyList<TRequest> TakeUpTo(ulong number)
+    {
+        _lastNumber = Math.Max(_lastNumber, number);
+        var requests = new List<TRequest>();
+        while (_sent.TryPeek(out SentBatch<TRequest>? batch) && batch.Number <= number)
+        {
+            _sent.Dequeue();
+            _sentBytes -= batch.Payload.Length;
+            Waiting.OnLanded(batch.Parts);
+            requests.AddRange(batch.Parts.Select(part => part.Request));
+        }
+
+        return requests;
+    }
+
+    /// <summary>Reduces the parts of a batch to what was executed, and records their work.</summary>
+    /// <returns>The requests that are not completely executed; null if there are none.</returns>
+    private List<TRequest>? KeepExecuted(List<BatchPart<TRequest>> parts, EngineResults results)
+    {
+        List<TRequest>? unfinished = null;
+        for (int i = 0, place = 0; i < parts.Count; i++)
+        {
+            TRequest request = parts[i].Request;
+            int count = Math.Min(parts[i].Count, results.Requests.Count - place);
+            long ordinary = (count * Waiting.OrdinaryWork) + (request.ListCount == 0 ? 3L * Work.Message * request.Messages : 0);
+            parts[i] = parts[i] with { Count = count, ExtraWork = Math.Max(0, results.WorkOf(place, count) - ordinary) };
+            place += count;
+            request.AppliedCount += count;
+            if (request.AppliedCount < Math.Max(1, request.ListCount))
+            {
+                (unfinished ??= []).Add(request);
+            }
+            else
+            {
+                request.AppliedCount = 0;
+            }
+        }
+
+        parts.RemoveAll(static part => part.Count == 0);
+        return unfinished;
+    }
+
+    private void Return(List<TRequest> requests)
+    {
+        requests.ForEach(request => request.IsSent = false);
+        Waiting.Return(requests);
+    }
+
+    private bool HasSpaceFor(TRequest next) =>
+        _sent.Count == 0 || (_sent.Count < MaxSent && _sentBytes + Math.Max(next.Encoded.Length, maxBatchBytes) <= MaxSentBytes);
+
+    private void BeginWait(long nowMs) => (_retryFactor, _progressMs) = (1, nowMs);
+
+    private bool TryWrite(in BatchPart<TRequest> part)
+    {
+        TRequest request = part.Request;
+        return request.ListCount == 0 ? _writer.TryAdd(request.Encoded.Span, request.User) : _writer.TryAddList(
+            part.Count == request.ListCount ? request.Encoded.Span
+                : RequestList.Slice(request.Encoded, request.AppliedCount, part.Count),
+            part.Count,
+            request.User);
+    }
+
+    private bool TryPack(long nowMs, [NotNullWhen(true)] out SentBatch<TRequest>? batch)
+    {
+        batch = null;
+        if (!Waiting.TryPeek(out BatchPart<TRequest> next) || !HasSpaceFor(next.Request))
+        {
+            return false;
+        }
+
+        var parts = new List<BatchPart<TRequest>>();
+        (int messages, long work) = (0, 0);
+        do
+        {
+            messages += next.Request.Messages;
+            work += next.ExpectedWork + (next.Count * Waiting.OrdinaryWork);
+            if ((parts.Count > 0 && (messages > MaxBatchMessages || work > Waiting.MaxWorkPerEntry)) || !TryWrite(next))
+            {
+                break;
+            }
+
+            Waiting.Take(next, nowMs);
+            next.Request.IsSent = true;
+            parts.Add(next);
+        }
+        while (Waiting.TryPeek(out next));
+
+        batch = new SentBatch<TRequest>(++_lastNumber, _writer.Complete(_run, _lastNumber), parts, nowMs);
+        return true;
+    }
+}
