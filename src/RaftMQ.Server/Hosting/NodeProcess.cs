@@ -60,7 +60,7 @@ internal static partial class NodeProcess
         // The listeners start before the node, so that clients find the ports open while the log is being read.
         ILogger nodeLogger = logs.CreateLogger("RaftMQ.Node");
         await using var node = new RaftNode(
-            plan.Node, network, nodeLogger, happened => EventText.Write(nodeLogger, happened, plan.Scheme));
+            plan.Node, network, nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
         var connections = new ClientConnections(plan.Http);
         var service = new HttpService(node, plan.Node, connections, ProgramVersion.Number)
         {

@@ -1,6 +1,9 @@
 using System.Reflection;
+using System.Text;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Events;
@@ -10,7 +13,7 @@ using RaftMQ.Server.Logging;
 namespace RaftMQ.Server.Tests.Logging;
 
 /// <summary>Every event of a replica has a text for the log.</summary>
-public sealed partial class EventTextTests
+public sealed partial class ReplicaLogTests
 {
     private static readonly Member _member = new(new NodeId(1), 5, "moved:7001", "moved:8081");
 
@@ -34,7 +37,7 @@ public sealed partial class EventTextTests
     {
         foreach (ReplicaEvent sample in SamplesOf(kind))
         {
-            (LogLevel level, string text) = EventText.Of(sample);
+            (LogLevel level, string text) = LineOf(sample);
 
             text.ShouldNotBe(sample.ToString(), "there is no text for this event");
             text.ShouldNotContain("  ");
@@ -54,10 +57,10 @@ public sealed partial class EventTextTests
     [InlineData(2, "2 messages in 2 queues", "2 log entries", "2 files")]
     public void A_noun_is_singular_only_after_the_number_one(int count, string contents, string entries, string files)
     {
-        EventText.Of(new SnapshotInstalled(default, count, count)).Text.ShouldEndWith(contents);
-        EventText.Of(new ClusterAbandoned(default, default, new LostData(count, count, (ulong)count))).Text
+        LineOf(new SnapshotInstalled(default, count, count)).Text.ShouldEndWith(contents);
+        LineOf(new ClusterAbandoned(default, default, new LostData(count, count, (ulong)count))).Text
             .ShouldEndWith($"{contents}, {entries}");
-        EventText.Of(new SetAsideFilesDeleted(count)).Text.ShouldContain($"deleted {files} ");
+        LineOf(new SetAsideFilesDeleted(count)).Text.ShouldContain($"deleted {files} ");
     }
 
     [Fact]
@@ -66,7 +69,7 @@ public sealed partial class EventTextTests
 
     [Fact]
     public void Advice_on_a_moved_node_contains_the_command() =>
-        EventText.Of(new ConfiguredAddressDiffers(_member, _member with { PeerAddress = "old:7001" })).Text.ShouldContain(
+        LineOf(new ConfiguredAddressDiffers(_member, _member with { PeerAddress = "old:7001" })).Text.ShouldContain(
             "raftmq cluster move 1 --client moved:8081 --peer moved:7001 --url http://moved:8081");
 
     [Fact]
@@ -74,9 +77,39 @@ public sealed partial class EventTextTests
     {
         var log = new RecordingLogger();
 
-        EventText.Write(log, new DiskFull(null));
+        ReplicaLog.Write(log, new DiskFull(null));
 
-        log.Lines.ShouldHaveSingleItem().ShouldBe((LogLevel.Warning, "DiskFull", EventText.Of(new DiskFull(null)).Text));
+        log.Lines.ShouldHaveSingleItem().ShouldBe((LogLevel.Warning, "DiskFull", LineOf(new DiskFull(null)).Text));
+    }
+
+    [Fact]
+    public void The_JSON_line_of_an_election_has_the_leader_and_the_term_as_fields()
+    {
+        JsonNode line = JsonOf(new LeaderChanged(new NodeId(2), new Term(7)));
+
+        ((string?)line["event"]).ShouldBe("LeaderChanged");
+        ((string?)line["message"]).ShouldBe("following node 2, the leader of term 7");
+        line["values"]!.ToJsonString().ShouldBe("""{"leader":"2","term":"7"}""");
+    }
+
+    [Fact]
+    public void The_JSON_line_about_a_peer_has_the_node_as_a_field() =>
+        ((string?)JsonOf(new PeerUnreachable(new NodeId(3), 1_500, HasOlderCopy: true))["values"]!["node"]).ShouldBe("3");
+
+    private static JsonNode JsonOf(ReplicaEvent happened)
+    {
+        var log = new RecordingLogger();
+        ReplicaLog.Write(log, happened);
+        return JsonNode.Parse(log.Json.ToString())!;
+    }
+
+    private static (LogLevel Level, string Text) LineOf(ReplicaEvent happened)
+    {
+        var log = new RecordingLogger();
+        ReplicaLog.Write(log, happened);
+        (LogLevel level, string? name, string text) = log.Lines.ShouldHaveSingleItem();
+        name.ShouldBe(happened.GetType().Name);
+        return (level, text);
     }
 
     /// <summary>An event with all its values, and one without those that may be missing.</summary>
@@ -104,13 +137,19 @@ public sealed partial class EventTextTests
     {
         public List<(LogLevel Level, string? Event, string Text)> Lines { get; } = [];
 
+        public StringBuilder Json { get; } = new();
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
             Lines.Add((logLevel, eventId.Name, formatter(state, exception)));
+            using var json = new StringWriter(Json);
+            new JsonLineFormatter().Write(new LogEntry<TState>(logLevel, "", eventId, state, exception, formatter), null, json);
+        }
     }
 }

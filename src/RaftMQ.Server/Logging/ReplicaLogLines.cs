@@ -1,0 +1,230 @@
+using RaftMQ.Consensus;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Server.Logging;
+
+/// <summary>
+/// The log lines for the events of a replica. Each says what happened, why, and what to do. In a JSON line, the name of the
+/// method is the <c>event</c>, and its parameters are the <c>values</c>.
+/// </summary>
+internal static partial class ReplicaLogLines
+{
+    [LoggerMessage(LogLevel.Information, "following node {Leader}, the leader of term {Term}")]
+    public static partial void LeaderChanged(ILogger logger, NodeId leader, Term term);
+
+    [LoggerMessage(LogLevel.Information, "leader of term {Term}")]
+    public static partial void LeadershipGained(ILogger logger, Term term);
+
+    [LoggerMessage(LogLevel.Information, "no longer the leader; term {Term}")]
+    public static partial void LeadershipLost(ILogger logger, Term term);
+
+    [LoggerMessage(LogLevel.Information, "stopping: transferring leadership")]
+    public static partial void LeaderStopping(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "transferring leadership: the disk of this node has written nothing for {StalledMs} ms, and the disks of other "
+        + "nodes work; check the disk")]
+    public static partial void LeaderDiskStalled(ILogger logger, long stalledMs);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "transferring leadership to node {Target}: the disk of this node is full, and a majority of the nodes has space; "
+        + "free some space")]
+    public static partial void LeaderFull(ILogger logger, NodeId target);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "this node has no data, and another member belongs to a cluster: waiting for the leader of that cluster to send "
+        + "the log; raftmq cluster status shows whether there is a leader")]
+    public static partial void WaitingToJoin(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "waiting for {Missing}: a new cluster is created only when all members are reachable; if the cluster is new and a "
+        + "member never comes, correct members in the configuration file of every node and restart them")]
+    public static partial void WaitingForMembers(ILogger logger, string missing);
+
+    [LoggerMessage(LogLevel.Information, "all members are reachable: waiting for node {Creator} to create the cluster")]
+    public static partial void WaitingForCreator(ILogger logger, NodeId creator);
+
+    [LoggerMessage(LogLevel.Information, "creating cluster {Cluster}: {Reachable} of {Members} members are reachable")]
+    public static partial void ClusterCreated(ILogger logger, ClusterId cluster, int reachable, int members);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "a majority of the members has no data: creating a new cluster; the data of the other members is lost")]
+    public static partial void OtherDataDiscarded(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "joining cluster {Cluster} without data: this node receives the log and then becomes a voter")]
+    public static partial void ClusterJoined(ILogger logger, ClusterId cluster);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "refused to join cluster {Refused}: this node belongs to cluster {Cluster}; if that cluster is lost, empty the "
+        + "data folder")]
+    public static partial void JoinRefused(ILogger logger, ClusterId refused, ClusterId cluster);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "this node created a cluster and has lost its log; empty the data folder, so that the node returns as a new "
+        + "incarnation")]
+    public static partial void CreatorLostLog(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "leaving cluster {Cluster}: a majority of the members does not belong to it; {Lost}")]
+    public static partial void ClusterAbandoned(ILogger logger, ClusterId cluster, string lost);
+
+    [LoggerMessage(LogLevel.Warning, "{Text}")]
+    public static partial void OlderCopyDetected(ILogger logger, string text);
+
+    [LoggerMessage(LogLevel.Information, "this node has all data again: deleted {Files} set aside after damage")]
+    public static partial void SetAsideFilesDeleted(ILogger logger, string files);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "the limits in the configuration file differ from those of the cluster, which are in force; raftmq cluster limits "
+        + "shows and changes them")]
+    public static partial void LimitsDiffer(ILogger logger);
+
+    [LoggerMessage(LogLevel.Information, "members: {Members}")]
+    public static partial void MembersChanged(ILogger logger, string members);
+
+    [LoggerMessage(LogLevel.Warning, "this node was removed from the cluster: it is no longer a member, and may be stopped")]
+    public static partial void NodeRemoved(ILogger logger);
+
+    [LoggerMessage(LogLevel.Information, "this node has caught up and is a voter now")]
+    public static partial void NodePromoted(ILogger logger);
+
+    [LoggerMessage(LogLevel.Information, "{Change}: proposed as entry {Entry}")]
+    public static partial void ChangeProposed(ILogger logger, ClusterChange change, LogPosition entry);
+
+    [LoggerMessage(LogLevel.Information, "caught up and voters from now on: {Nodes}; they replace {Replaced}")]
+    public static partial void VotersPromoted(ILogger logger, string nodes, string replaced);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the data of {Nodes} is lost: the data folders are empty, and the other voters are too few to elect a leader; if "
+        + "the old folders cannot be restored: raftmq recover (docs/guides/recover-from-losing-a-majority.md)")]
+    public static partial void MajorityLost(ILogger logger, string nodes);
+
+    [LoggerMessage(LogLevel.Information, "raising the cluster from version {From} to {To}: every member supports it")]
+    public static partial void VersionRaiseProposed(ILogger logger, int from, int to);
+
+    [LoggerMessage(LogLevel.Information, "the cluster is at version {Version}")]
+    public static partial void VersionChanged(ILogger logger, int version);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "this node is not ready, because node {Node} sends an entry that it cannot store: {Reason}; if no node was "
+        + "upgraded, check that node and who can reach the peer port")]
+    public static partial void VersionRefused(ILogger logger, NodeId node, string reason);
+
+    [LoggerMessage(LogLevel.Information, "{Disk} has space again: publishes are accepted")]
+    public static partial void DiskSpaceAvailable(ILogger logger, string disk);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "{Disk} is full except for the reserve: publishes are refused; consume messages or free some space")]
+    public static partial void DiskFull(ILogger logger, string disk);
+
+    [LoggerMessage(LogLevel.Warning, "{Disk} is full and the reserve is used up: this node stores nothing more; free some space")]
+    public static partial void DiskReserveUsed(ILogger logger, string disk);
+
+    [LoggerMessage(LogLevel.Information, "installed a snapshot up to entry {Entry}: {Contents}")]
+    public static partial void SnapshotInstalled(ILogger logger, LogPosition entry, string contents);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the snapshot of node {Node} up to entry {Entry} could not be stored: {Reason}; the transfer starts again")]
+    public static partial void SnapshotNotStored(ILogger logger, NodeId node, LogIndex entry, string reason);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "node {Node} has not answered for {Seconds} s, although it is connected: its process or machine hangs, or the "
+        + "network loses messages; check them")]
+    public static partial void PeerUnreachable(ILogger logger, NodeId node, string seconds);
+
+    // Also a warning, for people who read only warnings.
+    [LoggerMessage(LogLevel.Warning, "node {Node} answers again, after {Seconds} s")]
+    public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
+
+    [LoggerMessage(LogLevel.Warning, "a leader hears this node again; it accepts AMQP connections")]
+    public static partial void NodeHeardAgain(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "this node is cut off: no leader confirms that it hears this node; it closes its AMQP connections and refuses new "
+        + "ones; check the network and the other nodes")]
+    public static partial void NodeCutOff(ILogger logger);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "dropped a message of node {Node}: {Reason}; if this repeats, run the same version of raftmq on both nodes "
+        + "({Dropped} dropped since the start)")]
+    public static partial void InvalidMessageDropped(ILogger logger, NodeId node, string reason, long dropped);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "the committed entry {Entry} is wrong: {Reason}; another node is faulty, or a stranger uses the peer port; check "
+        + "the other nodes and who can reach that port")]
+    public static partial void InvalidEntryApplied(ILogger logger, LogIndex entry, string reason);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "node {Node} is configured with peer {Peer}, client {Client}; the cluster knows peer {KnownPeer}, client "
+        + "{KnownClient}; if it has moved, tell the cluster: raftmq cluster move {Node} --client {Client} --peer {Peer} "
+        + "--url {Scheme}://{Client}; otherwise correct the configuration file")]
+    public static partial void ConfiguredAddressDiffers(
+        ILogger logger, NodeId node, string peer, string client, string knownPeer, string knownClient, string scheme);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "no leader since the start, and this node has moved: it is configured with peer {Configured}, and the cluster "
+        + "knows {Known}. If other nodes have moved, too, write the new addresses of all members into the configuration file "
+        + "of one node, and restart that node")]
+    public static partial void OwnAddressUnknown(ILogger logger, string configured, string known);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "node {Node} connects to this node, and this node cannot connect to it: neither at {Configured}, its configured "
+        + "address, nor at {Known}, its address in the cluster; correct its configuration file and restart it")]
+    public static partial void MemberAddressWrong(ILogger logger, NodeId node, string configured, string known);
+
+    [LoggerMessage(LogLevel.Warning, "{Text}")]
+    public static partial void Unknown(ILogger logger, string text);
+
+    /// <summary>The second lines of events that have two. One class cannot use an event name twice.</summary>
+    public static partial class Variant
+    {
+        [LoggerMessage(
+            LogLevel.Information,
+            "this node has no data yet: waiting for the leader of cluster {Cluster} to send it the log, because it was "
+            + "told to join that cluster or its damaged folder was set aside; raftmq cluster status shows whether there is a "
+            + "leader")]
+        public static partial void WaitingToJoin(ILogger logger, ClusterId cluster);
+
+        [LoggerMessage(
+            LogLevel.Information,
+            "waiting for {Missing}: a cluster is created when a majority of the members is reachable")]
+        public static partial void WaitingForMembers(ILogger logger, string missing);
+
+        [LoggerMessage(LogLevel.Information, "joined cluster {Cluster}, created by node {Creator}")]
+        public static partial void ClusterJoined(ILogger logger, ClusterId cluster, NodeId creator);
+
+        [LoggerMessage(LogLevel.Information, "caught up and voters from now on: {Nodes}")]
+        public static partial void VotersPromoted(ILogger logger, string nodes);
+
+        [LoggerMessage(
+            LogLevel.Warning,
+            "node {Node} has not answered for {Seconds} s: its data folder is an older copy; its log says what to do")]
+        public static partial void PeerUnreachable(ILogger logger, NodeId node, string seconds);
+
+        [LoggerMessage(
+            LogLevel.Warning,
+            "node {Node} ({Peer}) is not a member of the cluster; if the configuration file names it, replace members "
+            + "there by those that raftmq cluster status shows")]
+        public static partial void ConfiguredAddressDiffers(ILogger logger, NodeId node, string peer);
+    }
+}
