@@ -3,9 +3,8 @@ using RaftMQ.Replica.Disk;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Tells a disk thread when a tick has passed (<see cref="IDiskWorker.WorkInBackground"/>). After
-/// a second without work, the thread sleeps for a second at a time, and then does the ticks of
-/// that second in one go. Waking up costs more than their work.
+/// Tells a disk thread when a tick has passed (<see cref="IDiskWorker.WorkInBackground"/>). After a second without work, the
+/// thread sleeps for a second at a time, and then does the ticks of that second in one go. Waking up costs more than their work.
 /// </summary>
 /// <param name="startMs">The time, in monotonic milliseconds.</param>
 internal sealed class BackgroundTimer(long startMs)

@@ -1,8 +1,8 @@
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Limits the memory of messages on their way from or to clients. Small ones are not counted,
-/// because the number of connections and channels limits them.
+/// Limits the memory of messages on their way from or to clients. Small ones are not counted, because the number of connections
+/// and channels limits them.
 /// </summary>
 /// <param name="limit">The most bytes.</param>
 public sealed class BodyBudget(long limit)
@@ -21,9 +21,7 @@ public sealed class BodyBudget(long limit)
     /// <summary>How many bytes are counted for the messages of one request.</summary>
     public static long CountedBytes(long bytes) => bytes > SmallBytes ? bytes : 0;
 
-    /// <summary>
-    /// Reserves more for one request, if that fits. A single request always fits.
-    /// </summary>
+    /// <summary>Reserves more for one request, if that fits. A single request always fits.</summary>
     public bool TryRaise(long from, long to)
     {
         long sum = Interlocked.Add(ref _usedBytes, to - from);

@@ -3,9 +3,8 @@ using System.Buffers;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Rents buffers for network data. The shared pool keeps unused arrays for ten seconds and longer,
-/// up to 32 of each size per core. After a burst of large messages they would fill the memory of a
-/// small container, so large arrays are not pooled there.
+/// Rents buffers for network data. The shared pool keeps unused arrays for ten seconds and longer, up to 32 of each size per
+/// core. After a burst of large messages they would fill the memory of a small container, so large arrays are not pooled there.
 /// </summary>
 public static class ByteBuffers
 {
@@ -15,9 +14,7 @@ public static class ByteBuffers
     private static readonly int LargestPooledBytes =
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= AmpleMemoryBytes ? Array.MaxLength : SmallBytes;
 
-    /// <summary>
-    /// Returns an array of at least <paramref name="bytes"/> bytes. Its content is undefined.
-    /// </summary>
+    /// <summary>Returns an array of at least <paramref name="bytes"/> bytes. Its content is undefined.</summary>
     public static byte[] Rent(int bytes) =>
         bytes <= LargestPooledBytes ? ArrayPool<byte>.Shared.Rent(bytes) : GC.AllocateUninitializedArray<byte>(bytes);
 

@@ -7,8 +7,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// What the broker needs from a node. <see cref="RaftNode"/> implements it; tests have an implementation without Raft.
-/// All members are thread-safe. A cancellation token means that the client has disconnected.
+/// What the broker needs from a node. <see cref="RaftNode"/> implements it; tests have an implementation without Raft. All
+/// members are thread-safe. A cancellation token means that the client has disconnected.
 /// </summary>
 public interface IQueueService
 {
@@ -50,8 +50,8 @@ public interface IQueueService
     ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
 
     /// <summary>
-    /// Reads the queues as far as this node has applied the log. The read needs no leader, and is refused during recovery.
-    /// The request limit does not apply, so that an overloaded node can still be observed.
+    /// Reads the queues as far as this node has applied the log. The read needs no leader, and is refused during recovery. The
+    /// request limit does not apply, so that an overloaded node can still be observed.
     /// </summary>
     /// <inheritdoc cref="ReadAsync"/>
     ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
@@ -63,16 +63,16 @@ public interface IQueueService
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation);
 
     /// <summary>
-    /// Changes the members of the cluster, or its leader. Only the leader accepts a change. The task ends when the first step
-    /// is committed, at the latest at the request timeout. This leader or a later one completes the other steps.
+    /// Changes the members of the cluster, or its leader. Only the leader accepts a change. The task ends when the first step is
+    /// committed, at the latest at the request timeout. This leader or a later one completes the other steps.
     /// </summary>
     /// <param name="change">Addresses are host:port.</param>
     /// <param name="cancellation">Drops a change that was not proposed yet.</param>
     ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation);
 
     /// <summary>
-    /// Streams a file for <c>raftmq restore</c>: a snapshot with all payloads. The file contains everything that was applied
-    /// at the time of the call. The backup ends if the next piece is not requested within a minute.
+    /// Streams a file for <c>raftmq restore</c>: a snapshot with all payloads. The file contains everything that was applied at
+    /// the time of the call. The backup ends if the next piece is not requested within a minute.
     /// </summary>
     /// <exception cref="BackupEndedException">The backup could not begin, or is incomplete.</exception>
     IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync(CancellationToken cancellation);

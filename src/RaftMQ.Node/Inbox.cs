@@ -1,18 +1,16 @@
 namespace RaftMQ.Node;
 
 /// <summary>
-/// The queue in front of a dedicated thread, its owner. The owner takes all items at once. It does
-/// not use the thread pool, whose delays under load would cause elections (measured: 964 ms instead
-/// of 0.2 ms).
+/// The queue in front of a dedicated thread, its owner. The owner takes all items at once. It does not use the thread pool, whose
+/// delays under load would cause elections (measured: 964 ms instead of 0.2 ms).
 /// </summary>
-/// <param name="isUrgent">Whether the owner waits actively for a moment before it sleeps. That is
-/// for threads on which every commit depends.</param>
+/// <param name="isUrgent">Whether the owner waits actively for a moment before it sleeps. That is for threads on which every
+/// commit depends.</param>
 internal sealed class Inbox<T>(bool isUrgent = true)
 {
     /// <summary>
-    /// How often the owner yields before it sleeps, if it has just had work. The next item often
-    /// comes within microseconds, and waking up takes longer (measured: this shortens the median of
-    /// a PUT by a quarter).
+    /// How often the owner yields before it sleeps, if it has just had work. The next item often comes within microseconds, and
+    /// waking up takes longer (measured: this shortens the median of a PUT by a quarter).
     /// </summary>
     private const int YieldsBeforeSleep = 20;
 
@@ -37,8 +35,8 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     /// <summary>Adds an item. It blocks only while the owner swaps two queues.</summary>
     /// <param name="item">The item.</param>
     /// <param name="bytes">Its size, if <see cref="Bytes"/> is used.</param>
-    /// <param name="wakes">Whether the owner must wake up for it. If not, the owner takes it with
-    /// the next item, or when its wait ends.</param>
+    /// <param name="wakes">Whether the owner must wake up for it. If not, the owner takes it with the next item, or when its wait
+    /// ends.</param>
     public void Post(T item, int bytes = 0, bool wakes = true)
     {
         bool wake;
@@ -61,8 +59,7 @@ internal sealed class Inbox<T>(bool isUrgent = true)
 
     /// <summary>Takes all items. If there is none, waits for the first one.</summary>
     /// <param name="taken">An empty queue. It is exchanged for the one with the items.</param>
-    /// <param name="timeoutMs">The longest time to wait in milliseconds; 0 to return at
-    /// once.</param>
+    /// <param name="timeoutMs">The longest time to wait in milliseconds; 0 to return at once.</param>
     public void Take(ref Queue<T> taken, int timeoutMs)
     {
         for (int i = 0; isUrgent && i < YieldsBeforeSleep && _ownerIsBusy && timeoutMs > 0 && Count == 0; i++)

@@ -9,8 +9,7 @@ public enum NodeEndReason
     Stopped,
 
     /// <summary>
-    /// The data folder cannot be used: locked, damaged, foreign. A person has to look; starting
-    /// again does not help.
+    /// The data folder cannot be used: locked, damaged, foreign. A person has to look; starting again does not help.
     /// </summary>
     DataRefused,
 
@@ -33,8 +32,7 @@ public sealed record NodeEnd(NodeEndReason Reason, string Message)
     public EntryFailedException? FailedEntry { get; init; }
 
     /// <summary>
-    /// The end of a node whose user may not use its data folder or a file in it, for example after
-    /// one start as root.
+    /// The end of a node whose user may not use its data folder or a file in it, for example after one start as root.
     /// </summary>
     /// <param name="folder">The data folder.</param>
     /// <param name="denied">What was refused.</param>

@@ -18,8 +18,8 @@ public sealed record NodeOptions
     public required IReadOnlyList<Member> Members { get; init; }
 
     /// <summary>
-    /// The only cluster that the node may join while it has no data; <see cref="ClusterId.None"/> for any cluster.
-    /// If the value is set, the node creates no cluster.
+    /// The only cluster that the node may join while it has no data; <see cref="ClusterId.None"/> for any cluster. If the value
+    /// is set, the node creates no cluster.
     /// </summary>
     public ClusterId Joins { get; init; }
 

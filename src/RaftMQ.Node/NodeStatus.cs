@@ -25,8 +25,8 @@ public enum NodePhase
     Removed,
 
     /// <summary>
-    /// Its data folder is an older copy. It takes no part in its cluster until an operator has
-    /// emptied the folder (<see cref="NodeStatus.OlderCopy"/>).
+    /// Its data folder is an older copy. It takes no part in its cluster until an operator has emptied the folder
+    /// (<see cref="NodeStatus.OlderCopy"/>).
     /// </summary>
     OlderCopy,
 
@@ -40,14 +40,11 @@ public enum NodePhase
 /// <summary>What a leader knows of another member.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="MatchIndex">The last entry that is known to be durable there.</param>
-/// <param name="SnapshotBytes">How many bytes of a snapshot it has received; null if it receives
-/// none.</param>
-/// <param name="SilentMs">How long it has not answered, in steps of 100 ms; null if that is less
-/// than an election timeout.</param>
-/// <param name="AcceptsPublishes">Whether it has space for publishes. True until it has
-/// answered.</param>
-/// <param name="HasOlderCopy">Whether it takes no part because its data folder is an older
-/// copy.</param>
+/// <param name="SnapshotBytes">How many bytes of a snapshot it has received; null if it receives none.</param>
+/// <param name="SilentMs">How long it has not answered, in steps of 100 ms; null if that is less than an election
+/// timeout.</param>
+/// <param name="AcceptsPublishes">Whether it has space for publishes. True until it has answered.</param>
+/// <param name="HasOlderCopy">Whether it takes no part because its data folder is an older copy.</param>
 public readonly record struct FollowerProgress(
     NodeId Node, LogIndex MatchIndex, long? SnapshotBytes, long? SilentMs, bool AcceptsPublishes, bool HasOlderCopy = false);
 
@@ -88,26 +85,23 @@ public sealed record NodeStatus
     public LogIndex AppliedIndex { get; init; }
 
     /// <summary>
-    /// Whether another member may be stopped without loss of service
-    /// (<see cref="Replica.QueueReplica.IsCaughtUp"/>).
+    /// Whether another member may be stopped without loss of service (<see cref="Replica.QueueReplica.IsCaughtUp"/>).
     /// </summary>
     public bool IsCaughtUp { get; init; }
 
     /// <summary>
-    /// The latest period in which the node may serve connections. The node is cut off if it has
-    /// ended. Null before the node has started.
+    /// The latest period in which the node may serve connections. The node is cut off if it has ended. Null before the node has
+    /// started.
     /// </summary>
     public ServingPeriod? Serving { get; init; }
 
     /// <summary>
-    /// When <see cref="IsCaughtUp"/> was last true, as <see cref="Environment.TickCount64"/>; null
-    /// if it never was.
+    /// When <see cref="IsCaughtUp"/> was last true, as <see cref="Environment.TickCount64"/>; null if it never was.
     /// </summary>
     public long? CaughtUpAtMs { get; init; }
 
     /// <summary>
-    /// Add <see cref="Environment.TickCount64"/> to estimate the log time now. Null unless
-    /// <see cref="IsCaughtUp"/>.
+    /// Add <see cref="Environment.TickCount64"/> to estimate the log time now. Null unless <see cref="IsCaughtUp"/>.
     /// </summary>
     public long? LogTimeOffsetMs { get; init; }
 
@@ -120,21 +114,13 @@ public sealed record NodeStatus
     /// <summary>The configuration in force; null before the node belongs to a cluster.</summary>
     public Membership? Membership { get; init; }
 
-    /// <summary>
-    /// Voters that came back without data, if the others are too few to elect a leader; otherwise
-    /// empty.
-    /// </summary>
+    /// <summary>Voters that came back without data, if the others are too few to elect a leader; otherwise empty.</summary>
     public IReadOnlyList<NodeId> LostFolders { get; init; } = [];
 
-    /// <summary>
-    /// Whether <see cref="Membership"/> is committed. Until then another leader may revert it.
-    /// </summary>
+    /// <summary>Whether <see cref="Membership"/> is committed. Until then another leader may revert it.</summary>
     public bool IsMembershipCommitted { get; init; }
 
-    /// <summary>
-    /// The version of the cluster at <see cref="AppliedIndex"/>; 0 before the first entry is
-    /// applied.
-    /// </summary>
+    /// <summary>The version of the cluster at <see cref="AppliedIndex"/>; 0 before the first entry is applied.</summary>
     public int ClusterVersion { get; init; }
 
     /// <summary>The cluster versions that this program supports.</summary>
@@ -151,8 +137,7 @@ public sealed record NodeStatus
     public bool AcceptsPublishes { get; init; } = true;
 
     /// <summary>
-    /// Whether the leader refuses publishes, because disks or its memory are full. Another node
-    /// knows it a little later.
+    /// Whether the leader refuses publishes, because disks or its memory are full. Another node knows it a little later.
     /// </summary>
     public bool IsClusterFull { get; init; }
 

@@ -6,8 +6,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Asks other nodes of the cluster what only they know, and answers their questions. It needs a
-/// link, but no leader. Nothing is sent twice. May be used from any thread.
+/// Asks other nodes of the cluster what only they know, and answers their questions. It needs a link, but no leader. Nothing is
+/// sent twice. May be used from any thread.
 /// </summary>
 public sealed class PeerInquiries
 {
@@ -34,8 +34,8 @@ public sealed class PeerInquiries
     /// <param name="node">Another node.</param>
     /// <param name="question">The question.</param>
     /// <param name="timeout">How long to wait.</param>
-    /// <returns>The answer. Null if the question was not sent. Empty if no answer came in time, or
-    /// before the link broke.</returns>
+    /// <returns>The answer. Null if the question was not sent. Empty if no answer came in time, or before the link
+    /// broke.</returns>
     public async Task<ReadOnlyMemory<byte>?> AskAsync(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout)
     {
         if (!_linked.TryGetValue(node, out ServerId server))

@@ -24,9 +24,7 @@ namespace RaftMQ.Node;
 /// </summary>
 public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 {
-    /// <summary>
-    /// The most inputs that wait for the replica. More messages of peers are dropped.
-    /// </summary>
+    /// <summary>The most inputs that wait for the replica. More messages of peers are dropped.</summary>
     private const int MaxWaitingInputs = 131_072;
 
     /// <summary>Reads name no virtual host, so they count as one more virtual host.</summary>
@@ -184,10 +182,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
     }
 
-    /// <summary>
-    /// Stops the node. Requests under way still get their results. It takes about three seconds at
-    /// most.
-    /// </summary>
+    /// <summary>Stops the node. Requests under way still get their results. It takes about three seconds at most.</summary>
     /// <param name="handOver">Whether a leader first hands leadership over.</param>
     public async Task StopAsync(bool handOver)
     {
@@ -348,8 +343,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     }
 
     /// <summary>
-    /// While the log is read, nothing handles requests or deadlines. So a request waits here, as
-    /// long as it would wait for a leader.
+    /// While the log is read, nothing handles requests or deadlines. So a request waits here, as long as it would wait for a
+    /// leader.
     /// </summary>
     private async ValueTask<TResult> PostAfterRecoveryAsync<TResult>(
         PendingRequest<TResult> request, CancellationToken cancellation)

@@ -17,8 +17,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Hosts one replica, from the opened data folder to its end. It steps the replica on the
-/// calling thread, gives it the time, and connects it to the disk, the network and the clients.
+/// Hosts one replica, from the opened data folder to its end. It steps the replica on the calling thread, gives it the time, and
+/// connects it to the disk, the network and the clients.
 /// </summary>
 internal sealed class ReplicaHost : IReplicaPorts
 {
@@ -86,8 +86,8 @@ internal sealed class ReplicaHost : IReplicaPorts
     public bool IsStopping => _replica.IsStopping;
 
     /// <summary>Steps the replica until it ends.</summary>
-    /// <returns>Why the node has ended; null if the replica has abandoned its cluster, and the
-    /// folder is to be emptied for a new replica.</returns>
+    /// <returns>Why the node has ended; null if the replica has abandoned its cluster, and the folder is to be emptied for a new
+    /// replica.</returns>
     /// <exception cref="StorageDamagedException">Data on the disk is damaged.</exception>
     public NodeEnd? Run()
     {

@@ -12,8 +12,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Runs one replica after the other on the calling thread. A new replica begins with an empty folder if the previous replica
-/// has abandoned its cluster, or if its data is damaged. Requests that were not handled yet go to the new replica.
+/// Runs one replica after the other on the calling thread. A new replica begins with an empty folder if the previous replica has
+/// abandoned its cluster, or if its data is damaged. Requests that were not handled yet go to the new replica.
 /// </summary>
 internal sealed class ReplicaSupervisor(
     NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, IPeerEvents peerEvents, ILogger logger,
@@ -21,8 +21,7 @@ internal sealed class ReplicaSupervisor(
     IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
 {
     /// <summary>
-    /// How many times in a row a folder is set aside before the node has become a member again.
-    /// More would hide a broken disk.
+    /// How many times in a row a folder is set aside before the node has become a member again. More would hide a broken disk.
     /// </summary>
     private const int MaxRepairsInARow = 3;
 
@@ -152,9 +151,7 @@ internal sealed class ReplicaSupervisor(
         }
     }
 
-    /// <summary>
-    /// Drops answers of the disk and messages of peers: they were for the previous replica.
-    /// </summary>
+    /// <summary>Drops answers of the disk and messages of peers: they were for the previous replica.</summary>
     private void KeepRequestsOnly()
     {
         var left = new Queue<ReplicaInput>();

@@ -5,9 +5,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node;
 
-/// <summary>
-/// The task of a request. The replica's thread completes it, and the thread pool continues.
-/// </summary>
+/// <summary>The task of a request. The replica's thread completes it, and the thread pool continues.</summary>
 internal abstract class RequestSource
 {
     private PublishTimes _times;

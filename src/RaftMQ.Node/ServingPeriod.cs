@@ -1,9 +1,9 @@
 namespace RaftMQ.Node;
 
 /// <summary>
-/// A time in which leaders have confirmed without a gap that they hear this node. A connection
-/// belongs to one period and must be closed when that period ends, because the cluster may then
-/// give its consumers away (docs/decisions/0031). All public members may be used by any thread.
+/// A time in which leaders have confirmed without a gap that they hear this node. A connection belongs to one period and must be
+/// closed when that period ends, because the cluster may then give its consumers away (docs/decisions/0031). All public members
+/// may be used by any thread.
 /// </summary>
 public sealed class ServingPeriod
 {
@@ -15,10 +15,7 @@ public sealed class ServingPeriod
     private readonly TaskCompletionSource<ServingPeriod> _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _untilMs = long.MaxValue;
 
-    /// <summary>
-    /// Reads the clock, so it is right at once after a pause of the process. Once it is true, it
-    /// stays true.
-    /// </summary>
+    /// <summary>Reads the clock, so it is right at once after a pause of the process. Once it is true, it stays true.</summary>
     public bool HasEnded
     {
         get

@@ -5,8 +5,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Reports the progress of a long start once a second: first of reading the log, then of applying
-/// its committed entries again. A start that takes less than a second is not reported.
+/// Reports the progress of a long start once a second: first of reading the log, then of applying its committed entries again. A
+/// start that takes less than a second is not reported.
 /// </summary>
 /// <param name="time">The clock.</param>
 /// <param name="say">Receives the lines.</param>
@@ -29,9 +29,7 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
     private ulong _counted;
     private bool _hasBegun;
 
-    /// <summary>
-    /// Whether entries that were in the log at the start still have to be applied.
-    /// </summary>
+    /// <summary>Whether entries that were in the log at the start still have to be applied.</summary>
     public bool IsReplaying => _counted < _last;
 
     /// <summary>A part of the log was read.</summary>
@@ -46,8 +44,7 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
     }
 
     /// <summary>The whole log was read.</summary>
-    /// <param name="restored">The last entry of the snapshot from which the state was
-    /// restored.</param>
+    /// <param name="restored">The last entry of the snapshot from which the state was restored.</param>
     /// <param name="last">The last entry of the log.</param>
     public void OnRecovered(LogIndex restored, LogIndex last) => (_counted, _last) = (restored.Value, last.Value);
 

@@ -27,7 +27,7 @@ internal sealed class StatusPublisher(NodeId node)
     public Task Recovered => _recovered.Task;
 
     /// <summary>Closes the connections of the current serving period.</summary>
-    public void EndServing() => Current.Serving.End();
+    public void EndServing() => Current.Serving!.End();
 
     public void OnStopped() =>
         Publish(Current with { Phase = NodePhase.Stopped, Role = Role.Follower, Leader = null, IsCaughtUp = false });
@@ -42,7 +42,7 @@ internal sealed class StatusPublisher(NodeId node)
             : replica.IsRemoved ? NodePhase.Removed
             : NodePhase.AwaitingPromotion;
         NodeStatus before = Current;
-        ServingPeriod serving = before.Serving.Continue(replica.ServesUntilMs);
+        ServingPeriod serving = before.Serving!.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
             || before.Leader != core.Leader?.Node || before.Identity != replica.Identity || before.Serving != serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];

@@ -7,9 +7,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica;
 
-/// <summary>
-/// What a replica needs from its owner. No method may block, or call the replica.
-/// </summary>
+/// <summary>What a replica needs from its owner. No method may block, or call the replica.</summary>
 public interface IReplicaPorts
 {
     /// <summary>Sends a message if there is a connection to the receiver, and room in it.</summary>
@@ -27,8 +25,8 @@ public interface IReplicaPorts
     void Reply(in DirectReply reply);
 
     /// <summary>
-    /// This node has created or joined a cluster. Its messages and handshakes must name the cluster
-    /// from now on, because peers drop messages of an uninitialised node.
+    /// This node has created or joined a cluster. Its messages and handshakes must name the cluster from now on, because peers
+    /// drop messages of an uninitialised node.
     /// </summary>
     void Identify(ServerIdentity identity);
 

@@ -3,10 +3,9 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica;
 
 /// <summary>
-/// The clock for the timestamps of log entries. It starts at the time of the last entry and
-/// advances with the monotonic clock. It runs up to twice as fast while it is behind the wall
-/// clock, and half as fast while it is ahead. So a jump of the wall clock neither expires
-/// everything nor stops time. It stops at the latest time that the queues can store.
+/// The clock for the timestamps of log entries. It starts at the time of the last entry and advances with the monotonic clock. It
+/// runs up to twice as fast while it is behind the wall clock, and half as fast while it is ahead. So a jump of the wall clock
+/// neither expires everything nor stops time. It stops at the latest time that the queues can store.
 /// </summary>
 public sealed class LogClock
 {
@@ -33,9 +32,7 @@ public sealed class LogClock
         Now = new LogTime(Math.Min(Now.Milliseconds + step, Queues.Message.MaxTimeMs));
     }
 
-    /// <summary>
-    /// The log contains an entry with this timestamp. The clock never shows an earlier time.
-    /// </summary>
+    /// <summary>The log contains an entry with this timestamp. The clock never shows an earlier time.</summary>
     public void Observe(LogTime entry)
     {
         if (entry.Milliseconds > Now.Milliseconds)

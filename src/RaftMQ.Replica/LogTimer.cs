@@ -6,12 +6,11 @@ using RaftMQ.Replica.Batches;
 namespace RaftMQ.Replica;
 
 /// <summary>
-/// Proposes an entry when something is due in the queues: the end of a lease, a delay or a time to
-/// live. Only such entries make anything expire, so it happens at the same point of the log on
-/// every node. There is one for each tick at most, and one under way at a time. So a million
-/// messages that are due together do not keep others waiting. After an entry with many dead letters the timer rests.
+/// Proposes an entry when something is due in the queues: the end of a lease, a delay or a time to live. Only such entries make
+/// anything expire, so it happens at the same point of the log on every node. There is one for each tick at most, and one under
+/// way at a time. So a million messages that are due together do not keep others waiting. After an entry with many dead letters
+/// the timer rests.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="headers">Its entries share the same turns.</param>
 internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource headers)
 {

@@ -121,23 +121,20 @@ public sealed class QueueReplica
     public LogIndex AppliedIndex => _context.Applied.Index;
 
     /// <summary>
-    /// Whether another member may be stopped without loss of service: this one has applied
-    /// everything that its leader has committed, as far as it has heard, and nothing delays it. A
-    /// new voter is not caught up during its joint configuration, because the old voters still need
-    /// their own majority (thesis §4.3).
+    /// Whether another member may be stopped without loss of service: this one has applied everything that its leader has
+    /// committed, as far as it has heard, and nothing delays it. A new voter is not caught up during its joint configuration,
+    /// because the old voters still need their own majority (thesis §4.3).
     /// </summary>
     public bool IsCaughtUp => _context.IsCaughtUp
         && (!Core.Membership!.IsJoint || Core.Membership.OldVoters.Contains(_context.Identity.Server));
 
-    /// <summary>
-    /// Whether there is still a request that the log may decide: an orderly stop waits for these.
-    /// </summary>
+    /// <summary>Whether there is still a request that the log may decide: an orderly stop waits for these.</summary>
     public bool HasRequestsUnderWay => _requests.IsBusy;
 
     /// <summary>
-    /// Until when this node may serve its connections, in monotonic milliseconds. Compare it with
-    /// the clock itself before each delivery, because the process may have been paused. Once the
-    /// time was reached, all connections must be closed, even if it is extended later.
+    /// Until when this node may serve its connections, in monotonic milliseconds. Compare it with the clock itself before each
+    /// delivery, because the process may have been paused. Once the time was reached, all connections must be closed, even if it
+    /// is extended later.
     /// </summary>
     public long ServesUntilMs => _cutOff.ServesUntilMs;
 
@@ -160,45 +157,29 @@ public sealed class QueueReplica
     public IReadOnlyList<NodeId> WaitingFor => _bootstrap.MissingMembers;
 
     /// <summary>
-    /// Voters that returned with an empty data folder, if the others are too few to elect a leader.
-    /// Otherwise empty. A change replaces the whole list.
+    /// Voters that returned with an empty folder, if the others cannot elect a leader. A change replaces the list.
     /// </summary>
     public IReadOnlyList<NodeId> LostFolders => _membership.LostFolders;
 
-    /// <summary>
-    /// The cluster's version after the last applied entry; 0 before the first entry.
-    /// </summary>
+    /// <summary>The cluster's version after the last applied entry; 0 before the first entry.</summary>
     public int ClusterVersion => _version.Applied;
 
-    /// <summary>
-    /// The version of the configuration in force, committed or not. The node tells it to others. It
-    /// is 0 while the node is uninitialised.
-    /// </summary>
+    /// <summary>The version of the configuration in force, committed or not; 0 while the node is uninitialised.</summary>
     public int VersionInForce => Core.Membership?.Version ?? 0;
 
     /// <summary>The cluster versions that this program supports.</summary>
     public ClusterVersions Understands => _context.Options.Understands;
 
-    /// <summary>
-    /// The cluster versions that each node with a link supports. A change replaces the whole
-    /// dictionary.
-    /// </summary>
+    /// <summary>The cluster versions that each linked node supports. A change replaces the dictionary.</summary>
     public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => _links.UnderstoodByLinked;
 
-    /// <summary>
-    /// Whether there is work without a new input: entries that wait to be applied.
-    /// </summary>
+    /// <summary>Whether there is work without a new input: entries that wait to be applied.</summary>
     public bool HasWork { get; private set; }
 
-    /// <summary>
-    /// Why the replica has ended by itself; null while it runs. After that it takes no input.
-    /// </summary>
+    /// <summary>Why the replica has ended by itself; null while it runs. After that it takes no input.</summary>
     public ReplicaEnd? End => _context.End;
 
-    /// <summary>
-    /// Whether this leader is stopping and waits until another server leads. It does not wait if
-    /// all others are stopping, too.
-    /// </summary>
+    /// <summary>Whether this leader is stopping and waits for a successor. Not if all other nodes are stopping, too.</summary>
     public bool IsHandingOver => _context.HandsOver && Core.Role == Role.Leader && Core.HasPossibleSuccessor;
 
     /// <summary>Whether all nodes are idle, so that this one ticks slowly.</summary>
@@ -207,15 +188,10 @@ public sealed class QueueReplica
     /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
     internal int TickMs => _idle.TickMs;
 
-    /// <summary>
-    /// The nodes to which this one keeps a connection, and their addresses. A change replaces the
-    /// whole dictionary.
-    /// </summary>
+    /// <summary>The nodes to which this node keeps a connection, and their addresses. A change replaces the dictionary.</summary>
     public IReadOnlyDictionary<NodeId, string> Peers => _links.Targets.Addresses;
 
-    /// <summary>
-    /// How many reads wait until their index is applied. Some of them may have ended already.
-    /// </summary>
+    /// <summary>How many reads wait until their index is applied. Some of them may have ended already.</summary>
     public int ReadsToServe => _reads.ToServe;
 
     /// <summary>How many invalid messages and entries of peers were found.</summary>
@@ -224,10 +200,7 @@ public sealed class QueueReplica
     /// <summary>The election timeout in force, which adapts to the response times.</summary>
     public int ElectionTimeoutMs => _context.ElectionTimeoutMs;
 
-    /// <summary>
-    /// How long a follower has not answered this leader, in milliseconds; null if that is less than
-    /// an election timeout.
-    /// </summary>
+    /// <summary>How long a follower has not replied to this leader; null if that is less than an election timeout.</summary>
     public long? SilentMsOf(PeerProgress peer) => _links.Silence.SilentMsOf(peer);
 
     /// <summary>Runs one turn. Call it when there are inputs, when <see cref="HasWork"/> is true, or for a due tick.</summary>
@@ -283,8 +256,17 @@ public sealed class QueueReplica
         _idle.OnInput(input);
         switch (input)
         {
-            case RequestInput { Request: var request }:
-                Start(request);
+            case RequestInput { Request: PendingOperation operation }:
+                _requests.Start(operation);
+                break;
+            case RequestInput { Request: PendingChange change }:
+                _membership.Start(change);
+                break;
+            case RequestInput { Request: PendingBackup backup }:
+                _backups.Start(backup);
+                break;
+            case RequestInput { Request: var read }:
+                _reads.Start(read);
                 break;
             case PeerMessageInput peer:
                 _messages.OnMessage(peer.Cluster, peer.Message);
@@ -299,8 +281,14 @@ public sealed class QueueReplica
             case ClockInput now:
                 _context.UpdateTime(now);
                 break;
+            case RequestGoneInput { Request: PendingChange change }:
+                _membership.Cancel(change);
+                break;
+            case RequestGoneInput { Request: PendingBackup backup }:
+                _backups.Cancel(backup);
+                break;
             case RequestGoneInput { Request: var request }:
-                Cancel(request);
+                _requests.Cancel(request);
                 break;
             case ApplyEntriesLoadedInput loaded:
                 _applier.OnLoaded(loaded);
@@ -444,41 +432,6 @@ public sealed class QueueReplica
             && (IsHandingOver ? elapsedMs > handOverMs : !HasRequestsUnderWay || elapsedMs > handOverMs + LastRequestsMs);
     }
 
-    private void Start(PendingRequest request)
-    {
-        switch (request)
-        {
-            case PendingChange change:
-                _membership.Start(change);
-                break;
-            case PendingBackup backup:
-                _backups.Start(backup);
-                break;
-            case PendingOperation operation:
-                _requests.Start(operation);
-                break;
-            default:
-                _reads.Start(request);
-                break;
-        }
-    }
-
-    private void Cancel(PendingRequest request)
-    {
-        switch (request)
-        {
-            case PendingChange change:
-                _membership.Cancel(change);
-                break;
-            case PendingBackup backup:
-                _backups.Cancel(backup);
-                break;
-            default:
-                _requests.Cancel(request);
-                break;
-        }
-    }
-
     private void OnTick(TickInput tick)
     {
         _context.OnTick(tick);
@@ -510,8 +463,8 @@ public sealed class QueueReplica
     }
 
     /// <summary>
-    /// The data folder is an older copy (docs/decisions/0004). Drops the messages that wait for the
-    /// disk, and ends all requests, so that clients try another node.
+    /// The data folder is an older copy (docs/decisions/0004). Drops the messages that wait for the disk, and ends all requests,
+    /// so that clients try another node.
     /// </summary>
     private void OnOlderCopy(OlderCopy evidence)
     {

@@ -30,9 +30,7 @@ internal sealed class ReplicaContext(
     /// <summary>The last entry that is applied to the queue.</summary>
     public LogPosition Applied { get; set; }
 
-    /// <summary>
-    /// Cluster, node and incarnation. The cluster is known once the node is initialised.
-    /// </summary>
+    /// <summary>Cluster, node and incarnation. The cluster is known once the node is initialised.</summary>
     public ServerIdentity Identity { get; set; } = identity;
 
     /// <summary>The steps of <see cref="Work"/> that the last entry took that belongs to no run.</summary>
@@ -63,8 +61,7 @@ internal sealed class ReplicaContext(
     public bool IsRemoved { get; set; }
 
     /// <summary>
-    /// Whether this node neither votes nor serves clients: it was removed, or its folder is an
-    /// older copy (docs/decisions/0004).
+    /// Whether this node neither votes nor serves clients: it was removed, or its folder is an older copy (docs/decisions/0004).
     /// </summary>
     public bool IsExcluded => IsRemoved || Core.OlderCopy is not null;
 
@@ -72,21 +69,18 @@ internal sealed class ReplicaContext(
     public bool IsMember => !IsExcluded && Core.Membership?.Counts(Identity.Server) == true;
 
     /// <summary>
-    /// Whether this node leads and may propose another configuration. The one in force is committed
-    /// and not joint.
+    /// Whether this node leads and may propose another configuration. The one in force is committed and not joint.
     /// </summary>
     public bool MayChangeMembers =>
         Core.HasCommittedInOwnTerm && Core.IsMembershipCommitted && Core.Membership is { IsJoint: false };
 
     /// <summary>
-    /// Whether this node leads and has applied the first entry of its term. Then its state contains
-    /// everything that earlier leaders have committed (§8).
+    /// Whether this node leads and has applied the first entry of its term. Then its state contains everything that earlier
+    /// leaders have committed (§8).
     /// </summary>
     public bool LeadsWithFullState => Core.HasCommittedInOwnTerm && Applied.Term == Core.CurrentTerm;
 
-    /// <summary>
-    /// Why this node refuses all requests of clients at the moment; null if it does not.
-    /// </summary>
+    /// <summary>Why this node refuses all requests of clients at the moment; null if it does not.</summary>
     public RequestOutcome? Refusal
     {
         get
@@ -110,17 +104,16 @@ internal sealed class ReplicaContext(
     public long? VersionRefusedMs { get; set; }
 
     /// <summary>
-    /// Whether committed entries reach this node late, because a leader sends it a snapshot,
-    /// because its disk stalls, or because it refuses their version. Clients are refused at once.
-    /// Otherwise they would wait for their deadline, and then not know the outcome.
+    /// Whether committed entries reach this node late, because a leader sends it a snapshot, because its disk stalls, or because
+    /// it refuses their version. Clients are refused at once. Otherwise they would wait for their deadline, and then not know the
+    /// outcome.
     /// </summary>
     public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= LagLimitMs
         || NowMs - VersionRefusedMs < LagLimitMs;
 
     /// <summary>
-    /// Whether this voter has applied everything that its leader has committed, as far as it has
-    /// heard, and nothing delays it. A new leader knows what is committed only after an entry of
-    /// its own term (§8).
+    /// Whether this voter has applied everything that its leader has committed, as far as it has heard, and nothing delays it. A
+    /// new leader knows what is committed only after an entry of its own term (§8).
     /// </summary>
     public bool IsCaughtUp => IsMember && !IsLagging && Core.Leader is not null && Applied.Term == Core.CurrentTerm
         && Applied.Index >= (Core.Role == Role.Leader ? Core.CommitIndex : Core.LeaderCommit);

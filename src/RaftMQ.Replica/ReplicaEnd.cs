@@ -6,10 +6,7 @@ public enum ReplicaEndReason
     /// <summary>It was asked to stop, and nothing is left to wait for.</summary>
     Stopped,
 
-    /// <summary>
-    /// It has abandoned its cluster. The owner empties the data folder and starts a new replica in
-    /// it.
-    /// </summary>
+    /// <summary>It has abandoned its cluster. The owner empties the data folder and starts a new replica in it.</summary>
     ClusterAbandoned,
 }
 

@@ -7,15 +7,12 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica;
 
-/// <summary>
-/// Something that happened. A replica depends on its inputs only, so a run can be recorded and
-/// repeated.
-/// </summary>
+/// <summary>Something that happened. A replica depends on its inputs only, so a run can be recorded and repeated.</summary>
 public abstract record ReplicaInput;
 
 /// <summary>
-/// Something that a client or an operator of this node wants. If a new replica starts in the same
-/// process, it gets the inputs of this kind that the previous one has not handled.
+/// Something that a client or an operator of this node wants. If a new replica starts in the same process, it gets the inputs of
+/// this kind that the previous one has not handled.
 /// </summary>
 public abstract record ClientInput : ReplicaInput;
 
@@ -23,15 +20,11 @@ public abstract record ClientInput : ReplicaInput;
 /// <param name="Request">The request.</param>
 public sealed record RequestInput(PendingRequest Request) : ClientInput;
 
-/// <summary>
-/// The client of a request has gone. The request ends, and what was not proposed yet is not done.
-/// </summary>
+/// <summary>The client of a request has gone. The request ends, and what was not proposed yet is not done.</summary>
 /// <param name="Request">The request.</param>
 public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 
-/// <summary>
-/// The node is about to stop. It takes no new requests, and a leader can hand leadership over.
-/// </summary>
+/// <summary>The node is about to stop. It takes no new requests, and a leader can hand leadership over.</summary>
 /// <param name="HandOver">Whether to hand leadership over.</param>
 public sealed record StopInput(bool HandOver) : ClientInput;
 
@@ -46,17 +39,13 @@ public record ClockInput(long MonotonicMs, long WallMs) : ReplicaInput;
 public sealed record TickInput(long MonotonicMs, long WallMs) : ClockInput(MonotonicMs, WallMs);
 
 /// <summary>
-/// Another node has introduced itself. Perhaps its connection is then refused, because it belongs
-/// to another cluster.
+/// Another node has introduced itself. Perhaps its connection is then refused, because it belongs to another cluster.
 /// </summary>
 /// <param name="Peer">Its cluster, node and incarnation.</param>
 /// <param name="Address">Its own address as host:port, if it sent one.</param>
 public sealed record PeerMetInput(ServerIdentity Peer, string? Address = null) : ReplicaInput;
 
-/// <summary>
-/// A node without a cluster that is no known member tried to connect and was refused. It may be
-/// added soon.
-/// </summary>
+/// <summary>A node without a cluster that is no known member tried to connect and was refused. It may be added soon.</summary>
 /// <param name="Node">Its id.</param>
 /// <param name="Understands">The cluster versions that its program supports.</param>
 public sealed record StrangerInput(NodeId Node, ClusterVersions Understands) : ReplicaInput;
@@ -71,22 +60,19 @@ public sealed record LinkUpInput(ServerId Server, ClusterVersions Understands) :
 public sealed record LinkDownInput(ServerId Server) : ReplicaInput;
 
 /// <summary>
-/// After the link to a server went down, it turned out that its process has ended. A silent server
-/// may still be alive.
+/// After the link to a server went down, it turned out that its process has ended. A silent server may still be alive.
 /// </summary>
 /// <param name="Server">The server.</param>
 public sealed record ProcessEndedInput(ServerId Server) : ReplicaInput;
 
 /// <summary>A message from another node.</summary>
-/// <param name="Cluster">The cluster of the sender when it sent the message; none if it was
-/// uninitialised.</param>
+/// <param name="Cluster">The cluster of the sender when it sent the message; none if it was uninitialised.</param>
 /// <param name="Message">The message.</param>
 public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : ReplicaInput;
 
 /// <summary>All writes up to this one are durable.</summary>
 /// <param name="WriteId">The number of the last one.</param>
-/// <param name="PaddingBytes">What the log has left empty
-/// (<see cref="LogWriter.PaddingBytes"/>).</param>
+/// <param name="PaddingBytes">What the log has left empty (<see cref="LogWriter.PaddingBytes"/>).</param>
 public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaInput;
 
 /// <summary>The answer to a <see cref="PeerLoad"/>.</summary>
@@ -96,8 +82,7 @@ public sealed record PeerEntriesLoadedInput(LoadRequest Request, ReadOnlyMemory<
 
 /// <summary>The answer to an <see cref="ApplyLoad"/>.</summary>
 /// <param name="First">The first requested entry.</param>
-/// <param name="Entries">The entries; none if a snapshot has replaced the log in the
-/// meantime.</param>
+/// <param name="Entries">The entries; none if a snapshot has replaced the log in the meantime.</param>
 public sealed record ApplyEntriesLoadedInput(LogIndex First, ReadOnlyMemory<LogEntry> Entries) : ReplicaInput;
 
 /// <summary>The answer to a <see cref="ContentLoad"/>.</summary>
@@ -105,10 +90,8 @@ public sealed record ApplyEntriesLoadedInput(LogIndex First, ReadOnlyMemory<LogE
 public sealed record ContentsLoadedInput(IReadOnlyList<ReadOnlyMemory<byte>> Contents) : ReplicaInput;
 
 /// <summary>The answer to a <see cref="SnapshotSave"/>.</summary>
-/// <param name="Bytes">
-/// The size of the durable snapshot. 0 if the disk had no space for it, or if a snapshot from the
-/// leader was installed in the meantime.
-/// </param>
+/// <param name="Bytes">The size of the durable snapshot. 0 if the disk had no space for it, or if a snapshot from the leader was
+/// installed in the meantime.</param>
 public sealed record SnapshotSavedInput(long Bytes) : ReplicaInput;
 
 /// <summary>The disk may delete the log up to an entry: the oldest snapshot contains it.</summary>
@@ -130,8 +113,7 @@ public sealed record SnapshotGoneInput(SnapshotLoad Request) : ReplicaInput;
 public sealed record SnapshotPieceSavedInput(SnapshotPiece Piece) : ReplicaInput;
 
 /// <summary>
-/// The piece of a <see cref="SnapshotPieceWrite"/> could not be stored. The earlier pieces of the
-/// snapshot were deleted.
+/// The piece of a <see cref="SnapshotPieceWrite"/> could not be stored. The earlier pieces of the snapshot were deleted.
 /// </summary>
 /// <param name="Piece">The piece.</param>
 /// <param name="Reason">The error.</param>
@@ -142,20 +124,15 @@ public sealed record SnapshotPieceFailedInput(SnapshotPiece Piece, string Reason
 public sealed record SnapshotInstalledInput(RestoredState State) : ReplicaInput;
 
 /// <summary>The free space on this node's disk has changed.</summary>
-/// <param name="Space">Whether there is space for publishes, only for other entries, or for
-/// nothing.</param>
-/// <param name="FreeBytes">The space for publishes in bytes
-/// (<see cref="WriteAheadLog.FreeBytes"/>).</param>
-/// <param name="BudgetBytes">The budget of the folder, if it leaves less space than the disk has;
-/// otherwise null.</param>
+/// <param name="Space">Whether there is space for publishes, only for other entries, or for nothing.</param>
+/// <param name="FreeBytes">The space for publishes in bytes (<see cref="WriteAheadLog.FreeBytes"/>).</param>
+/// <param name="BudgetBytes">The budget of the folder, if it leaves less space than the disk has; otherwise null.</param>
 public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? BudgetBytes = null) : ReplicaInput
 {
     /// <summary>What the virtual hosts divide (<see cref="WriteAheadLog.UnusedBytes"/>); null if it is not known.</summary>
     public long? UnusedBytes { get; init; }
 }
 
-/// <summary>
-/// The answer to an <see cref="AsideRemoval"/>, if there was something to delete.
-/// </summary>
+/// <summary>The answer to an <see cref="AsideRemoval"/>, if there was something to delete.</summary>
 /// <param name="Files">How many files were deleted.</param>
 public sealed record AsideRemovedInput(int Files) : ReplicaInput;

@@ -8,22 +8,17 @@ namespace RaftMQ.Replica;
 /// <summary>When nodes with empty folders create a cluster (docs/decisions/0016).</summary>
 public enum BootstrapPolicy
 {
-    /// <summary>
-    /// When every configured member is reachable and none has ever belonged to a cluster.
-    /// </summary>
+    /// <summary>When every configured member is reachable and none has ever belonged to a cluster.</summary>
     AllMembers,
 
     /// <summary>
-    /// The rule of the course assignment, for <c>raftmq classroom</c> only: a majority with empty
-    /// folders creates a new cluster, and members of another cluster discard their data and join
-    /// it.
+    /// The rule of the course assignment, for <c>raftmq classroom</c> only: a majority with empty folders creates a new cluster,
+    /// and members of another cluster discard their data and join it.
     /// </summary>
     Majority,
 }
 
-/// <summary>
-/// The settings of a replica. Times are in milliseconds of the owner's monotonic clock.
-/// </summary>
+/// <summary>The settings of a replica. Times are in milliseconds of the owner's monotonic clock.</summary>
 public sealed record ReplicaOptions
 {
     /// <summary>The default settings. The owner still has to set the three required values for each start.</summary>
@@ -33,9 +28,8 @@ public sealed record ReplicaOptions
     public required IReadOnlyList<Member> Members { get; init; }
 
     /// <summary>
-    /// A new random number for each start. Election timeouts are derived from it. Requests to other
-    /// servers are numbered from it on, so that a late answer to a previous process matches no
-    /// request.
+    /// A new random number for each start. Election timeouts are derived from it. Requests to other servers are numbered from it
+    /// on, so that a late answer to a previous process matches no request.
     /// </summary>
     public required ulong Seed { get; init; }
 
@@ -54,39 +48,32 @@ public sealed record ReplicaOptions
     /// <summary>When nodes with empty folders create a cluster.</summary>
     public BootstrapPolicy Bootstrap { get; init; } = BootstrapPolicy.AllMembers;
 
-    /// <summary>
-    /// Whether requests are passed to the leader; if not they are refused with NotLeader.
-    /// </summary>
+    /// <summary>Whether requests are passed to the leader; if not they are refused with NotLeader.</summary>
     public bool Forward { get; init; } = true;
 
     /// <summary>
-    /// After how long without work a node is idle; null for never. If all nodes are idle, they tick
-    /// slowly (docs/decisions/0029).
+    /// After how long without work a node is idle; null for never. If all nodes are idle, they tick slowly (docs/decisions/0029).
     /// </summary>
     public int? IdleAfterMilliseconds { get; init; } = 2_000;
 
-    /// <summary>
-    /// How long a majority waits for the other members before it creates a cluster, if it may.
-    /// </summary>
+    /// <summary>How long a majority waits for the other members before it creates a cluster, if it may.</summary>
     public int MajorityWaitMilliseconds { get; init; } = 1_000;
 
     /// <summary>How long a request waits for a leader.</summary>
     public int LeaderWaitMilliseconds { get; init; } = 5_000;
 
-    /// <summary>
-    /// How long a request waits for its outcome, from its arrival; at least the leader wait.
-    /// </summary>
+    /// <summary>How long a request waits for its outcome, from its arrival; at least the leader wait.</summary>
     public int RequestTimeoutMilliseconds { get; init; } = 10_000;
 
     /// <summary>
-    /// How long this node serves its connections after a leader last heard it, as far as a leader
-    /// has confirmed that (docs/decisions/0031).
+    /// How long this node serves its connections after a leader last heard it, as far as a leader has confirmed that
+    /// (docs/decisions/0031).
     /// </summary>
     public int CutOffMilliseconds { get; init; } = 7_000;
 
     /// <summary>
-    /// How long this node may be silent before a leader gives the messages of its consumers to
-    /// others. More than <see cref="CutOffMilliseconds"/>.
+    /// How long this node may be silent before a leader gives the messages of its consumers to others. More than
+    /// <see cref="CutOffMilliseconds"/>.
     /// </summary>
     public int LostNodeMilliseconds { get; init; } = 10_000;
 
@@ -102,14 +89,12 @@ public sealed record ReplicaOptions
     /// <summary>The most payload bytes in one read from disk while catching up.</summary>
     public int ApplyLoadBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>
-    /// The most bytes of bodies in one read from disk. The first body is read whatever its size.
-    /// </summary>
+    /// <summary>The most bytes of bodies in one read from disk. The first body is read whatever its size.</summary>
     public int BodyLoadBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
-    /// How much is applied before the next snapshot is taken, in bytes of log; more if the last
-    /// snapshot was larger than this, less if it was small (docs/decisions/0008).
+    /// How much is applied before the next snapshot is taken, in bytes of log; more if the last snapshot was larger than this,
+    /// less if it was small (docs/decisions/0008).
     /// </summary>
     public long SnapshotLogBytes { get; init; } = 64 * 1024 * 1024;
 

@@ -1,8 +1,7 @@
 namespace RaftMQ.Node.Connections;
 
 /// <summary>
-/// Limits log lines that others cause, so that they cannot fill the disk of the log. The next line
-/// says how many were left out.
+/// Limits log lines that others cause, so that they cannot fill the disk of the log. The next line says how many were left out.
 /// </summary>
 /// <param name="linesPerWindow">The most lines in one window.</param>
 /// <param name="window">The length of a window.</param>

@@ -1,9 +1,9 @@
 namespace RaftMQ.Node.Connections;
 
 /// <summary>
-/// Limits the connections of a port that have not completed their first step: the first bytes, a
-/// handshake or a login. One too many closes the oldest, so strangers who connect and stay silent
-/// cannot keep others out. All members may be called from any thread.
+/// Limits the connections of a port that have not completed their first step: the first bytes, a handshake or a login. One too
+/// many closes the oldest, so strangers who connect and stay silent cannot keep others out. All members may be called from any
+/// thread.
 /// </summary>
 /// <param name="max">The most connections at a time, as of now.</param>
 public sealed class UnfinishedHandshakes(Func<int> max)

@@ -20,8 +20,7 @@ internal sealed class IndexTimes(int capacity)
     }
 
     /// <summary>
-    /// When an entry was reached; 0 if it is not reached. If that move is forgotten, the time of
-    /// the oldest one.
+    /// When an entry was reached; 0 if it is not reached. If that move is forgotten, the time of the oldest one.
     /// </summary>
     public long TimeOf(ulong entry)
     {

@@ -1,8 +1,6 @@
 namespace RaftMQ.Node.Telemetry;
 
-/// <summary>
-/// When a publish has passed each stage, as timestamps of <c>Stopwatch</c>; 0 if that is unknown.
-/// </summary>
+/// <summary>When a publish has passed each stage, as timestamps of <c>Stopwatch</c>; 0 if that is unknown.</summary>
 internal struct PublishTimes
 {
     /// <summary>0 if the request is not measured.</summary>

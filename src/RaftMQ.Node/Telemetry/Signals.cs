@@ -4,8 +4,7 @@ using System.Diagnostics.Metrics;
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// The sources of metrics and spans of this process (<c>docs/reference/metrics.md</c>). Without a
-/// listener they record nothing.
+/// The sources of metrics and spans of this process (<c>docs/reference/metrics.md</c>). Without a listener they record nothing.
 /// </summary>
 public static class Signals
 {

@@ -1,8 +1,7 @@
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// Limits the messages that get spans. Clients decide which messages are sampled, and must not
-/// slow down a node by sampling all.
+/// Limits the messages that get spans. Clients decide which messages are sampled, and must not slow down a node by sampling all.
 /// </summary>
 internal sealed class SpanBudget(TimeProvider clock)
 {

@@ -1,8 +1,8 @@
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// A stage of a publish. <see cref="Sync"/>, <see cref="Replicate"/> and <see cref="Commit"/>
-/// begin together. The others follow one after the other.
+/// A stage of a publish. <see cref="Sync"/>, <see cref="Replicate"/> and <see cref="Commit"/> begin together. The others follow
+/// one after the other.
 /// </summary>
 internal enum Stage
 {

@@ -7,9 +7,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// Measures the stages of publishes from outside the replica, which has no clock. It records when
-/// the indexes of the log move. The index in the result of a publish then leads to its times.
-/// Only the replica's thread uses an instance.
+/// Measures the stages of publishes from outside the replica, which has no clock. It records when the indexes of the log move.
+/// The index in the result of a publish then leads to its times. Only the replica's thread uses an instance.
 /// </summary>
 internal sealed class StageTimer
 {

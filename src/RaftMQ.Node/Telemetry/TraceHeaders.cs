@@ -6,8 +6,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// The W3C trace context in the headers of a message. Clients choose these values, so an invalid
-/// one is ignored.
+/// The W3C trace context in the headers of a message. Clients choose these values, so an invalid one is ignored.
 /// </summary>
 public static class TraceHeaders
 {
@@ -40,9 +39,7 @@ public static class TraceHeaders
     public static bool IsState(string? text) =>
         text is { Length: > 0 and <= MaxStateLength } && !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 
-    /// <summary>
-    /// False if encoded messages certainly have no sampled context. It allocates nothing.
-    /// </summary>
+    /// <summary>False if encoded messages certainly have no sampled context. It allocates nothing.</summary>
     internal static bool MayBeSampled(ReadOnlySpan<byte> encoded)
     {
         while (encoded.IndexOf(EncodedParent) is >= 0 and var at)

@@ -132,9 +132,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         _installed = last;
     }
 
-    /// <summary>
-    /// Applies an entry. No-op and membership entries do not change the state machine.
-    /// </summary>
+    /// <summary>Applies an entry. No-op and membership entries do not change the state machine.</summary>
     /// <param name="machine">The state machine.</param>
     /// <param name="entry">The entry.</param>
     /// <param name="results">Receives the results.</param>
@@ -186,8 +184,8 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     }
 
     /// <summary>
-    /// The time with which an entry is applied. Raft drops an entry whose time falls, unless the
-    /// entry before it is not in memory. Every node then corrects the time in the same way.
+    /// The time with which an entry is applied. Raft drops an entry whose time falls, unless the entry before it is not in
+    /// memory. Every node then corrects the time in the same way.
     /// </summary>
     public static LogTime TimeFor(QueueEngine machine, LogTime stated) => new(Math.Max(stated.Milliseconds, machine.LastTimeMs));
 

@@ -8,11 +8,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Apply;
 
 /// <summary>
-/// Reads the contents of messages for requests of this node's clients. The state machine only knows
-/// where a message is in the log. Most are still in memory. The others are read from disk, many at
-/// once.
+/// Reads the contents of messages for requests of this node's clients. The state machine only knows where a message is in the
+/// log. Most are still in memory. The others are read from disk, many at once.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 internal sealed class ContentLoader(ReplicaContext context)
 {
     /// <summary>The most messages in one read. Each may need a disk access of its own.</summary>
@@ -56,9 +54,8 @@ internal sealed class ContentLoader(ReplicaContext context)
     }
 
     /// <summary>
-    /// Whether messages must still be read that were in their queues at an index or before. A new
-    /// snapshot would release their log entries. Reads that the disk has been given are done before
-    /// it writes a snapshot.
+    /// Whether messages must still be read that were in their queues at an index or before. A new snapshot would release their
+    /// log entries. Reads that the disk has been given are done before it writes a snapshot.
     /// </summary>
     public bool IsWaitingUpTo(LogIndex index) => _waiting.Any(waiting => waiting.Request.AppliedIndex <= index);
 
@@ -96,9 +93,7 @@ internal sealed class ContentLoader(ReplicaContext context)
         }
     }
 
-    /// <summary>
-    /// The disk has read messages, in the order in which it was asked for them.
-    /// </summary>
+    /// <summary>The disk has read messages, in the order in which it was asked for them.</summary>
     /// <returns>The requests that still wait, each with its messages.</returns>
     public IReadOnlyList<(IContentRequest Request, TakenMessage[] Messages)> OnLoaded(
         IReadOnlyList<ReadOnlyMemory<byte>> contents)
@@ -121,8 +116,8 @@ internal sealed class ContentLoader(ReplicaContext context)
     }
 
     /// <summary>
-    /// The content of a small message is copied. Otherwise a slow client would keep the whole entry
-    /// in memory, with the messages of others.
+    /// The content of a small message is copied. Otherwise a slow client would keep the whole entry in memory, with the messages
+    /// of others.
     /// </summary>
     private static MessageContent ContentOf(ReadOnlyMemory<byte> payload, Message message)
     {

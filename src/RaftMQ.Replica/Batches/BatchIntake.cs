@@ -8,11 +8,10 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// The leader's side: appends the batches of all nodes to the log, each once and in the order of
-/// its run. It never refuses a batch, because the ones after it could not follow. A batch waits
-/// here while the log cannot take it. What is dropped is sent again by its node.
+/// The leader's side: appends the batches of all nodes to the log, each once and in the order of its run. It never refuses a
+/// batch, because the ones after it could not follow. A batch waits here while the log cannot take it. What is dropped is sent
+/// again by its node.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="capacity">Whether the disk has any space left.</param>
 internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
 {

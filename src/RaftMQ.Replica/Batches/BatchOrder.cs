@@ -4,16 +4,16 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Decides which batches a leader appends: only the next one of each run. So the log has no batch
-/// twice and no gap, however often nodes send their batches.
+/// Decides which batches a leader appends: only the next one of each run. So the log has no batch twice and no gap, however often
+/// nodes send their batches.
 /// </summary>
 internal sealed class BatchOrder
 {
     private readonly Dictionary<uint, ulong> _appended = [];
 
     /// <summary>
-    /// This node leads a new term. It may only append batches when it has applied the first entry
-    /// of this term: then the state contains all batches that earlier leaders have committed.
+    /// This node leads a new term. It may only append batches when it has applied the first entry of this term: then the state
+    /// contains all batches that earlier leaders have committed.
     /// </summary>
     public void BeginTerm() => _appended.Clear();
 

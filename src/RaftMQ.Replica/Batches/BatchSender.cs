@@ -8,9 +8,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Sends the requests of this node. It opens a run for this process when there is something to
-/// send, or when the previous process still has a run. It sends each batch to the leader of each
-/// term until the batch is applied here.
+/// Sends the requests of this node. It opens a run for this process when there is something to send, or when the previous process
+/// still has a run. It sends each batch to the leader of each term until the batch is applied here.
 /// </summary>
 internal sealed class BatchSender
 {
@@ -109,9 +108,7 @@ internal sealed class BatchSender
         }
     }
 
-    /// <summary>
-    /// There is a new link to a server. Messages on the previous one may have been lost.
-    /// </summary>
+    /// <summary>There is a new link to a server. Messages on the previous one may have been lost.</summary>
     public void OnLinkUp(ServerId server)
     {
         if (server == _context.Core.Leader && CanSend)
@@ -163,8 +160,8 @@ internal sealed class BatchSender
     private RunInfo? OwnRun => _context.Machine.LastRunOf(_context.Identity.Server.Node.Value);
 
     /// <summary>
-    /// Whether the run of the process before this one has not ended. Nobody else may notice that,
-    /// if the node has restarted quickly.
+    /// Whether the run of the process before this one has not ended. Nobody else may notice that, if the node has restarted
+    /// quickly.
     /// </summary>
     private bool HasFormerRun => _context.IsCaughtUp && OwnRun is { HasEnded: false };
 

@@ -7,9 +7,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Packs the requests of this node into numbered batches, and sends each batch to the leader until
-/// this node has applied it. The leader appends every batch once and in order
-/// (<see cref="BatchOrder"/>), so it does no harm to send a batch again.
+/// Packs the requests of this node into numbered batches, and sends each batch to the leader until this node has applied it. The
+/// leader appends every batch once and in order (<see cref="BatchOrder"/>), so it does no harm to send a batch again.
 /// </summary>
 /// <typeparam name="TRequest">The type of the requests.</typeparam>
 /// <param name="send">Sends a log entry to the leader. The entry may be lost.</param>
@@ -20,9 +19,7 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     /// <summary>The most batches that are sent and not applied yet.</summary>
     public const int MaxSent = Batch.MaxInFlight;
 
-    /// <summary>
-    /// The most bytes that are sent and not applied yet: 8 MiB. One larger batch is sent alone.
-    /// </summary>
+    /// <summary>The most bytes that are sent and not applied yet: 8 MiB. One larger batch is sent alone.</summary>
     public const int MaxSentBytes = 8 * 1024 * 1024;
 
     /// <summary>The most messages that a batch of several requests delivers or settles, so that the batch is not cut.</summary>
@@ -37,9 +34,7 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     private ulong _lastNumber;
     private long _sentBytes;
 
-    /// <summary>
-    /// When a batch was applied last, or everything was sent, in monotonic milliseconds.
-    /// </summary>
+    /// <summary>When a batch was applied last, or everything was sent, in monotonic milliseconds.</summary>
     private long _progressMs;
     private int _retryFactor = 1;
 
@@ -49,9 +44,7 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     /// <summary>The requests that are in no batch yet.</summary>
     public WaitingRequests<TRequest> Waiting { get; } = new();
 
-    /// <summary>
-    /// The requests that were sent and are not applied yet. Nobody knows whether they will be.
-    /// </summary>
+    /// <summary>The requests that were sent and are not applied yet. Nobody knows whether they will be.</summary>
     public IEnumerable<TRequest> Sent => _sent.SelectMany(batch => batch.Parts).Select(part => part.Request);
 
     /// <summary>The cluster has opened a run for this process. Its batches begin with 1.</summary>
@@ -62,8 +55,8 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     }
 
     /// <summary>
-    /// The cluster has ended the run, although this process is alive. What is not applied yet never
-    /// will be. These requests wait for the next run, before all others.
+    /// The cluster has ended the run, although this process is alive. What is not applied yet never will be. These requests wait
+    /// for the next run, before all others.
     /// </summary>
     public void End()
     {
@@ -87,9 +80,7 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         }
     }
 
-    /// <summary>
-    /// Sends everything again that is not applied yet, because there is a new leader or a new link.
-    /// </summary>
+    /// <summary>Sends everything again that is not applied yet, because there is a new leader or a new link.</summary>
     public void SendAgain()
     {
         foreach (SentBatch<TRequest> batch in _sent)
@@ -100,8 +91,7 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
 
     /// <summary>Sends everything again if nothing was applied for a while.</summary>
     /// <param name="nowMs">Monotonic milliseconds.</param>
-    /// <param name="retryMs">How long to wait for the first result. The time doubles with each
-    /// attempt.</param>
+    /// <param name="retryMs">How long to wait for the first result. The time doubles with each attempt.</param>
     public void OnTick(long nowMs, int retryMs)
     {
         if (_sent.Count > 0 && nowMs - _progressMs >= (long)_retryFactor * retryMs)

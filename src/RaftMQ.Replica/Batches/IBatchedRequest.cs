@@ -12,14 +12,10 @@ internal interface IBatchedRequest
     /// <summary>The user who sent it; empty for the node itself.</summary>
     string User { get; }
 
-    /// <summary>How many requests it has, if it is a <see cref="RequestList"/>; otherwise
-    /// 0.</summary>
+    /// <summary>How many requests it has, if it is a <see cref="RequestList"/>; otherwise 0.</summary>
     int ListCount { get; }
 
-    /// <summary>
-    /// The most messages that it hands out or settles, at least 1. This decides how long it takes
-    /// to apply.
-    /// </summary>
+    /// <summary>The most messages that it hands out or settles, at least 1. This decides how long it takes to apply.</summary>
     int Messages { get; }
 
     /// <inheritdoc cref="QueueRequest.Client"/>
@@ -31,8 +27,6 @@ internal interface IBatchedRequest
     /// <summary>Whether it has ended already. Then it is left out of the next batch.</summary>
     bool HasEnded { get; }
 
-    /// <summary>
-    /// Whether it is in a batch that was sent. Until then it was certainly not done.
-    /// </summary>
+    /// <summary>Whether it is in a batch that was sent. Until then it was certainly not done.</summary>
     bool IsSent { set; }
 }

@@ -4,8 +4,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// The run of this process. A run is one process of a node, until the cluster ends it. This process
-/// asks for one when it begins, and again if its run was ended although it is alive.
+/// The run of this process. A run is one process of a node, until the cluster ends it. This process asks for one when it begins,
+/// and again if its run was ended although it is alive.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="nonce">A random number, by which this process recognises its runs.</param>
@@ -17,8 +17,8 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     public uint Number { get; private set; }
 
     /// <summary>
-    /// Whether the node has a later run of another process. Somebody has started a copy of the data
-    /// folder, so this process must no longer take part.
+    /// Whether the node has a later run of another process. Somebody has started a copy of the data folder, so this process must
+    /// no longer take part.
     /// </summary>
     public bool IsReplaced { get; private set; }
 
@@ -33,8 +33,7 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     }
 
     /// <summary>
-    /// What to propose while there is no run. If the state has changed since, the proposal does
-    /// nothing. So it may be sent again.
+    /// What to propose while there is no run. If the state has changed since, the proposal does nothing. So it may be sent again.
     /// </summary>
     /// <param name="last">The last run of this node, or null if it never had one.</param>
     public OpenRun Proposal(RunInfo? last) => new(node, last?.Number ?? 0, nonce);

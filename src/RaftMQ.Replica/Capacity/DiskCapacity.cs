@@ -9,15 +9,14 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>
-/// Refuses publishes before the disk is full (docs/decisions/0009). The remaining space is for
-/// consuming and for snapshots, which free space again. A leader with a full disk transfers its
-/// leadership.
+/// Refuses publishes before the disk is full (docs/decisions/0009). The remaining space is for consuming and for snapshots, which
+/// free space again. A leader with a full disk transfers its leadership.
 /// </summary>
 internal sealed class DiskCapacity(ReplicaContext context)
 {
     /// <summary>
-    /// The shortest time between two transfers because of a full disk. Otherwise two nodes that are
-    /// nearly full would pass leadership back and forth.
+    /// The shortest time between two transfers because of a full disk. Otherwise two nodes that are nearly full would pass
+    /// leadership back and forth.
     /// </summary>
     private const int BetweenTransfersMs = 5_000;
 
@@ -70,8 +69,8 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>
-    /// Why a publish is refused; null if it is not. The leader decides. The others know it from the
-    /// last report, which may be a little old: a leader still appends what was sent before.
+    /// Why a publish is refused; null if it is not. The leader decides. The others know it from the last report, which may be a
+    /// little old: a leader still appends what was sent before.
     /// </summary>
     /// <param name="bytes">The size of the request and of those that wait before it.</param>
     public (RequestOutcome Outcome, LimitReached Limit)? RefusalOfPublish(long bytes)
@@ -111,8 +110,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>
-    /// Tells the disk how much space the next snapshot needs, and a little more. Otherwise the size
-    /// would change with every tick.
+    /// Tells the disk how much space the next snapshot needs, and a little more. Otherwise the size would change with every tick.
     /// </summary>
     private void ReportSnapshotSize()
     {
@@ -135,8 +133,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>The voter with free space whose log is the longest.</summary>
-    /// <returns>Null if too few voters have free space: a new leader could not write
-    /// either.</returns>
+    /// <returns>Null if too few voters have free space: a new leader could not write either.</returns>
     private NodeId? FindTargetWithSpace()
     {
         Membership membership = context.Core.Membership!;

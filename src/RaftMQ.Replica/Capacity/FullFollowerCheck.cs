@@ -3,10 +3,9 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>
-/// Notices on the leader that a follower with a full disk stores no more entries. This follower
-/// cannot free any space by itself. It needs a small snapshot (docs/decisions/0009).
+/// Notices on the leader that a follower with a full disk stores no more entries. This follower cannot free any space by itself.
+/// It needs a small snapshot (docs/decisions/0009).
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 internal sealed class FullFollowerCheck(ReplicaContext context)
 {
     private const int IntervalMs = 2_000;
@@ -14,9 +13,7 @@ internal sealed class FullFollowerCheck(ReplicaContext context)
     private long _nextCheckMs;
     private HashSet<(ServerId Server, LogIndex Match)> _behindAtLastCheck = [];
 
-    /// <summary>
-    /// Whether a full follower lacks committed entries, and has stored none for two seconds.
-    /// </summary>
+    /// <summary>Whether a full follower lacks committed entries, and has stored none for two seconds.</summary>
     public bool IsAnyStalled { get; private set; }
 
     public void OnTick()

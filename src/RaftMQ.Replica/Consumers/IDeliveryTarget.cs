@@ -3,8 +3,7 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Consumers;
 
 /// <summary>
-/// Gets the messages of one subscribed consumer of this node. The replica calls it on its own
-/// thread, so no method may block.
+/// Gets the messages of one subscribed consumer of this node. The replica calls it on its own thread, so no method may block.
 /// </summary>
 public interface IDeliveryTarget
 {
@@ -19,8 +18,8 @@ public interface IDeliveryTarget
 
     /// <summary>The consumer got a message.</summary>
     /// <param name="delivery">The message.</param>
-    /// <param name="content">The content as it is in the log; empty if it must be read from disk
-    /// first. It keeps the whole log entry in memory.</param>
+    /// <param name="content">The content as it is in the log; empty if it must be read from disk first. It keeps the whole log
+    /// entry in memory.</param>
     void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content);
 
     /// <summary>The consumer no longer exists, and nobody has asked for that.</summary>

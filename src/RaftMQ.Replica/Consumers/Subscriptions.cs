@@ -9,10 +9,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Consumers;
 
 /// <summary>
-/// The subscribed consumers of this node's clients. Each node computes all deliveries, and passes
-/// on those of its own consumers.
+/// The subscribed consumers of this node's clients. Each node computes all deliveries, and passes on those of its own consumers.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 internal sealed class Subscriptions(ReplicaContext context)
 {
     private readonly Dictionary<ulong, IDeliveryTarget> _targets = [];
@@ -21,8 +19,8 @@ internal sealed class Subscriptions(ReplicaContext context)
     public bool Any => _targets.Count > 0;
 
     /// <summary>
-    /// An entry was applied. It may have messages for a consumer that it adds or removes. So
-    /// consumers are added first, and removed last.
+    /// An entry was applied. It may have messages for a consumer that it adds or removes. So consumers are added first, and
+    /// removed last.
     /// </summary>
     /// <param name="run">The run of this process.</param>
     /// <param name="own">The requests of this node in the entry.</param>

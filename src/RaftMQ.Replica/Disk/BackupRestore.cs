@@ -11,9 +11,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Creates the data folder of a new cluster with one node from a backup. The new cluster has its
-/// own id, so that members of the old one cannot join it. The identity is written last. Before
-/// that, no node starts with the folder.
+/// Creates the data folder of a new cluster with one node from a backup. The new cluster has its own id, so that members of the
+/// old one cannot join it. The identity is written last. Before that, no node starts with the folder.
 /// </summary>
 public static class BackupRestore
 {
@@ -23,16 +22,13 @@ public static class BackupRestore
     /// <param name="member">The node. Its incarnation is chosen here.</param>
     /// <param name="options">The sizes of the log.</param>
     /// <param name="drawId">Returns a new random number with each call, never zero.</param>
-    /// <param name="understands">The supported cluster versions; null for those of this
-    /// program.</param>
+    /// <param name="understands">The supported cluster versions; null for those of this program.</param>
     /// <param name="heap">The memory of the process; null for no limit. A larger state is refused.</param>
     /// <returns>The restored state and the new identity of the folder.</returns>
-    /// <exception cref="StorageRefusedException">This program does not support the cluster version
-    /// of the backup. The folder is empty again.</exception>
-    /// <exception cref="FormatException">The backup is damaged or incomplete. The folder is empty
-    /// again.</exception>
-    /// <exception cref="DiskFullException">There is not enough space. The folder is empty
-    /// again.</exception>
+    /// <exception cref="StorageRefusedException">This program does not support the cluster version of the backup. The folder is
+    /// empty again.</exception>
+    /// <exception cref="FormatException">The backup is damaged or incomplete. The folder is empty again.</exception>
+    /// <exception cref="DiskFullException">There is not enough space. The folder is empty again.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static (RestoredState State, ServerIdentity Identity) Fill(
         IFileSystem files, IEnumerable<ReadOnlyMemory<byte>> pieces, Member member, WalOptions options, Func<ulong> drawId,
@@ -73,10 +69,7 @@ public static class BackupRestore
         return (state, identity);
     }
 
-    /// <summary>
-    /// The first entry of the new cluster: the settings and the version of the old one, and one
-    /// member.
-    /// </summary>
+    /// <summary>The first entry of the new cluster: the settings and the version of the old one, and one member.</summary>
     private static LogEntry FirstEntryOf(
         SnapshotMetadata metadata, ServerIdentity identity, Member member, ClusterVersions understands)
     {

@@ -7,16 +7,13 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Sets a damaged folder aside. The node then starts with an empty folder as a new incarnation, and
-/// the other nodes send it all data (docs/decisions/0006). If this would not help, or if the owner
-/// of the folder is unknown, the folder stays as it is and an operator must decide.
+/// Sets a damaged folder aside. The node then starts with an empty folder as a new incarnation, and the other nodes send it all
+/// data (docs/decisions/0006). If this would not help, or if the owner of the folder is unknown, the folder stays as it is and an
+/// operator must decide.
 /// </summary>
 public static class DamagedFolder
 {
-    /// <summary>
-    /// With fewer members, the others have no majority without this node. Only a majority can add
-    /// it again.
-    /// </summary>
+    /// <summary>With fewer members, the others have no majority without this node. Only a majority can add it again.</summary>
     public const int MinMembers = 3;
 
     /// <summary>A new log needs this many segments before it takes the first entry.</summary>
@@ -29,8 +26,8 @@ public static class DamagedFolder
     /// <param name="sizes">The sizes of the log.</param>
     /// <param name="damage">A description of the damage.</param>
     /// <returns>Null if the folder was set aside; otherwise the reason why not.</returns>
-    /// <exception cref="StorageFailedException">The disk became full after some files were renamed.
-    /// The next start continues.</exception>
+    /// <exception cref="StorageFailedException">The disk became full after some files were renamed. The next start
+    /// continues.</exception>
     /// <exception cref="IOException">The disk failed. The next start continues.</exception>
     public static string? SetAside(IFileSystem files, NodeId node, ReplicaOptions options, WalOptions sizes, string damage)
     {
@@ -54,9 +51,7 @@ public static class DamagedFolder
         }
     }
 
-    /// <summary>
-    /// If the cluster of the folder is unknown, the node could join a wrong one afterwards.
-    /// </summary>
+    /// <summary>If the cluster of the folder is unknown, the node could join a wrong one afterwards.</summary>
     private static string? ValidateOwner(IFileSystem files, NodeId node)
     {
         try
@@ -70,9 +65,8 @@ public static class DamagedFolder
     }
 
     /// <summary>
-    /// Whether the disk has space for a new log. The budget does not matter, because files that
-    /// were set aside do not count. Temporary files and files that were set aside earlier are
-    /// deleted.
+    /// Whether the disk has space for a new log. The budget does not matter, because files that were set aside do not count.
+    /// Temporary files and files that were set aside earlier are deleted.
     /// </summary>
     private static bool HasSpace(IFileSystem files, WalOptions sizes)
     {

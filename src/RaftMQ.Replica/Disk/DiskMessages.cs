@@ -3,9 +3,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
 
-/// <summary>
-/// The log worker has made records durable. It tells this before it tells the replica.
-/// </summary>
+/// <summary>The log worker has made records durable. It tells this before it tells the replica.</summary>
 /// <param name="Update">What it has written.</param>
 public sealed record LogWritten(LogUpdate Update) : DiskWork
 {
@@ -22,14 +20,14 @@ public sealed record SparesRequired(int Count) : DiskWork;
 public sealed record SpareAdded(SpareSegment Spare) : DiskWork;
 
 /// <summary>
-/// The log worker is to replace the log by a received snapshot. It answers with
-/// <see cref="LogReplaced"/>. Until then the other worker does nothing else.
+/// The log worker is to replace the log by a received snapshot. It answers with <see cref="LogReplaced"/>. Until then the other
+/// worker does nothing else.
 /// </summary>
 /// <param name="Metadata">The snapshot.</param>
 public sealed record LogReplacement(SnapshotMetadata Metadata) : DiskWork;
 
 /// <summary>The answer to <see cref="LogReplacement"/>.</summary>
 /// <param name="Update">What was written; null if nothing has changed.</param>
-/// <param name="DiskFull">If nothing has changed: what the disk has no space for, or null if only
-/// spare segments are missing.</param>
+/// <param name="DiskFull">If nothing has changed: what the disk has no space for, or null if only spare segments are
+/// missing.</param>
 public sealed record LogReplaced(LogUpdate? Update, string? DiskFull = null) : DiskWork;

@@ -3,8 +3,8 @@ using RaftMQ.Storage;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// One of the two workers of a disk. Each may have a thread of its own: they share no memory, and
-/// pass each other <see cref="DiskWork"/>. After an exception neither may be used again.
+/// One of the two workers of a disk. Each may have a thread of its own: they share no memory, and pass each other
+/// <see cref="DiskWork"/>. After an exception neither may be used again.
 /// </summary>
 public interface IDiskWorker
 {

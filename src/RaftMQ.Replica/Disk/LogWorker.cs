@@ -6,9 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Writes the log. Every commit waits for it, so it does nothing else. It appends all writes that
-/// wait, and makes them durable with one sync (group commit). A write for which the disk has no
-/// space waits until there is some.
+/// Writes the log. Every commit waits for it, so it does nothing else. It appends all writes that wait, and makes them durable
+/// with one sync (group commit). A write for which the disk has no space waits until there is some.
 /// </summary>
 public sealed class LogWorker : IDiskWorker
 {
@@ -99,9 +98,8 @@ public sealed class LogWorker : IDiskWorker
     }
 
     /// <summary>
-    /// Writes that wait for space are not written: the snapshot replaces their entries, and the
-    /// new log begins with their term and vote. Otherwise they would wait for ever, because only
-    /// the snapshot frees space.
+    /// Writes that wait for space are not written: the snapshot replaces their entries, and the new log begins with their term
+    /// and vote. Otherwise they would wait for ever, because only the snapshot frees space.
     /// </summary>
     private void Replace(LogReplacement replacement, List<DiskAnswer> answers)
     {

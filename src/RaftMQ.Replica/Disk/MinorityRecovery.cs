@@ -10,17 +10,15 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// The data of one node, for the case that a majority of the folders is lost for good, or that an entry cannot be applied.
-/// It includes all entries of the log that the operator does not drop, because the node cannot know which of them were
-/// committed. The data has the form of a backup. <see cref="BackupRestore"/> creates a new cluster from it, which members of
-/// the old one cannot join.
+/// The data of one node, for the case that a majority of the folders is lost for good, or that an entry cannot be applied. It
+/// includes all entries of the log that the operator does not drop, because the node cannot know which of them were committed.
+/// The data has the form of a backup. <see cref="BackupRestore"/> creates a new cluster from it, which members of the old one
+/// cannot join.
 /// </summary>
 /// <param name="Machine">The queue after all entries were applied.</param>
 /// <param name="Last">The last entry of the log.</param>
-/// <param name="KnownCommitted">The last entry that is known to be committed. Later ones may have
-/// been committed, too.</param>
-/// <param name="Pieces">The backup. It is created while it is enumerated, so the folder must stay
-/// open.</param>
+/// <param name="KnownCommitted">The last entry that is known to be committed. Later ones may have been committed, too.</param>
+/// <param name="Pieces">The backup. It is created while it is enumerated, so the folder must stay open.</param>
 public sealed record MinorityRecovery(
     QueueEngine Machine, LogPosition Last, LogIndex KnownCommitted, IEnumerable<ReadOnlyMemory<byte>> Pieces)
 {
@@ -102,10 +100,7 @@ public sealed record MinorityRecovery(
         }
     }
 
-    /// <summary>
-    /// Combines frames to larger pieces. A frame may be one small message, and each piece is
-    /// synced.
-    /// </summary>
+    /// <summary>Combines frames to larger pieces. A frame may be one small message, and each piece is synced.</summary>
     private static IEnumerable<ReadOnlyMemory<byte>> Combine(IEnumerable<byte[]> frames)
     {
         using var piece = new MemoryStream();

@@ -9,9 +9,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Does all work with the disk for which no commit waits: it reads entries and bodies, writes and
-/// sends snapshots, deletes old log segments, prepares new ones, and checks all files for damage.
-/// The <see cref="LogWorker"/> writes the log.
+/// Does all work with the disk for which no commit waits: it reads entries and bodies, writes and sends snapshots, deletes old
+/// log segments, prepares new ones, and checks all files for damage. The <see cref="LogWorker"/> writes the log.
 /// </summary>
 public sealed class ReplicaDisk : IDiskWorker, IDisposable
 {
@@ -46,25 +45,19 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     /// <summary>
-    /// How many bytes are checked for damage in each tick. Default 192 KiB: with ticks of 50
-    /// ms, less than 4 MiB per second.
+    /// How many bytes are checked for damage in each tick. Default 192 KiB: with ticks of 50 ms, less than 4 MiB per second.
     /// </summary>
     public int ScrubStepBytes { get; init; } = 192 * 1024;
 
-    /// <summary>
-    /// How many ticks to wait after everything was checked. Default 72,000: with ticks of 50
-    /// ms, an hour.
-    /// </summary>
+    /// <summary>How many ticks to wait after everything was checked. Default 72,000: with ticks of 50 ms, an hour.</summary>
     public int ScrubRestTicks { get; init; } = 72_000;
 
-    /// <summary>
-    /// How many bytes of a snapshot one checksum covers. Default 64 KiB. Smaller only in tests.
-    /// </summary>
+    /// <summary>How many bytes of a snapshot one checksum covers. Default 64 KiB. Smaller only in tests.</summary>
     public int SnapshotChunkBytes { get; init; } = 64 * 1024;
 
     /// <summary>
-    /// How many bytes of a snapshot are written and synced in one step, before other work is done.
-    /// Default 256 KiB. Smaller only in tests.
+    /// How many bytes of a snapshot are written and synced in one step, before other work is done. Default 256 KiB. Smaller only
+    /// in tests.
     /// </summary>
     public int SnapshotStepBytes { get; init; } = 256 * 1024;
 
@@ -215,9 +208,9 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     /// <summary>
-    /// Begins the snapshot that was asked for, once this log has all of its entries. The next start
-    /// requires that. The replica applies entries that a majority has stored, even if its own disk
-    /// is slower. If this disk is full, the entries may never come, and there is no snapshot.
+    /// Begins the snapshot that was asked for, once this log has all of its entries. The next start requires that. The replica
+    /// applies entries that a majority has stored, even if its own disk is slower. If this disk is full, the entries may never
+    /// come, and there is no snapshot.
     /// </summary>
     private void BeginEarlySnapshot(List<DiskAnswer> answers)
     {

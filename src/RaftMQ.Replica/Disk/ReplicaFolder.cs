@@ -11,16 +11,14 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// The open data folder of a replica. If a crash interrupted a change of the folder, the next
-/// opening completes it.
+/// The open data folder of a replica. If a crash interrupted a change of the folder, the next opening completes it.
 /// </summary>
 /// <param name="Identity">Cluster, node and incarnation.</param>
 /// <param name="IsNew">Whether the folder was empty, so that the incarnation is new.</param>
 /// <param name="Log">The log.</param>
 /// <param name="Recovered">The content of the log, all of it durable.</param>
 /// <param name="Snapshots">The snapshots of the state.</param>
-/// <param name="Restored">The state from the newest complete snapshot; null if there is
-/// none.</param>
+/// <param name="Restored">The state from the newest complete snapshot; null if there is none.</param>
 /// <param name="Bodies">The bodies of waiting messages that are no longer in the log.</param>
 /// <param name="Compaction">Frees disk space that is no longer needed.</param>
 /// <param name="Options">The sizes of the log.</param>
@@ -48,16 +46,14 @@ public sealed record ReplicaFolder(
     /// <param name="files">The folder.</param>
     /// <param name="node">The node that should own it.</param>
     /// <param name="options">The sizes of the log.</param>
-    /// <param name="drawId">Returns a new random number with each call, never zero. They are used
-    /// for the incarnation and for segments.</param>
+    /// <param name="drawId">Returns a new random number with each call, never zero. They are used for the incarnation and for
+    /// segments.</param>
     /// <param name="progress">Called from time to time during a long recovery; may be null.</param>
-    /// <param name="joins">The only cluster that an uninitialised node may join; none if it may
-    /// join any.</param>
-    /// <param name="understands">The supported cluster versions; null for those of this
-    /// program.</param>
+    /// <param name="joins">The only cluster that an uninitialised node may join; none if it may join any.</param>
+    /// <param name="understands">The supported cluster versions; null for those of this program.</param>
     /// <param name="heap">The memory of the process; null for no limit.</param>
-    /// <exception cref="StorageRefusedException">The folder belongs to another node, has a newer
-    /// format or cluster version, or a state that is too large.</exception>
+    /// <exception cref="StorageRefusedException">The folder belongs to another node, has a newer format or cluster version, or a
+    /// state that is too large.</exception>
     /// <exception cref="StorageDamagedException">The files do not fit together.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     /// <exception cref="DiskFullException">There is not enough space.</exception>
@@ -127,13 +123,10 @@ public sealed record ReplicaFolder(
         }
     }
 
-    /// <summary>
-    /// Reads parts of entries with message bodies, from body files or from the log.
-    /// </summary>
+    /// <summary>Reads parts of entries with message bodies, from body files or from the log.</summary>
     /// <param name="wanted">The parts, ascending by entry and offset.</param>
     /// <param name="into">Receives the content of the first parts, in the same order.</param>
-    /// <param name="maxBytes">Reading ends when about this much was read from the disk. At least
-    /// one part is read.</param>
+    /// <param name="maxBytes">Reading ends when about this much was read from the disk. At least one part is read.</param>
     /// <exception cref="StorageDamagedException">A part is missing or has changed.</exception>
     /// <exception cref="StorageFailedException">The disk could not be read.</exception>
     public void ReadParts(IReadOnlyList<EntryPart> wanted, List<ReadOnlyMemory<byte>> into, int maxBytes = int.MaxValue)
@@ -156,9 +149,8 @@ public sealed record ReplicaFolder(
     }
 
     /// <summary>
-    /// Requires that the log contains the last entry of the snapshot. It was durable when the
-    /// snapshot was taken. If it is missing, the log has lost entries that may have been
-    /// acknowledged.
+    /// Requires that the log contains the last entry of the snapshot. It was durable when the snapshot was taken. If it is
+    /// missing, the log has lost entries that may have been acknowledged.
     /// </summary>
     private static void RequireInLog(IFileSystem files, SnapshotMetadata metadata, RecoveredLog recovered)
     {
@@ -193,8 +185,7 @@ public sealed record ReplicaFolder(
         a.Position == b.Position && a.Kind == b.Kind && a.Time == b.Time && a.Payload.Span.SequenceEqual(b.Payload.Span);
 
     /// <summary>
-    /// Writes the cluster to the identity file if a crash prevented it. The first entry of the log
-    /// becomes durable before.
+    /// Writes the cluster to the identity file if a crash prevented it. The first entry of the log becomes durable before.
     /// </summary>
     private static ServerIdentity CompleteIdentity(IFileSystem files, ServerIdentity identity, RecoveredLog recovered)
     {

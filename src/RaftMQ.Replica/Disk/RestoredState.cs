@@ -18,15 +18,15 @@ namespace RaftMQ.Replica.Disk;
 public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadata, long Bytes, LiveBodies Live)
 {
     /// <summary>
-    /// The size of the log and the body files up to the end of the snapshot, which an older
-    /// snapshot may need. 0 if there is no older snapshot.
+    /// The size of the log and the body files up to the end of the snapshot, which an older snapshot may need. 0 if there is no
+    /// older snapshot.
     /// </summary>
     public long BytesBelow { get; init; }
 
     /// <summary>Restores the state from a snapshot that was received completely.</summary>
     /// <exception cref="FormatException">The snapshot is damaged or incomplete.</exception>
-    /// <exception cref="StorageRefusedException">This program does not support its cluster
-    /// version, or the state is too large for the heap.</exception>
+    /// <exception cref="StorageRefusedException">This program does not support its cluster version, or the state is too large for
+    /// the heap.</exception>
     internal static RestoredState From(SnapshotSink sink, ClusterVersions understands, Heap? heap = null)
     {
         if (!sink.IsComplete)
@@ -53,8 +53,8 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
 
     /// <summary>Restores the state from the parts of a snapshot.</summary>
     /// <exception cref="FormatException">The state is not the one that was written.</exception>
-    /// <exception cref="StorageRefusedException">This program does not support its cluster
-    /// version, or the state is too large for the heap.</exception>
+    /// <exception cref="StorageRefusedException">This program does not support its cluster version, or the state is too large for
+    /// the heap.</exception>
     internal static RestoredState From(
         SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, long bytes, ClusterVersions understands,
         Heap? heap = null)
@@ -108,8 +108,8 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     }
 
     /// <summary>
-    /// Requires the first entry of the cluster, and at most one later membership. Both are decoded
-    /// here, so that no error is found later.
+    /// Requires the first entry of the cluster, and at most one later membership. Both are decoded here, so that no error is
+    /// found later.
     /// </summary>
     private static void RequireConfigurations(SnapshotMetadata metadata)
     {

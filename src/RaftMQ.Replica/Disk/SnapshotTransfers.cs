@@ -7,10 +7,7 @@ using RaftMQ.Storage.Transfer;
 
 namespace RaftMQ.Replica.Disk;
 
-/// <summary>
-/// Reads snapshots for followers, with one stream for each, and writes a snapshot that a leader
-/// sends (§7).
-/// </summary>
+/// <summary>Reads snapshots for followers, with one stream for each, and writes a snapshot that a leader sends (§7).</summary>
 internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder, SnapshotUpkeep upkeep) : IDisposable
 {
     private readonly Dictionary<ServerId, SnapshotSource> _sources = [];
@@ -37,10 +34,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             : new SnapshotGoneInput(load);
     }
 
-    /// <summary>
-    /// Keeps the snapshots that are being sent, in addition to the newest. Others may be deleted at
-    /// once.
-    /// </summary>
+    /// <summary>Keeps the snapshots that are being sent, in addition to the newest. Others may be deleted at once.</summary>
     public void Keep(IReadOnlyList<LogPosition> beingSent)
     {
         foreach ((ServerId server, SnapshotSource source) in _sources.ToArray())
@@ -57,14 +51,11 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
 
     /// <summary>Writes a received piece of a snapshot.</summary>
     /// <param name="piece">The piece.</param>
-    /// <returns>The state when the snapshot is complete and can be installed; null
-    /// before.</returns>
-    /// <exception cref="FormatException">The snapshot is damaged. The received part was
+    /// <returns>The state when the snapshot is complete and can be installed; null before.</returns>
+    /// <exception cref="FormatException">The snapshot is damaged. The received part was deleted.</exception>
+    /// <exception cref="DiskFullException">There is not enough space. The received part was deleted.</exception>
+    /// <exception cref="StorageRefusedException">This program does not support its cluster version. The received part was
     /// deleted.</exception>
-    /// <exception cref="DiskFullException">There is not enough space. The received part was
-    /// deleted.</exception>
-    /// <exception cref="StorageRefusedException">This program does not support its cluster
-    /// version. The received part was deleted.</exception>
     public RestoredState? Take(SnapshotPiece piece)
     {
         try

@@ -7,8 +7,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Writes snapshots in small steps. When a new one is durable, it frees the disk space that the
-/// oldest remaining snapshot does not need.
+/// Writes snapshots in small steps. When a new one is durable, it frees the disk space that the oldest remaining snapshot does
+/// not need.
 /// </summary>
 internal sealed class SnapshotUpkeep
 {
@@ -34,14 +34,10 @@ internal sealed class SnapshotUpkeep
 
     public bool IsSaving => Snapshots.IsSaving;
 
-    /// <summary>
-    /// The last entry that only the oldest snapshot needs. The log up to it may be deleted.
-    /// </summary>
+    /// <summary>The last entry that only the oldest snapshot needs. The log up to it may be deleted.</summary>
     public LogIndex ReleasedUpTo { get; private set; }
 
-    /// <summary>
-    /// The number of snapshots whose bodies are listed. Each list needs memory for every message.
-    /// </summary>
+    /// <summary>The number of snapshots whose bodies are listed. Each list needs memory for every message.</summary>
     public int Lists => _live.Count;
 
     public bool HasWork => IsSaving || _folder.Compaction.IsRunning;
@@ -62,8 +58,7 @@ internal sealed class SnapshotUpkeep
 
     /// <summary>Does a small part of the work.</summary>
     /// <param name="stepBytes">How much of a snapshot to write.</param>
-    /// <returns>The size of the snapshot when it is complete, or 0 if the disk had no space for it.
-    /// Null before.</returns>
+    /// <returns>The size of the snapshot when it is complete, or 0 if the disk had no space for it. Null before.</returns>
     public long? Step(int stepBytes)
     {
         if (_toList is not null)
@@ -82,15 +77,13 @@ internal sealed class SnapshotUpkeep
         return null;
     }
 
-    /// <summary>
-    /// Returns the bodies that a snapshot refers to, or null if the snapshot was deleted.
-    /// </summary>
+    /// <summary>Returns the bodies that a snapshot refers to, or null if the snapshot was deleted.</summary>
     public LiveBodies? LiveOf(LogPosition snapshot) =>
         Snapshots.Keeps(snapshot) ? _live.Find(listed => listed.Snapshot == snapshot).Live : null;
 
     /// <summary>
-    /// Keeps the snapshots that are being sent, in addition to the newest, and deletes the others
-    /// with everything that only they need.
+    /// Keeps the snapshots that are being sent, in addition to the newest, and deletes the others with everything that only they
+    /// need.
     /// </summary>
     public void Keep(IReadOnlyList<LogPosition> beingSent)
     {
@@ -98,18 +91,14 @@ internal sealed class SnapshotUpkeep
         Release();
     }
 
-    /// <summary>
-    /// Deletes all snapshots except the newest, with everything that only they need.
-    /// </summary>
+    /// <summary>Deletes all snapshots except the newest, with everything that only they need.</summary>
     public void DropOlder()
     {
         Snapshots.DropOlder();
         Release();
     }
 
-    /// <summary>
-    /// Ends the compaction, because a received snapshot is about to replace everything.
-    /// </summary>
+    /// <summary>Ends the compaction, because a received snapshot is about to replace everything.</summary>
     public void Pause() => _folder.Compaction.End();
 
     /// <summary>The received snapshot was not installed: the compaction continues.</summary>
@@ -182,8 +171,7 @@ internal sealed class SnapshotUpkeep
     }
 
     /// <summary>
-    /// Frees space before the end of the oldest snapshot. Later states need no other bodies from
-    /// there than this snapshot.
+    /// Frees space before the end of the oldest snapshot. Later states need no other bodies from there than this snapshot.
     /// </summary>
     private void Compact()
     {

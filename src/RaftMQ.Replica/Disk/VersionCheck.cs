@@ -4,8 +4,7 @@ using RaftMQ.Storage;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Checks the cluster version of configurations before anything else in them is read. A later
-/// version may use another format.
+/// Checks the cluster version of configurations before anything else in them is read. A later version may use another format.
 /// </summary>
 internal static class VersionCheck
 {
@@ -13,8 +12,7 @@ internal static class VersionCheck
     /// <param name="configurations">Entries that contain a membership.</param>
     /// <param name="understands">The supported versions.</param>
     /// <param name="where">Where the configurations were found, for the message.</param>
-    /// <exception cref="StorageRefusedException">A version is not supported. The message says
-    /// which, and what to do.</exception>
+    /// <exception cref="StorageRefusedException">A version is not supported. The message says which, and what to do.</exception>
     public static void Require(IEnumerable<LogEntry> configurations, ClusterVersions understands, string where)
     {
         foreach (LogEntry entry in configurations)

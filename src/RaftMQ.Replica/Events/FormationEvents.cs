@@ -2,24 +2,16 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Events;
 
-/// <summary>
-/// This node has no data and waits until the leader of an existing cluster admits it.
-/// </summary>
-/// <param name="Cluster">
-/// The only cluster that it may join; <see cref="ClusterId.None"/> if it may join any.
-/// </param>
+/// <summary>This node has no data and waits until the leader of an existing cluster admits it.</summary>
+/// <param name="Cluster">The only cluster that it may join; <see cref="ClusterId.None"/> if it may join any.</param>
 public sealed record WaitingToJoin(ClusterId Cluster) : ReplicaEvent;
 
-/// <summary>
-/// This node has no data and cannot reach members that are needed for a new cluster.
-/// </summary>
+/// <summary>This node has no data and cannot reach members that are needed for a new cluster.</summary>
 /// <param name="Missing">The members that it cannot reach.</param>
 /// <param name="IsMajorityEnough">Whether a majority of the members may create a cluster.</param>
 public sealed record WaitingForMembers(EventList<Member> Missing, bool IsMajorityEnough) : ReplicaEvent;
 
-/// <summary>
-/// All members are reachable. This node waits until another one creates the cluster.
-/// </summary>
+/// <summary>All members are reachable. This node waits until another one creates the cluster.</summary>
 /// <param name="Creator">The node that creates the cluster.</param>
 public sealed record WaitingForCreator(NodeId Creator) : ReplicaEvent;
 
@@ -29,9 +21,7 @@ public sealed record WaitingForCreator(NodeId Creator) : ReplicaEvent;
 /// <param name="Members">How many members there are.</param>
 public sealed record ClusterCreated(ClusterId Cluster, int Reachable, int Members) : ReplicaEvent;
 
-/// <summary>
-/// A majority of the members has no data and creates a new cluster. The data of the others is lost.
-/// </summary>
+/// <summary>A majority of the members has no data and creates a new cluster. The data of the others is lost.</summary>
 public sealed record OtherDataDiscarded : ReplicaEvent;
 
 /// <summary>This node joined a cluster.</summary>
@@ -48,10 +38,7 @@ public sealed record JoinRefused(ClusterId Refused, ClusterId Own) : ReplicaEven
 /// <summary>This incarnation created a cluster and has lost its log since.</summary>
 public sealed record CreatorLostLog : ReplicaEvent;
 
-/// <summary>
-/// This node leaves its cluster and deletes its data, because a majority of the members does not
-/// belong to it.
-/// </summary>
+/// <summary>This node leaves its cluster and deletes its data, because a majority of the members does not belong to it.</summary>
 /// <param name="Own">The cluster that it leaves.</param>
 /// <param name="Other">The cluster of the node that showed this; none if it has no data.</param>
 /// <param name="Lost">What is lost; null if nothing was confirmed to a client.</param>
@@ -64,16 +51,12 @@ public sealed record ClusterAbandoned(ClusterId Own, ClusterId Other, LostData? 
 public readonly record struct LostData(long Messages, int Queues, ulong Entries);
 
 /// <summary>
-/// The data folder is an older copy. This node takes no part in its cluster until an operator has
-/// emptied the folder.
+/// The data folder is an older copy. This node takes no part in its cluster until an operator has emptied the folder.
 /// </summary>
 /// <param name="Evidence">How this was detected.</param>
 public sealed record OlderCopyDetected(OlderCopy Evidence) : ReplicaEvent;
 
-/// <summary>
-/// This node has everything again that was committed, so the damaged files that were set aside are
-/// deleted.
-/// </summary>
+/// <summary>This node has everything again that was committed, so the damaged files that were set aside are deleted.</summary>
 /// <param name="Files">How many files were deleted.</param>
 public sealed record SetAsideFilesDeleted(int Files) : ReplicaEvent;
 

@@ -18,17 +18,12 @@ public sealed record NodePromoted : ReplicaEvent;
 /// <param name="Position">The position of its log entry.</param>
 public sealed record ChangeProposed(ClusterChange Change, LogPosition Position) : ReplicaEvent;
 
-/// <summary>
-/// This leader makes servers voters, because they have caught up. They are learners, or nodes with
-/// a new disk.
-/// </summary>
+/// <summary>This leader makes servers voters, because they have caught up. They are learners, or nodes with a new disk.</summary>
 /// <param name="Nodes">Their nodes.</param>
 /// <param name="Replaced">Other nodes that they replace.</param>
 public sealed record VotersPromoted(EventList<NodeId> Nodes, EventList<NodeId> Replaced) : ReplicaEvent;
 
-/// <summary>
-/// So many voters lost their data that the others cannot elect a leader.
-/// </summary>
+/// <summary>So many voters lost their data that the others cannot elect a leader.</summary>
 /// <param name="Nodes">The voters without data.</param>
 public sealed record MajorityLost(EventList<NodeId> Nodes) : ReplicaEvent;
 

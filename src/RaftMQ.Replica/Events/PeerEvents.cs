@@ -35,9 +35,7 @@ public sealed record InvalidEntryApplied(LogIndex Entry, string Reason) : Replic
 /// <param name="Known">The member in the log; null if the node is not a member.</param>
 public sealed record ConfiguredAddressDiffers(Member Configured, Member? Known) : ReplicaEvent;
 
-/// <summary>
-/// This node has moved and has found no leader, because the others look for it at its old address.
-/// </summary>
+/// <summary>This node has moved and has found no leader, because the others look for it at its old address.</summary>
 /// <param name="Configured">Its address in the configuration file.</param>
 /// <param name="Known">Its address in the log.</param>
 public sealed record OwnAddressUnknown(string Configured, string Known) : ReplicaEvent;

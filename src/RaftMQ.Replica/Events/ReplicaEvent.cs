@@ -1,8 +1,8 @@
 namespace RaftMQ.Replica.Events;
 
 /// <summary>
-/// Something that happened to a replica and that an operator may want to know. The server turns it
-/// into a log line. The name of the type is the name of the event in JSON logs.
+/// Something that happened to a replica and that an operator may want to know. The server turns it into a log line. The name of
+/// the type is the name of the event in JSON logs.
 /// </summary>
 public abstract record ReplicaEvent
 {

@@ -8,8 +8,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>
-/// Brings a node without data into a cluster (docs/decisions/0016). The member with the lowest id
-/// creates the first log entry. The others get a copy of it and belong to the cluster from then on.
+/// Brings a node without data into a cluster (docs/decisions/0016). The member with the lowest id creates the first log entry.
+/// The others get a copy of it and belong to the cluster from then on.
 /// </summary>
 internal sealed class Bootstrap
 {
@@ -55,8 +55,8 @@ internal sealed class Bootstrap
     public SetAsideFiles SetAside { get; }
 
     /// <summary>
-    /// Whether a crash could still remove the first entry. Until it is durable, this node sends
-    /// nothing. A peer that hears from it would not send it the entry again.
+    /// Whether a crash could still remove the first entry. Until it is durable, this node sends nothing. A peer that hears from
+    /// it would not send it the entry again.
     /// </summary>
     public bool IsBeingStored => _first is not null && !_isDurable;
 
@@ -118,8 +118,8 @@ internal sealed class Bootstrap
     public void OnMessage(ServerId server) => _sender.OnMessage(server);
 
     /// <summary>
-    /// Sends the first entry to others as soon as it is durable. Earlier, the server that created
-    /// the cluster could forget it in a crash, and lead term 1 a second time.
+    /// Sends the first entry to others as soon as it is durable. Earlier, the server that created the cluster could forget it in
+    /// a crash, and lead term 1 a second time.
     /// </summary>
     public void OnPersisted()
     {
@@ -263,9 +263,8 @@ internal sealed class Bootstrap
     }
 
     /// <summary>
-    /// Members that are not reachable count in every majority, too. Otherwise two majorities of the
-    /// members could commit two clusters. That happens only with
-    /// <see cref="BootstrapPolicy.Majority"/>.
+    /// Members that are not reachable count in every majority, too. Otherwise two majorities of the members could commit two
+    /// clusters. That happens only with <see cref="BootstrapPolicy.Majority"/>.
     /// </summary>
     private Member WithIncarnation(Member member)
     {

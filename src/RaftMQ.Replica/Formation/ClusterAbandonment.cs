@@ -6,9 +6,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>
-/// Leaves a cluster that never had a majority and never will, because too many of its first members
-/// joined another one. By the rule of the assignment, a cluster is also left when a majority of its
-/// members belongs to another one now.
+/// Leaves a cluster that never had a majority and never will, because too many of its first members joined another one. By the
+/// rule of the assignment, a cluster is also left when a majority of its members belongs to another one now.
 /// </summary>
 /// <param name="context">What all parts of a replica share.</param>
 /// <param name="peers">What this node knows of the others.</param>

@@ -36,8 +36,8 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
     public void Forget(ServerId server) => _sentAtMs.Remove(server);
 
     /// <summary>
-    /// A server that sends messages as a member has the entry. A late message of its previous
-    /// incarnation says nothing about the new one.
+    /// A server that sends messages as a member has the entry. A late message of its previous incarnation says nothing about the
+    /// new one.
     /// </summary>
     public void OnMessage(ServerId server)
     {
@@ -47,10 +47,7 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
         }
     }
 
-    /// <summary>
-    /// Only a server that would get replies repeats the entry: the leader, or any server while
-    /// there is none.
-    /// </summary>
+    /// <summary>Only a server that would get replies repeats the entry: the leader, or any server while there is none.</summary>
     private bool IsDue(ServerId server)
     {
         bool getsReplies = context.Core.Leader is not { } leader || leader == context.Identity.Server;
@@ -58,8 +55,8 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
     }
 
     /// <summary>
-    /// Whether an incarnation that the first configuration does not name gets the entry. Only a
-    /// leader with a majority sends it, so that no node joins a cluster that cannot admit it.
+    /// Whether an incarnation that the first configuration does not name gets the entry. Only a leader with a majority sends it,
+    /// so that no node joins a cluster that cannot admit it.
     /// </summary>
     private bool MayAdmit(ServerId server) =>
         context.Core.Role == Role.Leader && context.Core.HasCommittedInOwnTerm

@@ -6,10 +6,8 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// Notices after each turn that the leader or the members have changed, and whether this node still
-/// is a member. It reports that.
+/// Notices after each turn that the leader or the members have changed, and whether this node still is a member. It reports that.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="bootstrap">Tells whether this node joined a cluster that existed already.</param>
 /// <param name="addresses">Compares the configuration file with the members.</param>
 /// <param name="peers">The connected servers, among them former members.</param>

@@ -4,7 +4,6 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>Transfers leadership when an operator wants it (thesis §3.10).</summary>
-/// <param name="context">What all parts of the replica share.</param>
 internal sealed class LeadershipTransfers(ReplicaContext context)
 {
     /// <summary>Continues with a transfer as far as possible.</summary>

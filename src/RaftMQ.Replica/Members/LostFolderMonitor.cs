@@ -6,16 +6,15 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// Detects that too many voters have lost their data folders. This is the only case in which a
-/// cluster needs an operator although all of its nodes run.
+/// Detects that too many voters have lost their data folders. This is the only case in which a cluster needs an operator although
+/// all of its nodes run.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">What this node knows of the others.</param>
 internal sealed class LostFolderMonitor(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// Voters that returned with an empty data folder, if the others are too few to elect a leader.
-    /// Otherwise empty. A change replaces the whole list.
+    /// Voters that returned with an empty data folder, if the others are too few to elect a leader. Otherwise empty. A change
+    /// replaces the whole list.
     /// </summary>
     public IReadOnlyList<NodeId> Nodes { get; private set; } = [];
 

@@ -7,11 +7,10 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// The leader ends the run of a node that it has not heard for long, or whose process has ended. So
-/// others get the messages that its consumers held. A process that is still alive has closed its
-/// connections by then (docs/decisions/0031), and opens a new run later.
+/// The leader ends the run of a node that it has not heard for long, or whose process has ended. So others get the messages that
+/// its consumers held. A process that is still alive has closed its connections by then (docs/decisions/0031), and opens a new
+/// run later.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">Which processes seem to have ended.</param>
 internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
 {
@@ -55,8 +54,8 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     }
 
     /// <summary>
-    /// A new leader waits the whole time, because the leader before it may just have confirmed the
-    /// node. A removed node is no longer heard.
+    /// A new leader waits the whole time, because the leader before it may just have confirmed the node. A removed node is no
+    /// longer heard.
     /// </summary>
     private bool IsSilent(RunInfo run)
     {

@@ -6,11 +6,10 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// Changes the members of the cluster (docs/decisions/0010). For a change that an operator wants,
-/// the leader makes the first step and answers when that is committed. The configuration then
-/// contains what is still to be done, so every later leader can continue.
+/// Changes the members of the cluster (docs/decisions/0010). For a change that an operator wants, the leader makes the first step
+/// and answers when that is committed. The configuration then contains what is still to be done, so every later leader can
+/// continue.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">What this node knows of the others.</param>
 /// <param name="version">Refuses nodes whose program is too old.</param>
 internal sealed class MembershipController(ReplicaContext context, PeerDirectory peers, VersionController version)
@@ -24,8 +23,8 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
     private readonly LostFolderMonitor _lostFolders = new(context, peers);
 
     /// <summary>
-    /// Voters that returned with an empty data folder, if the others are too few to elect a leader.
-    /// Otherwise empty. A change replaces the whole list.
+    /// Voters that returned with an empty data folder, if the others are too few to elect a leader. Otherwise empty. A change
+    /// replaces the whole list.
     /// </summary>
     public IReadOnlyList<NodeId> LostFolders => _lostFolders.Nodes;
 

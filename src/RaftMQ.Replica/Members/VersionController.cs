@@ -8,11 +8,9 @@ using RaftMQ.Replica.Snapshots;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// The version of the cluster (docs/decisions/0014). The leader raises it when every member
-/// supports a newer one. It never falls. A program that does not support it drops every message
-/// with an entry of that version.
+/// The version of the cluster (docs/decisions/0014). The leader raises it when every member supports a newer one. It never falls.
+/// A program that does not support it drops every message with an entry of that version.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">The versions that the members' programs support.</param>
 /// <param name="snapshots">The configurations that are applied.</param>
 internal sealed class VersionController(ReplicaContext context, PeerDirectory peers, SnapshotScheduler snapshots)
@@ -34,8 +32,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     private readonly record struct Stranger(NodeId Node, ClusterVersions Understands, long UntilMs);
 
     /// <summary>
-    /// The version after the last applied entry. Entries are applied by its rules. It is 0 before
-    /// the first entry.
+    /// The version after the last applied entry. Entries are applied by its rules. It is 0 before the first entry.
     /// </summary>
     public int Applied =>
         snapshots.Configurations is [.., var configuration] ? ClusterVersions.StatedIn(configuration)!.Value : 0;
@@ -65,8 +62,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// An unknown node has tried to connect. Its versions are remembered only to refuse it earlier.
-    /// The handshake would refuse it anyway.
+    /// An unknown node has tried to connect. Its versions are remembered only to refuse it earlier. The handshake would refuse it
+    /// anyway.
     /// </summary>
     public void OnStranger(StrangerInput stranger)
     {
@@ -83,8 +80,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Returns why the new node of a change does not support the cluster's version, or null. Null
-    /// also if the node has not tried to connect lately.
+    /// Returns why the new node of a change does not support the cluster's version, or null. Null also if the node has not tried
+    /// to connect lately.
     /// </summary>
     public ChangeRefusal? Validate(MembershipChange change)
     {
@@ -102,9 +99,9 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Whether an entry of another node has a version that this program does not support. Then the
-    /// caller drops the message, which is as safe as its loss. The node does not end, because the
-    /// sender may be wrong, and the entry may never be committed.
+    /// Whether an entry of another node has a version that this program does not support. Then the caller drops the message,
+    /// which is as safe as its loss. The node does not end, because the sender may be wrong, and the entry may never be
+    /// committed.
     /// </summary>
     public bool Refuses(NodeId from, in LogEntry entry)
     {
@@ -124,8 +121,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Whether the leader sends an entry with a version that this program does not support. Any
-    /// other sender of such an entry is wrong or no longer leads.
+    /// Whether the leader sends an entry with a version that this program does not support. Any other sender of such an entry is
+    /// wrong or no longer leads.
     /// </summary>
     public bool Refuses(AppendEntries append)
     {
@@ -141,9 +138,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
         return false;
     }
 
-    /// <summary>
-    /// Reports the version after a start and when it rises, unless it is the oldest one.
-    /// </summary>
+    /// <summary>Reports the version after a start and when it rises, unless it is the oldest one.</summary>
     public void Report()
     {
         int version = Applied;
@@ -157,9 +152,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
         }
     }
 
-    /// <summary>
-    /// The newest version that every member supports, or 0 if a member has no link with this node.
-    /// </summary>
+    /// <summary>The newest version that every member supports, or 0 if a member has no link with this node.</summary>
     private int NewestOfAll(Membership membership)
     {
         ClusterVersions all = context.Options.Understands;

@@ -5,16 +5,15 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// Makes servers voters that have caught up with the leader: learners, and nodes that lost their
-/// disk and returned as a new incarnation (docs/decisions/0002).
+/// Makes servers voters that have caught up with the leader: learners, and nodes that lost their disk and returned as a new
+/// incarnation (docs/decisions/0002).
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">What this node knows of the others.</param>
 internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// All servers that have caught up become voters in one joint configuration. The voters that
-    /// they replace leave in the same one, and so do their own previous incarnations.
+    /// All servers that have caught up become voters in one joint configuration. The voters that they replace leave in the same
+    /// one, and so do their own previous incarnations.
     /// </summary>
     public void OnTick()
     {

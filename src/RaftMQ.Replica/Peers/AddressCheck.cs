@@ -5,15 +5,14 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Reports addresses that differ between the log, the configuration file and what nodes say, so
-/// that an operator can correct them. Nodes that have moved still find each other, because a node
-/// tries the addresses from all three.
+/// Reports addresses that differ between the log, the configuration file and what nodes say, so that an operator can correct
+/// them. Nodes that have moved still find each other, because a node tries the addresses from all three.
 /// </summary>
 internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// How long a node waits for a leader after its start. The leader connects as soon as it can,
-    /// and may know of a move that is not in this node's log yet.
+    /// How long a node waits for a leader after its start. The leader connects as soon as it can, and may know of a move that is
+    /// not in this node's log yet.
     /// </summary>
     private const int LeaderTimeoutMs = 10_000;
 
@@ -64,8 +63,8 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
     }
 
     /// <summary>
-    /// Compares the configuration file with the members. Only a node that has caught up knows where
-    /// they are: the last entry may say that one has moved.
+    /// Compares the configuration file with the members. Only a node that has caught up knows where they are: the last entry may
+    /// say that one has moved.
     /// </summary>
     public void CheckFile()
     {

@@ -4,11 +4,10 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Knows until when this node may serve its connections. The time counts from a moment on this
-/// node's own clock after which a leader has heard it. So a late confirmation extends nothing, and
-/// the time ends before any leader gives the consumers of this node away (docs/decisions/0031).
+/// Knows until when this node may serve its connections. The time counts from a moment on this node's own clock after which a
+/// leader has heard it. So a late confirmation extends nothing, and the time ends before any leader gives the consumers of this
+/// node away (docs/decisions/0031).
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">Which processes seem to have ended.</param>
 internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers)
 {
@@ -18,9 +17,7 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     private bool _isReported;
     private Func<ServerId, bool>? _hasEnded;
 
-    /// <summary>
-    /// In monotonic milliseconds. The only voter has no limit, because no other node can lead.
-    /// </summary>
+    /// <summary>In monotonic milliseconds. The only voter has no limit, because no other node can lead.</summary>
     public long ServesUntilMs => IsOnlyVoter ? long.MaxValue : _confirmedMs + LimitMs;
 
     public bool IsCutOff => context.NowMs >= ServesUntilMs;
@@ -29,8 +26,8 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     public bool IsOverdue => context.NowMs >= ServesUntilMs - (LimitMs / 2);
 
     /// <summary>
-    /// The value for <see cref="StatusReport.Stamp"/>. The random seed keeps a late confirmation
-    /// for an earlier process from matching this one.
+    /// The value for <see cref="StatusReport.Stamp"/>. The random seed keeps a late confirmation for an earlier process from
+    /// matching this one.
     /// </summary>
     public ulong Stamp => unchecked((ulong)context.NowMs + context.Options.Seed);
 
@@ -39,8 +36,8 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     private bool IsOnlyVoter => context.Core is { Membership.Voters.Count: 1, IsMembershipCommitted: true } && context.IsMember;
 
     /// <summary>
-    /// A firewall or a proxy that closes connections looks like a dead process from both sides. If
-    /// a majority looks dead from here, that majority may end the run of this node at once.
+    /// A firewall or a proxy that closes connections looks like a dead process from both sides. If a majority looks dead from
+    /// here, that majority may end the run of this node at once.
     /// </summary>
     private bool MayLookDead => context.Core.Membership is { } members
         && !(context.Core.Leader is { } leader && peers.IsLinked(leader))

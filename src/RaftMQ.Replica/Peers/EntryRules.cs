@@ -5,8 +5,8 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// What the queues require of a log entry, in addition to <see cref="MessageRules"/>. An entry that
-/// the queues cannot apply would end the process at every start, so it must never be stored.
+/// What the queues require of a log entry, in addition to <see cref="MessageRules"/>. An entry that the queues cannot apply would
+/// end the process at every start, so it must never be stored.
 /// </summary>
 internal static class EntryRules
 {

@@ -5,11 +5,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Finds out whether the whole cluster has nothing to do. Then all nodes tick 20 times more
-/// slowly, so heartbeats and election timeouts are 20 times longer. Only liveness depends on it
-/// (docs/decisions/0029).
+/// Finds out whether the whole cluster has nothing to do. Then all nodes tick 20 times more slowly, so heartbeats and election
+/// timeouts are 20 times longer. Only liveness depends on it (docs/decisions/0029).
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="cutOff">Whether this node waits for a confirmation of the leader.</param>
 internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff)
 {
@@ -77,9 +75,8 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     }
 
     /// <summary>
-    /// The leader measures response times in ticks (docs/decisions/0012). Slow ticks would hide a
-    /// network that needs a longer election timeout. So every answer must come before the next
-    /// tick.
+    /// The leader measures response times in ticks (docs/decisions/0012). Slow ticks would hide a network that needs a longer
+    /// election timeout. So every answer must come before the next tick.
     /// </summary>
     private bool MayLeaderIdle() =>
         context.Core.ElectionTimeoutTicks == context.Options.Raft.ElectionTimeoutTicks

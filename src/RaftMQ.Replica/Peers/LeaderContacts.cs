@@ -3,11 +3,9 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// The leader's side of <see cref="CutOffDetector"/>: when this leader last heard each node, and
-/// what it may confirm to the node. All times are taken at ticks, because the clock is old between
-/// two ticks, and very old after a pause of the process.
+/// The leader's side of <see cref="CutOffDetector"/>: when this leader last heard each node, and what it may confirm to the node.
+/// All times are taken at ticks, because the clock is old between two ticks, and very old after a pause of the process.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 internal sealed class LeaderContacts(ReplicaContext context)
 {
     private readonly Dictionary<NodeId, Contact> _contacts = [];
@@ -17,8 +15,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
     private Term _term;
 
     /// <summary>
-    /// The latest time before which no later leader was elected, in monotonic milliseconds. Null
-    /// unless this node leads and a majority has answered it.
+    /// The latest time before which no later leader was elected, in monotonic milliseconds. Null unless this node leads and a
+    /// majority has answered it.
     /// </summary>
     public long? LedMs { get; private set; }
 
@@ -34,8 +32,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
         && context.Core.Peers.TryGetValue(witness.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
 
     /// <summary>
-    /// Returns the <see cref="StatusReport.Stamp"/> for a node. If this node last knew that it
-    /// leads before it heard the stamp, the confirmed time is earlier by the difference.
+    /// Returns the <see cref="StatusReport.Stamp"/> for a node. If this node last knew that it leads before it heard the stamp,
+    /// the confirmed time is earlier by the difference.
     /// </summary>
     public ulong Confirm(NodeId node)
     {
@@ -79,8 +77,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
     }
 
     /// <summary>
-    /// Before the first commit of this term, the log of another server may still win an election.
-    /// That log may contain the end of a run.
+    /// Before the first commit of this term, the log of another server may still win an election. That log may contain the end of
+    /// a run.
     /// </summary>
     private void UpdateLed()
     {
@@ -95,8 +93,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
     }
 
     /// <summary>
-    /// A report counts only while its node also answers heartbeats. A node that only sends cannot
-    /// get its confirmation, and must not keep its consumers.
+    /// A report counts only while its node also answers heartbeats. A node that only sends cannot get its confirmation, and must
+    /// not keep its consumers.
     /// </summary>
     private void Update(PeerProgress peer, Contact contact)
     {

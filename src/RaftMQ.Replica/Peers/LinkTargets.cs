@@ -2,9 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Peers;
 
-/// <summary>
-/// Decides with which nodes this one keeps a link, and at which address it calls them.
-/// </summary>
+/// <summary>Decides with which nodes this one keeps a link, and at which address it calls them.</summary>
 internal sealed class LinkTargets
 {
     private readonly ReplicaContext _context;
@@ -21,8 +19,7 @@ internal sealed class LinkTargets
     }
 
     /// <summary>
-    /// All that the targets depend on. It is compared in every turn, and they are computed only
-    /// after a change.
+    /// All that the targets depend on. It is compared in every turn, and they are computed only after a change.
     /// </summary>
     private readonly record struct Basis(
         Membership? InForce,
@@ -74,8 +71,8 @@ internal sealed class LinkTargets
     }
 
     /// <summary>
-    /// A removed leader needs its links to transfer its leadership (thesis §4.2.2). It keeps them
-    /// until another node leads, but not longer than an election timeout.
+    /// A removed leader needs its links to transfer its leadership (thesis §4.2.2). It keeps them until another node leads, but
+    /// not longer than an election timeout.
     /// </summary>
     private bool HasLeft()
     {
@@ -84,8 +81,8 @@ internal sealed class LinkTargets
     }
 
     /// <summary>
-    /// All members of the configurations that may be in force, and the previous targets that are
-    /// still needed: the leader, and those that have to hear of their removal.
+    /// All members of the configurations that may be in force, and the previous targets that are still needed: the leader, and
+    /// those that have to hear of their removal.
     /// </summary>
     private Dictionary<NodeId, string> Members(ServerId? leader)
     {

@@ -4,8 +4,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Keeps one record for each other node: who it is, whether there is a link, which cluster versions
-/// its program understands, and for nodes that are no known members where they can be reached.
+/// Keeps one record for each other node: who it is, whether there is a link, which cluster versions its program understands, and
+/// for nodes that are no known members where they can be reached.
 /// </summary>
 internal sealed class PeerDirectory(ReplicaContext context)
 {
@@ -15,9 +15,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
     /// <summary>The most nodes that get a link although they are no known members.</summary>
     private const int MaxVisits = Membership.MaxMembers;
 
-    /// <summary>
-    /// Such a node is forgotten this long after it last introduced itself, unless it has a link.
-    /// </summary>
+    /// <summary>Such a node is forgotten this long after it last introduced itself, unless it has a link.</summary>
     private const int VisitMs = 30_000;
 
     private readonly NodeMap<PeerRecord> _peers = new();
@@ -33,17 +31,13 @@ internal sealed class PeerDirectory(ReplicaContext context)
     public IEnumerable<ServerId> Linked => _peers.Where(peer => peer.Link is not null).Select(peer => peer.Link!.Value.Server);
 
     /// <summary>
-    /// The nodes that want a link although they are no known members. The log of this node may be
-    /// behind, or they have not heard yet that they were removed. Members of a cluster visit an
-    /// uninitialised node to admit it.
+    /// The nodes that want a link although they are no known members. The log of this node may be behind, or they have not heard
+    /// yet that they were removed. Members of a cluster visit an uninitialised node to admit it.
     /// </summary>
     public IEnumerable<(NodeId Node, string Address)> Visits =>
         _peers.Where(peer => peer.Visit is not null).Select(peer => (peer.Node, peer.Visit!.Value.Address));
 
-    /// <summary>
-    /// The cluster versions that each node with a link understands. A change replaces the whole
-    /// dictionary.
-    /// </summary>
+    /// <summary>The cluster versions that each node with a link understands. A change replaces the whole dictionary.</summary>
     public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked { get; private set; } =
         new Dictionary<NodeId, ClusterVersions>();
 
@@ -65,8 +59,8 @@ internal sealed class PeerDirectory(ReplicaContext context)
     public bool IsLinked(ServerId server) => LinkWith(server.Node)?.Server == server;
 
     /// <summary>
-    /// Whether this node knows another one as a member. Always false on a removed node, which has
-    /// links only with members that connect to it.
+    /// Whether this node knows another one as a member. Always false on a removed node, which has links only with members that
+    /// connect to it.
     /// </summary>
     public bool IsKnownMember(NodeId node)
     {
@@ -79,9 +73,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
             && context.Core.MembershipsThatMayBeInForce.Any(membership => membership.Find(node) is not null);
     }
 
-    /// <summary>
-    /// Whether a server is of this cluster, or of one that this uninitialised node may join.
-    /// </summary>
+    /// <summary>Whether a server is of this cluster, or of one that this uninitialised node may join.</summary>
     public bool MayBeOfSameCluster(ServerIdentity peer) =>
         peer.Cluster.IsSet && (!context.Identity.Cluster.IsSet || peer.Cluster == context.Identity.Cluster);
 
@@ -131,9 +123,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
 
     public void OnProcessEnded(ServerId server) => FindOrAdd(server.Node).HasEnded = !IsLinked(server.Node);
 
-    /// <summary>
-    /// Ends visits: of nodes that have become members, and of those that have gone.
-    /// </summary>
+    /// <summary>Ends visits: of nodes that have become members, and of those that have gone.</summary>
     public void OnTick()
     {
         foreach (PeerRecord peer in _peers)

@@ -6,7 +6,6 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>The links to other nodes. Tells the parts of the replica when a link changes.</summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="peers">What is known about the other nodes.</param>
 /// <param name="addresses">Checks the addresses of the members.</param>
 /// <param name="bootstrap">Waits for the links to all members of a new cluster.</param>

@@ -17,9 +17,7 @@ internal sealed class PeerRecord(NodeId node)
     /// <summary>Whether its last process is known to have ended, and no other was seen.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>
-    /// Set while it wants a link although this node does not know it as a member.
-    /// </summary>
+    /// <summary>Set while it wants a link although this node does not know it as a member.</summary>
     public PeerVisit? Visit { get; set; }
 }
 

@@ -7,10 +7,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Exchanges <see cref="StatusReport"/> with the leader. So every node knows whether the leader
-/// takes publishes. The leader knows the clocks of the others, and where clients wait for messages.
+/// Exchanges <see cref="StatusReport"/> with the leader. So every node knows whether the leader takes publishes. The leader knows
+/// the clocks of the others, and where clients wait for messages.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="memory">Gets the memory budgets of the others.</param>
 /// <param name="operations">Whether clients wait for messages.</param>
@@ -46,10 +45,9 @@ internal sealed class StatusReports(
         uint EndedNode);
 
     /// <summary>
-    /// The leader tells the nodes whose clients wait for messages at once what is committed. The
-    /// others learn it from the next entries or heartbeat. While there are uncommitted entries, no
-    /// message is needed: the next entries name the commit index, or the last entry is soon
-    /// committed.
+    /// The leader tells the nodes whose clients wait for messages at once what is committed. The others learn it from the next
+    /// entries or heartbeat. While there are uncommitted entries, no message is needed: the next entries name the commit index,
+    /// or the last entry is soon committed.
     /// </summary>
     public void AnnounceCommit()
     {
@@ -136,8 +134,8 @@ internal sealed class StatusReports(
     }
 
     /// <summary>
-    /// After a night without power log time is hours late. It jumps to the latest time that the
-    /// clocks of a majority have reached. So one wrong clock changes nothing.
+    /// After a night without power log time is hours late. It jumps to the latest time that the clocks of a majority have
+    /// reached. So one wrong clock changes nothing.
     /// </summary>
     private void CorrectLogTime()
     {

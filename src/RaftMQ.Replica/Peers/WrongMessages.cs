@@ -4,16 +4,11 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Counts and reports invalid messages of peers. No correct node sends one, so the simulator fails
-/// if the count is not 0.
+/// Counts and reports invalid messages of peers. No correct node sends one, so the simulator fails if the count is not 0.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 internal sealed class WrongMessages(ReplicaContext context)
 {
-    /// <summary>
-    /// One report in this time, in milliseconds: a peer that sends one such message may send
-    /// thousands.
-    /// </summary>
+    /// <summary>One report in this time, in milliseconds: a peer that sends one such message may send thousands.</summary>
     private const int BetweenReportsMs = 60_000;
 
     private long? _reportedMs;
@@ -30,9 +25,7 @@ internal sealed class WrongMessages(ReplicaContext context)
         }
     }
 
-    /// <summary>
-    /// An entry turns out to be wrong when it is applied. It is committed, so it cannot be dropped.
-    /// </summary>
+    /// <summary>An entry turns out to be wrong when it is applied. It is committed, so it cannot be dropped.</summary>
     public void OnApplied(LogIndex entry, string reason)
     {
         if (CountAndMayReport())

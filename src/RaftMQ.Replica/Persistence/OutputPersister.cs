@@ -9,19 +9,14 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>
-/// Gives the disk what the Raft core wants to store, in writes, and tells the core what is durable
-/// and what was deleted. Messages that depend on the stored data are sent when it is durable
-/// (Figure 2: "updated on stable storage before responding").
+/// Gives the disk what the Raft core wants to store, in writes, and tells the core what is durable and what was deleted. Messages
+/// that depend on the stored data are sent when it is durable (Figure 2: "updated on stable storage before responding").
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="bootstrap">The first entry of the cluster.</param>
 /// <param name="capacity">Whether the disk is full.</param>
 internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstrap, DiskCapacity capacity)
 {
-    /// <summary>
-    /// The most messages that wait for a stalled disk. More are dropped. Raft asks for each of them
-    /// again.
-    /// </summary>
+    /// <summary>The most messages that wait for a stalled disk. More are dropped. Raft asks for each of them again.</summary>
     private const int MaxWaitingMessages = 4_096;
 
     private readonly StalledDiskCheck _stalledDisk = new(context, capacity);
@@ -65,9 +60,8 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     }
 
     /// <summary>
-    /// Sends a message that does not depend on the output. It still waits for the first entry of
-    /// the cluster. Peers that hear from this server would not send it the entry again after a
-    /// crash.
+    /// Sends a message that does not depend on the output. It still waits for the first entry of the cluster. Peers that hear
+    /// from this server would not send it the entry again after a crash.
     /// </summary>
     public void Send(Message message)
     {
@@ -114,8 +108,8 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     }
 
     /// <summary>
-    /// A snapshot replaces the log up to this index. The thread that writes snapshots may report
-    /// this before the thread that writes the log has reported the last entries as durable.
+    /// A snapshot replaces the log up to this index. The thread that writes snapshots may report this before the thread that
+    /// writes the log has reported the last entries as durable.
     /// </summary>
     public void OnReleased(LogIndex upTo)
     {

@@ -2,9 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>
-/// Why a change of the cluster is not possible. The broker turns it into a sentence.
-/// </summary>
+/// <summary>Why a change of the cluster is not possible. The broker turns it into a sentence.</summary>
 public abstract record ChangeRefusal
 {
     private protected ChangeRefusal()

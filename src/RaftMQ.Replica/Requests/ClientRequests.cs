@@ -164,9 +164,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>
-    /// A snapshot replaced the log. It contains some of the requests, and not their results.
-    /// </summary>
+    /// <summary>A snapshot replaced the log. It contains some of the requests, and not their results.</summary>
     public void OnSnapshotInstalled()
     {
         _subscriptions.OnLost();
@@ -246,9 +244,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>
-    /// The read that a take needs is served: this node has applied all that the take has to see.
-    /// </summary>
+    /// <summary>The read that a take needs is served: this node has applied all that the take has to see.</summary>
     private void Serve(PendingOperation take)
     {
         QueueInfo? queue = context.Machine.FindQueue(take.Request.TakesFrom!.Value);
@@ -300,8 +296,8 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Whether a take needs no log entry as far as this node knows. A queue that expires when it is
-    /// not used has to learn of every take, and some queues refuse them.
+    /// Whether a take needs no log entry as far as this node knows. A queue that expires when it is not used has to learn of
+    /// every take, and some queues refuse them.
     /// </summary>
     private bool LooksEmpty(QueueName name) => !context.Machine.CanTakeFrom(name)
         && context.Machine.FindQueue(name) is null or
@@ -433,8 +429,7 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Returns the messages that a take got and that its client does not get. With a request key
-    /// they stay for a repetition.
+    /// Returns the messages that a take got and that its client does not get. With a request key they stay for a repetition.
     /// </summary>
     private void ReturnUnseen(PendingOperation take)
     {

@@ -3,9 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// The requests that wait, by the time at which each is due. A request that has ended is removed at
-/// once, so that it does not stay in memory until older ones have ended. A binary heap; each
-/// request knows its slot in it.
+/// The requests that wait, by the time at which each is due. A request that has ended is removed at once, so that it does not
+/// stay in memory until older ones have ended. A binary heap; each request knows its slot in it.
 /// </summary>
 internal sealed class Deadlines
 {
@@ -40,9 +39,7 @@ internal sealed class Deadlines
         }
     }
 
-    /// <summary>
-    /// Takes the next request that is due; of two that are due at the same time the older one.
-    /// </summary>
+    /// <summary>Takes the next request that is due; of two that are due at the same time the older one.</summary>
     public PendingRequest? TakeDue(long nowMs)
     {
         if (_heap.Count == 0 || _heap[0].DueMs > nowMs)

@@ -4,8 +4,7 @@ namespace RaftMQ.Replica.Requests;
 public interface IBodyReservation
 {
     /// <summary>
-    /// Reserves memory, before the messages are read. If there is too little, the messages return
-    /// to their queue.
+    /// Reserves memory, before the messages are read. If there is too little, the messages return to their queue.
     /// </summary>
     /// <param name="bytes">The size of all messages together.</param>
     /// <returns>The limit that prevents it, or null.</returns>

@@ -1,8 +1,6 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>
-/// A limit for which a request can be refused. The numbers are part of the peer protocol.
-/// </summary>
+/// <summary>A limit for which a request can be refused. The numbers are part of the peer protocol.</summary>
 public enum NodeLimit : byte
 {
     /// <summary>No limit, or one that only a newer program knows.</summary>
@@ -20,16 +18,14 @@ public enum NodeLimit : byte
     /// <summary>The size of the leader's disk, which is not a setting.</summary>
     Disk = 7,
 
-    /// <summary>The size limit of a data folder, on the leader or on the node that got the
-    /// request.</summary>
+    /// <summary>The size limit of a data folder, on the leader or on the node that got the request.</summary>
     DiskBudget = 8,
 
     /// <summary>The number of nodes that must have free space: a majority.</summary>
     NodesWithSpace = 10,
 
     /// <summary>
-    /// The bytes of large messages that clients have popped and not received yet, on the node that
-    /// got the request.
+    /// The bytes of large messages that clients have popped and not received yet, on the node that got the request.
     /// </summary>
     PoppedBytes = 11,
 

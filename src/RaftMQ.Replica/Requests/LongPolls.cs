@@ -4,17 +4,15 @@ using RaftMQ.Replica.Batches;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Takes that wait until their queue has a message. They need no log entry while they wait, and do
-/// not depend on a leader.
+/// Takes that wait until their queue has a message. They need no log entry while they wait, and do not depend on a leader.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="deadlines">The deadlines of all requests.</param>
 /// <param name="batches">Brings requests into the log.</param>
 internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, BatchSender batches)
 {
     /// <summary>
-    /// Log time may run twice as fast as the clock, and two intervals may pass between two reports.
-    /// So the time after which a queue expires must have more than four intervals.
+    /// Log time may run twice as fast as the clock, and two intervals may pass between two reports. So the time after which a
+    /// queue expires must have more than four intervals.
     /// </summary>
     private const int ReportsBeforeExpiry = 5;
 
@@ -81,8 +79,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// Messages may have come while this node did not see the entries, or while its takes were lost
-    /// with a run.
+    /// Messages may have come while this node did not see the entries, or while its takes were lost with a run.
     /// </summary>
     public void WakeOneOfEachQueue()
     {
@@ -94,8 +91,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// A take has reached a deadline and continues to wait. It reports that its queue is in use.
-    /// One take reports for all, once in each interval.
+    /// A take has reached a deadline and continues to wait. It reports that its queue is in use. One take reports for all, once
+    /// in each interval.
     /// </summary>
     public void KeepQueueInUse(PendingOperation take)
     {
@@ -111,8 +108,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// A queue that expires learns only from the log that it is in use. So a take that waits for
-    /// such a queue has earlier deadlines, at which it reports the use.
+    /// A queue that expires learns only from the log that it is in use. So a take that waits for such a queue has earlier
+    /// deadlines, at which it reports the use.
     /// </summary>
     private void SetDeadline(PendingOperation take) =>
         deadlines.Set(take, Math.Min(take.PollUntilMs, (context.NowMs + ReportIntervalMs(take.PolledQueue)) ?? long.MaxValue));

@@ -11,8 +11,8 @@ public abstract record MembershipChange : ClusterChange
 
     /// <summary>Returns the first configuration on the way to the requested one.</summary>
     /// <param name="now">The current configuration, committed and not joint.</param>
-    /// <returns>The configuration to propose. Null without a reason if nothing has to change; null
-    /// with a reason if the change is refused.</returns>
+    /// <returns>The configuration to propose. Null without a reason if nothing has to change; null with a reason if the change is
+    /// refused.</returns>
     internal abstract (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now);
 
     private protected static (Membership?, ChangeRefusal?) Refuse(ChangeRefusal reason) => (null, reason);
@@ -84,8 +84,7 @@ public sealed record MemberRemoval(NodeId Node) : MembershipChange
 }
 
 /// <summary>
-/// Replaces a voter by a new node, in one step when the new node has received the log. So there are
-/// never fewer voters.
+/// Replaces a voter by a new node, in one step when the new node has received the log. So there are never fewer voters.
 /// </summary>
 /// <param name="Leaves">The voter that is removed.</param>
 /// <param name="Newcomer">The new node and its addresses.</param>

@@ -5,8 +5,7 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>The result of a request to the queues.</summary>
-/// <param name="Outcome">How it ended. The other fields but <see cref="Limit"/> are set only if it
-/// was replied to.</param>
+/// <param name="Outcome">How it ended. The other fields but <see cref="Limit"/> are set only if it was replied to.</param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Leader)
 {
@@ -14,8 +13,7 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     public RequestResult Reply { get; init; }
 
     /// <summary>
-    /// The log index at which it was applied. For a take that found nothing: the index of the state
-    /// that was read.
+    /// The log index at which it was applied. For a take that found nothing: the index of the state that was read.
     /// </summary>
     public ulong Index { get; init; }
 
@@ -25,18 +23,15 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// <summary>One result for each receipt of a settle.</summary>
     public IReadOnlyList<SettleResult> Settled { get; init; } = [];
 
-    /// <summary>
-    /// One result for each publish of a transaction, or of a list. Empty for a list of which none
-    /// was refused.
-    /// </summary>
+    /// <summary>One result for each publish of a transaction, or of a list. Empty for a list of which none was refused.</summary>
     public IReadOnlyList<RequestResult> Published { get; init; } = [];
 
     /// <summary>The limit of a node that was reached, if that is why it was refused.</summary>
     public LimitReached Limit { get; init; }
 
     /// <summary>
-    /// Whether the request was refused because it does not fit into one log entry. The reply then
-    /// has the most bytes of a request as its limit.
+    /// Whether the request was refused because it does not fit into one log entry. The reply then has the most bytes of a request
+    /// as its limit.
     /// </summary>
     public bool IsLargerThanEntry { get; init; }
 

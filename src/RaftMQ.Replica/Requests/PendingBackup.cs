@@ -3,16 +3,15 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>A piece of a backup.</summary>
-/// <param name="Outcome">Replied: there is a piece. Overloaded: another backup is in progress.
-/// NoLeader: the node belongs to no cluster yet. Stopping: the node stops. OutcomeUnknown: the
-/// backup was given up.</param>
+/// <param name="Outcome">Replied: there is a piece. Overloaded: another backup is in progress. NoLeader: the node belongs to no
+/// cluster yet. Stopping: the node stops. OutcomeUnknown: the backup was given up.</param>
 /// <param name="Data">The bytes.</param>
 /// <param name="IsLast">Whether it is the last piece.</param>
 public readonly record struct BackupPiece(RequestOutcome Outcome, ReadOnlyMemory<byte> Data = default, bool IsLast = false);
 
 /// <summary>
-/// Reads the next piece of a backup: a snapshot with the bodies of all waiting messages. The backup
-/// ends with its last piece, or when one of its requests is cancelled.
+/// Reads the next piece of a backup: a snapshot with the bodies of all waiting messages. The backup ends with its last piece, or
+/// when one of its requests is cancelled.
 /// </summary>
 /// <param name="previous">The request for the previous piece; null to begin a backup.</param>
 public sealed class PendingBackup(PendingBackup? previous = null) : PendingRequest<BackupPiece>

@@ -6,8 +6,8 @@ namespace RaftMQ.Replica.Requests;
 public enum ChangeOutcome
 {
     /// <summary>
-    /// Another node leads, or the first step of the change is committed, or there was nothing to
-    /// change. The leader completes the rest.
+    /// Another node leads, or the first step of the change is committed, or there was nothing to change. The leader completes the
+    /// rest.
     /// </summary>
     Done,
 
@@ -17,17 +17,15 @@ public enum ChangeOutcome
     /// <summary>Another change was in progress, or too many wait. Nothing was done.</summary>
     Busy,
 
-    /// <summary>
-    /// Fewer than a majority of the future voters answered. Nothing was done.
-    /// </summary>
+    /// <summary>Fewer than a majority of the future voters answered. Nothing was done.</summary>
     TooFewVoters,
 
     /// <summary>This node does not lead. Nothing was done.</summary>
     NotLeader,
 
     /// <summary>
-    /// This node lost leadership after it had proposed the step, or the next leader did not start
-    /// in time. The request can be repeated without harm.
+    /// This node lost leadership after it had proposed the step, or the next leader did not start in time. The request can be
+    /// repeated without harm.
     /// </summary>
     OutcomeUnknown,
 }

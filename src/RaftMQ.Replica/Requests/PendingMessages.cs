@@ -6,13 +6,11 @@ using RaftMQ.Replica.Apply;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Reads messages with their contents, and leaves them where they are. The contents are read from
-/// disk if they have left memory.
+/// Reads messages with their contents, and leaves them where they are. The contents are read from disk if they have left memory.
 /// </summary>
-/// <param name="find">Finds the messages, on the thread of the replica. It must be fast and change
-/// nothing. All contents together should have a few MiB at most.</param>
-/// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is
-/// linearizable.</param>
+/// <param name="find">Finds the messages, on the thread of the replica. It must be fast and change nothing. All contents together
+/// should have a few MiB at most.</param>
+/// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is linearizable.</param>
 public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isLocal)
     : PendingRequest<ReadResult<IReadOnlyList<TakenMessage>>>, IContentRequest
 {

@@ -41,8 +41,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     public IBodyReservation? BodyReservation { get; init; }
 
     /// <summary>
-    /// The consumer that the request subscribes or cancels. With another request, it only learns
-    /// when the run is lost.
+    /// The consumer that the request subscribes or cancels. With another request, it only learns when the run is lost.
     /// </summary>
     public IDeliveryTarget? Consumer { get; init; }
 
@@ -54,9 +53,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     internal OperationStage Stage { get; set; }
 
-    /// <summary>
-    /// Whether a snapshot replaced the log while it was under way. The state may contain it.
-    /// </summary>
+    /// <summary>Whether a snapshot replaced the log while it was under way. The state may contain it.</summary>
     internal bool MayBeInSnapshot { get; set; }
 
     /// <summary>Whether the node itself sends it, so that nobody waits for its result.</summary>
@@ -102,9 +99,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     int IBatchedRequest.Messages => request.Messages;
 
-    /// <summary>
-    /// A request that the run of this process did not bring into the log goes back to waiting.
-    /// </summary>
+    /// <summary>A request that the run of this process did not bring into the log goes back to waiting.</summary>
     bool IBatchedRequest.IsSent
     {
         set => Stage = HasEnded ? Stage : value ? OperationStage.Sent : OperationStage.Waiting;

@@ -27,8 +27,8 @@ public readonly record struct ReadResult<TValue>(RequestOutcome Outcome, ulong I
 
 /// <summary>Reads something of the queues. The read is linearizable unless it is local.</summary>
 /// <typeparam name="TValue">The type of what is read.</typeparam>
-/// <param name="read">Reads the value, on the thread of the replica. It must be fast and change
-/// nothing, and the value must not hold on to the state.</param>
+/// <param name="read">Reads the value, on the thread of the replica. It must be fast and change nothing, and the value must not
+/// hold on to the state.</param>
 public sealed class PendingRead<TValue>(Func<QueueEngine, TValue> read) : PendingRequest<ReadResult<TValue>>, IPendingRead
 {
     private ReadResult<TValue>? _result;

@@ -4,9 +4,8 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// A request of a client or an operator of this node. The replica gets it with a
-/// <see cref="RequestInput"/>, and calls <see cref="IReplicaPorts.Complete"/> once when it has
-/// ended.
+/// A request of a client or an operator of this node. The replica gets it with a <see cref="RequestInput"/>, and calls
+/// <see cref="IReplicaPorts.Complete"/> once when it has ended.
 /// </summary>
 public abstract class PendingRequest
 {
@@ -14,8 +13,7 @@ public abstract class PendingRequest
     {
     }
 
-    /// <summary>What the owner of the replica needs to find the client again. The replica does not
-    /// use it.</summary>
+    /// <summary>What the owner of the replica needs to find the client again. The replica does not use it.</summary>
     public object? Owner { get; set; }
 
     /// <summary>Whether it has ended.</summary>
@@ -34,8 +32,7 @@ public abstract class PendingRequest
     internal int? Slot { get; set; }
 
     /// <summary>
-    /// Ends a request that the replica has not got, and will not get: nothing was done. The owner
-    /// completes it.
+    /// Ends a request that the replica has not got, and will not get: nothing was done. The owner completes it.
     /// </summary>
     /// <param name="outcome">Why.</param>
     /// <param name="leader">The leader that this node knows, if any.</param>

@@ -39,19 +39,15 @@ public readonly record struct QueueRequest
     public ReadOnlyMemory<byte> Key { get; private init; }
 
     /// <summary>
-    /// The queue of a take without a key, otherwise null. If this queue has no message, the take
-    /// needs no log entry.
+    /// The queue of a take without a key, otherwise null. If this queue has no message, the take needs no log entry.
     /// </summary>
     public QueueName? TakesFrom { get; private init; }
 
-    /// <summary>
-    /// How long a take waits for a message if there is none, in milliseconds. 0 for not at all.
-    /// </summary>
+    /// <summary>How long a take waits for a message if there is none, in milliseconds. 0 for not at all.</summary>
     public int WaitMs { get; init; }
 
     /// <summary>
-    /// Whether it needs space for a long time, as a publish does. Such a request is refused when
-    /// the disk is full.
+    /// Whether it needs space for a long time, as a publish does. Such a request is refused when the disk is full.
     /// </summary>
     public bool AddsToQueues { get; init; }
 
@@ -73,8 +69,7 @@ public readonly record struct QueueRequest
     /// <summary>Encodes a request.</summary>
     /// <param name="operation">The operation.</param>
     /// <param name="key">The request key, at most 255 bytes; empty for none.</param>
-    /// <exception cref="ArgumentException">A field is outside its limits, or the operation takes no
-    /// key.</exception>
+    /// <exception cref="ArgumentException">A field is outside its limits, or the operation takes no key.</exception>
     public static QueueRequest Of<T>(in T operation, ReadOnlyMemory<byte> key = default)
         where T : IOperation => new()
         {

@@ -6,33 +6,28 @@ using RaftMQ.Replica.Apply;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Linearizable reads without a log entry (thesis §6.4). A leader that has confirmed its leadership
-/// names an index. The read is served as soon as this node has applied that index. Clients read on
-/// any node. A take also needs a read before it may say that its queue is empty.
+/// Linearizable reads without a log entry (thesis §6.4). A leader that has confirmed its leadership names an index. The read is
+/// served as soon as this node has applied that index. Clients read on any node. A take also needs a read before it may say that
+/// its queue is empty.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, ContentLoader contents)
 {
-    /// <summary>
-    /// The number of ended reads that may wait for their index before they are removed.
-    /// </summary>
+    /// <summary>The number of ended reads that may wait for their index before they are removed.</summary>
     private const int MaxEndedToServe = 16_384;
 
     private readonly Dictionary<ReadId, PendingRequest> _withoutIndex = [];
     private readonly PriorityQueue<PendingRequest, ulong> _toServe = new();
     private List<PendingRequest> _withoutLeader = [];
 
-    /// <summary>
-    /// Starts at a random number, so that a late reply to a previous process matches no read.
-    /// </summary>
+    /// <summary>Starts at a random number, so that a late reply to a previous process matches no read.</summary>
     private ulong _lastId = context.Options.Seed >> 1;
 
     /// <summary>How many requests in <see cref="_toServe"/> have ended already.</summary>
     private int _endedToServe;
 
     /// <summary>
-    /// Reads that have an index which is not applied yet. It includes ended ones: at most as many
-    /// as the others, or as <see cref="MaxEndedToServe"/>.
+    /// Reads that have an index which is not applied yet. It includes ended ones: at most as many as the others, or as
+    /// <see cref="MaxEndedToServe"/>.
     /// </summary>
     public int ToServe => _toServe.Count;
 
@@ -110,9 +105,7 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
         request.Read = read;
     }
 
-    /// <summary>
-    /// Records which reads got their index, and which lost the leader that they had asked.
-    /// </summary>
+    /// <summary>Records which reads got their index, and which lost the leader that they had asked.</summary>
     public void Update(RaftOutput output)
     {
         foreach (ReadReady ready in output.ReadsReady)
@@ -175,9 +168,8 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
     public bool HasIndex(PendingRequest request) => request.Read is { } read && !_withoutIndex.ContainsKey(read);
 
     /// <summary>
-    /// Forgets the read of a request that ends. A request that has its index stays in the queue
-    /// until it would be served, or until many ended ones have gathered. Otherwise a node that
-    /// applies nothing, because its disk is full, would keep them all.
+    /// Forgets the read of a request that ends. A request that has its index stays in the queue until it would be served, or
+    /// until many ended ones have gathered. Otherwise a node that applies nothing, because its disk is full, would keep them all.
     /// </summary>
     public void Forget(PendingRequest request)
     {

@@ -1,8 +1,6 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>
-/// How a request ended, and whether it may be repeated. The numbers are part of the peer protocol.
-/// </summary>
+/// <summary>How a request ended, and whether it may be repeated. The numbers are part of the peer protocol.</summary>
 public enum RequestOutcome : byte
 {
     /// <summary>The request was applied, or the read was served.</summary>
@@ -15,8 +13,8 @@ public enum RequestOutcome : byte
     NotLeader = 2,
 
     /// <summary>
-    /// Not done: this node lacks entries, because it receives a snapshot or its disk has stalled.
-    /// The client may ask another node.
+    /// Not done: this node lacks entries, because it receives a snapshot or its disk has stalled. The client may ask another
+    /// node.
     /// </summary>
     NotReady = 3,
 
@@ -29,9 +27,7 @@ public enum RequestOutcome : byte
     /// <summary>Not done: the node is stopping. The client may ask another node.</summary>
     Stopping = 6,
 
-    /// <summary>
-    /// Sent to the leader, and not applied here until the deadline. It may still be done.
-    /// </summary>
+    /// <summary>Sent to the leader, and not applied here until the deadline. It may still be done.</summary>
     OutcomeUnknown = 7,
 
     /// <summary>Not done: the client has gone.</summary>

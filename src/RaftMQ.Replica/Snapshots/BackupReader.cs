@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>
-/// Reads a snapshot for a client that makes a backup, piece by piece, as a follower would read it.
-/// The snapshot contains all that was applied when the backup began. One backup at a time.
+/// Reads a snapshot for a client that makes a backup, piece by piece, as a follower would read it. The snapshot contains all that
+/// was applied when the backup began. One backup at a time.
 /// </summary>
 internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler snapshots)
 {
@@ -73,9 +73,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         }
     }
 
-    /// <summary>
-    /// Begins to read once the snapshot is saved, and gives up a client that has gone.
-    /// </summary>
+    /// <summary>Begins to read once the snapshot is saved, and gives up a client that has gone.</summary>
     public void Update()
     {
         if (_backup is not { } backup)

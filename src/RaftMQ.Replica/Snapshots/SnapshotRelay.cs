@@ -5,14 +5,13 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>
-/// Passes pieces of snapshots between Raft and the disk (§7): to followers that need entries which
-/// the log no longer has, and from the leader if this node needs them.
+/// Passes pieces of snapshots between Raft and the disk (§7): to followers that need entries which the log no longer has, and
+/// from the leader if this node needs them.
 /// </summary>
 internal sealed class SnapshotRelay(ReplicaContext context)
 {
     /// <summary>
-    /// The shortest time between two reports that a snapshot could not be received. The leader
-    /// tries again about once a second.
+    /// The shortest time between two reports that a snapshot could not be received. The leader tries again about once a second.
     /// </summary>
     private const int BetweenReportsMs = 60_000;
 
@@ -24,9 +23,7 @@ internal sealed class SnapshotRelay(ReplicaContext context)
 
     /// <summary>Tells the disk which snapshots to keep and to read.</summary>
     /// <param name="output">What Raft wants read and written.</param>
-    /// <param name="isDiskFull">
-    /// Whether the disk is too full to keep log for followers that catch up.
-    /// </param>
+    /// <param name="isDiskFull">Whether the disk is too full to keep log for followers that catch up.</param>
     /// <param name="backup">The snapshot that a backup reads.</param>
     public void Update(RaftOutput output, bool isDiskFull, LogPosition? backup)
     {
@@ -49,10 +46,8 @@ internal sealed class SnapshotRelay(ReplicaContext context)
     }
 
     /// <summary>Gives the received pieces to the disk.</summary>
-    /// <param name="awaitsBodies">
-    /// Whether clients wait for bodies of messages that they popped. The last piece replaces the
-    /// files with these bodies, so it has to wait.
-    /// </param>
+    /// <param name="awaitsBodies">Whether clients wait for bodies of messages that they popped. The last piece replaces the files
+    /// with these bodies, so it has to wait.</param>
     public void WritePieces(bool awaitsBodies)
     {
         while (_piecesToWrite.TryPeek(out SnapshotPiece? piece) && !(piece.IsLast && awaitsBodies))

@@ -9,59 +9,52 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>
-/// Decides when the queue is saved as a snapshot (§7; docs/decisions/0008). The next start
-/// continues after it, and the disk can reuse the log before it. Each replica decides for itself.
+/// Decides when the queue is saved as a snapshot (§7; docs/decisions/0008). The next start continues after it, and the disk can
+/// reuse the log before it. Each replica decides for itself.
 /// </summary>
-/// <param name="context">What all parts of the replica share.</param>
 /// <param name="capacity">The free space on the disk.</param>
-/// <param name="contents">
-/// The messages that still have to be read. A new snapshot may not refer to them, and the disk
-/// deletes what no snapshot refers to.
-/// </param>
+/// <param name="contents">The messages that still have to be read. A new snapshot may not refer to them, and the disk deletes
+/// what no snapshot refers to.</param>
 internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity capacity, ContentLoader contents)
 {
     /// <summary>
-    /// A small queue is saved when the log after the last snapshot is this many times as large, but
-    /// not before a quarter of <see cref="ReplicaOptions.SnapshotLogBytes"/>.
+    /// A small queue is saved when the log after the last snapshot is this many times as large, but not before a quarter of
+    /// <see cref="ReplicaOptions.SnapshotLogBytes"/>.
     /// </summary>
     private const int SmallStateShare = 4;
 
     /// <summary>
-    /// Each snapshot lists all waiting messages again. One of its bytes takes about as much
-    /// processor time as this many bytes of large messages. So a large backlog is saved less often.
+    /// Each snapshot lists all waiting messages again. One of its bytes takes about as much processor time as this many bytes of
+    /// large messages. So a large backlog is saved less often.
     /// </summary>
     private const int BacklogShare = 64;
 
     /// <summary>
-    /// The most log between two snapshots of a large backlog, as a multiple of
-    /// <see cref="ReplicaOptions.SnapshotLogBytes"/>. It limits the time of a start.
+    /// The most log between two snapshots of a large backlog, as a multiple of <see cref="ReplicaOptions.SnapshotLogBytes"/>. It
+    /// limits the time of a start.
     /// </summary>
     private const int MaxBacklogFactor = 4;
 
     /// <summary>
-    /// Each batch begins on a new page of the log, so small batches leave most of the log empty.
-    /// Empty bytes take disk space, but hardly any time at a start. So they count for a quarter
-    /// when a snapshot is due.
+    /// Each batch begins on a new page of the log, so small batches leave most of the log empty. Empty bytes take disk space, but
+    /// hardly any time at a start. So they count for a quarter when a snapshot is due.
     /// </summary>
     private const int PaddingShare = 4;
 
     /// <summary>
-    /// How much log is kept for a slow follower, as a multiple of what lies between two snapshots.
-    /// A follower that is always slower than the load would otherwise need more and more of it.
+    /// How much log is kept for a slow follower, as a multiple of what lies between two snapshots. A follower that is always
+    /// slower than the load would otherwise need more and more of it.
     /// </summary>
     private const int SlowFollowerShare = 4;
 
-    /// <summary>
-    /// How fast snapshots may follow each other while the disk is nearly full, in bytes per
-    /// millisecond.
-    /// </summary>
+    /// <summary>How fast snapshots may follow each other while the disk is nearly full, in bytes per millisecond.</summary>
     private const int FreeingBytesPerMs = 8 * 1024;
 
     private const int ShortestFreeingPauseMs = 1_000;
 
     /// <summary>
-    /// The queues are nearly empty below this share of the log between two snapshots. That is 4 MiB
-    /// by default, about what remains of the disk reserve.
+    /// The queues are nearly empty below this share of the log between two snapshots. That is 4 MiB by default, about what
+    /// remains of the disk reserve.
     /// </summary>
     private const int NearlyEmptyShare = 16;
 
@@ -73,17 +66,15 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private bool _savingFreesSpace;
     private SnapshotMark _newest;
 
-    /// <summary>
-    /// The snapshot before the newest; the same as the newest if that is the only one.
-    /// </summary>
+    /// <summary>The snapshot before the newest; the same as the newest if that is the only one.</summary>
     private SnapshotMark _older;
 
     /// <summary>The last entry in the newest snapshot.</summary>
     public LogPosition Newest => _newest.Last;
 
     /// <summary>
-    /// The entries that a snapshot carries because the log no longer has them: the first of the
-    /// cluster, and the last applied one that changed the members. Empty before the first.
+    /// The entries that a snapshot carries because the log no longer has them: the first of the cluster, and the last applied one
+    /// that changed the members. Empty before the first.
     /// </summary>
     public IReadOnlyList<LogEntry> Configurations { get; private set; } = [];
 
@@ -91,22 +82,19 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     public long PaddingBytes { get; set; }
 
     /// <summary>
-    /// Whether a snapshot must free disk space before publishes have to be refused. It can wait
-    /// while there is twice as much free space as it would add.
+    /// Whether a snapshot must free disk space before publishes have to be refused. It can wait while there is twice as much free
+    /// space as it would add.
     /// </summary>
     public bool MustFreeSpace => capacity.IsFull || ReclaimableBytes > capacity.FreeBytes / 2 || MayFreeFollower;
 
-    /// <summary>
-    /// Whether a follower with a full disk may have space for a snapshot of the current state.
-    /// </summary>
+    /// <summary>Whether a follower with a full disk may have space for a snapshot of the current state.</summary>
     private bool MayFreeFollower =>
         capacity.Followers.IsAnyStalled && Math.Max(LiveBytes, StateBytes) <= NearlyEmptyBytes;
 
     private long NearlyEmptyBytes => context.Options.SnapshotLogBytes / NearlyEmptyShare;
 
     /// <summary>
-    /// Roughly the size of the state without the bodies. Request keys can make it large while the
-    /// queues are empty.
+    /// Roughly the size of the state without the bodies. Request keys can make it large while the queues are empty.
     /// </summary>
     private long StateBytes => Math.Min(_lastSnapshotBytes, context.Machine.MaxSnapshotBytes);
 
@@ -121,9 +109,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private long FreeingPauseMs => Math.Max(ShortestFreeingPauseMs, _lastSnapshotBytes / FreeingBytesPerMs);
 
     /// <summary>
-    /// The amount of applied log that makes a snapshot due. A start has to apply it again, and only
-    /// a snapshot saves that time. A small queue is cheap to save, so it is saved sooner
-    /// (docs/decisions/0008).
+    /// The amount of applied log that makes a snapshot due. A start has to apply it again, and only a snapshot saves that time. A
+    /// small queue is cheap to save, so it is saved sooner (docs/decisions/0008).
     /// </summary>
     private long DueBytes
     {
@@ -139,15 +126,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     }
 
     /// <summary>
-    /// The number of consumed bytes that makes a snapshot due. It grows with the size of the
-    /// waiting messages. So disk usage follows the backlog, and a returning follower is sent few
-    /// consumed messages.
+    /// The number of consumed bytes that makes a snapshot due. It grows with the size of the waiting messages. So disk usage
+    /// follows the backlog, and a returning follower is sent few consumed messages.
     /// </summary>
     private long MaxHeldBackBytes => Math.Max(DueBytes, LiveBytes);
 
-    /// <summary>
-    /// Continues from a snapshot, at a start or after one from the leader was installed.
-    /// </summary>
+    /// <summary>Continues from a snapshot, at a start or after one from the leader was installed.</summary>
     public void Restore(RestoredState restored)
     {
         SnapshotMetadata metadata = restored.Metadata;
@@ -171,9 +155,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     /// <summary>Takes a snapshot if one is due.</summary>
     /// <param name="isWanted">Whether a backup waits for a new snapshot.</param>
-    /// <param name="isTruncating">Whether the disk has yet to replace an applied entry. It may have
-    /// the right entry now, lose it with the next batch, and get it back with a later one (Figure
-    /// 8). After a crash in between, a snapshot with that entry would not fit the log.</param>
+    /// <param name="isTruncating">Whether the disk has yet to replace an applied entry. It may have the right entry now, lose it
+    /// with the next batch, and get it back with a later one (Figure 8). After a crash in between, a snapshot with that entry
+    /// would not fit the log.</param>
     public void Update(bool isWanted, bool isTruncating = false)
     {
         if (_saving is not null || context.Core.IsInstallingSnapshot || (!isWanted && KeepsLogForFollower()))
@@ -227,9 +211,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         context.Core.OnSnapshotSaved(mark.Last);
     }
 
-    /// <summary>
-    /// Whether the next snapshot waits, because it would release log that a slow follower needs.
-    /// </summary>
+    /// <summary>Whether the next snapshot waits, because it would release log that a slow follower needs.</summary>
     private bool KeepsLogForFollower() =>
         context.Core.FollowerNeedsOlderLog && !MustFreeSpace
         && _newest.LogBytesTo(Now, PaddingShare) < SlowFollowerShare * Math.Max(DueBytes, context.Options.SnapshotLogBytes);
