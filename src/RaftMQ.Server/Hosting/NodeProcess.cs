@@ -66,7 +66,7 @@ internal static partial class NodeProcess
         {
             Access = new MessageBroker(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category))
             {
-                ConfiguredLimits = plan.Node.Limits,
+                ConfiguredLimits = plan.Node.Replica.Limits,
             },
             Scheme = plan.Scheme,
             CertificateDaysLeft = () => plan.Certificates?.DaysLeft,

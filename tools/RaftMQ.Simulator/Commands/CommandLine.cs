@@ -21,7 +21,7 @@ internal sealed class CommandLine(
 {
     private const string Name = "raftmq-simulator";
 
-    private readonly SimulationOptions _options = new();
+    private readonly SharedOptions _options = new();
 
     /// <summary>Carries out a command line.</summary>
     /// <returns>An <see cref="ExitCode"/>.</returns>

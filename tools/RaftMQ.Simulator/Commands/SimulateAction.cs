@@ -11,7 +11,7 @@ internal sealed class SimulateAction(
     Func<SimulationOptions, SimulationResult> make,
     Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere,
     TextWriter output, TextWriter errors,
-    StopRequest stop, SimulationOptions options)
+    StopRequest stop, SharedOptions options)
 {
     public int Run(ParseResult parsed)
     {

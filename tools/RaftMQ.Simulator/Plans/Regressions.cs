@@ -56,7 +56,7 @@ internal static class Regressions
         bool isRun = ulong.TryParse(words[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong seed)
             & int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out int events)
             & Names.TryParse(words[2], out Profile profile);
-        return isRun && events is >= 1 and <= SimulationOptions.MaxEvents
+        return isRun && events is >= 1 and <= SharedOptions.MaxEvents
             ? new SimulationOptions { Seed = seed, Events = events, Profile = profile } : null;
     }
 }

@@ -7,7 +7,7 @@ using RaftMQ.Simulator.Plans;
 namespace RaftMQ.Simulator.Commands;
 
 /// <summary>The options of the command line, with their descriptions and limits.</summary>
-internal sealed class SimulationOptions
+internal sealed class SharedOptions
 {
     /// <summary>The maximum length of a run, in events.</summary>
     public const int MaxEvents = 100_000_000;
