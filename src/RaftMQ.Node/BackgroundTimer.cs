@@ -3,13 +3,13 @@ using RaftMQ.Replica.Disk;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Tells a disk thread when a tick has passed (<see cref="IDiskWorker.WorkInBackground"/>). After a second without work, the
-/// thread sleeps for a second at a time, and then does the ticks of that second in one go. Waking up costs more than their work.
+/// Tells a disk thread when a background tick is due (<see cref="IDiskWorker.WorkInBackground"/>). After a second without work,
+/// the thread sleeps for a second at a time, and then runs the 20 missed ticks at once. A wake-up costs more than the work of a
+/// tick.
 /// </summary>
-/// <param name="startMs">The time, in monotonic milliseconds.</param>
 internal sealed class BackgroundTimer(long startMs)
 {
-    /// <summary>The length of a tick.</summary>
+    /// <summary>The time between two background ticks.</summary>
     public const int TickMs = 50;
 
     private const int IdleMs = 1_000;
@@ -26,8 +26,7 @@ internal sealed class BackgroundTimer(long startMs)
     public int WaitMs => _ticksOwed > 0 ? 0 : _isIdle ? IdleMs : TickMs;
 
     /// <summary>Call this after each wait.</summary>
-    /// <param name="nowMs">The time, in monotonic milliseconds.</param>
-    /// <param name="hasWork">Whether there is other work than that of a tick.</param>
+    /// <param name="hasWork">Whether there is work besides the background tick.</param>
     /// <returns>Whether a tick has passed.</returns>
     public bool Update(long nowMs, bool hasWork)
     {

@@ -4,24 +4,23 @@ namespace RaftMQ.Node;
 /// Limits the memory of messages on their way from or to clients. Small ones are not counted, because the number of connections
 /// and channels limits them.
 /// </summary>
-/// <param name="limit">The most bytes.</param>
 public sealed class BodyBudget(long limit)
 {
-    /// <summary>Only messages that are larger together are counted.</summary>
+    /// <summary>The messages of a request count only if together they are larger than this.</summary>
     public const int SmallBytes = 4 * 1024;
 
     private long _usedBytes;
 
-    /// <summary>The most bytes.</summary>
+    /// <summary>The size of the budget in bytes.</summary>
     public long Limit => limit;
 
-    /// <summary>The bytes in use.</summary>
+    /// <summary>The reserved bytes.</summary>
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
     /// <summary>How many bytes are counted for the messages of one request.</summary>
     public static long CountedBytes(long bytes) => bytes > SmallBytes ? bytes : 0;
 
-    /// <summary>Reserves more for one request, if that fits. A single request always fits.</summary>
+    /// <summary>Raises the reservation of one request, if the budget allows it. The only request always gets its bytes.</summary>
     public bool TryRaise(long from, long to)
     {
         long sum = Interlocked.Add(ref _usedBytes, to - from);
@@ -34,6 +33,6 @@ public sealed class BodyBudget(long limit)
         return false;
     }
 
-    /// <summary>Releases bytes.</summary>
+    /// <summary>Returns reserved bytes to the budget.</summary>
     public void Release(long bytes) => Interlocked.Add(ref _usedBytes, -bytes);
 }

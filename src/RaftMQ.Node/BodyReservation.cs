@@ -2,8 +2,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node;
 
-/// <summary>What the messages of one take use of the budget for messages.</summary>
-/// <param name="budget">The budget.</param>
+/// <summary>The part of the budget that the messages of one receive use.</summary>
 internal sealed class BodyReservation(BodyBudget budget) : IBodyReservation
 {
     private long _bytes;
@@ -20,7 +19,7 @@ internal sealed class BodyReservation(BodyBudget budget) : IBodyReservation
         return null;
     }
 
-    /// <summary>The take has ended. Its messages stay reserved if the client gets them.</summary>
+    /// <summary>The receive has ended. Its messages stay reserved if the client gets them.</summary>
     public void Settle(in OperationResult result)
     {
         if (result.Messages.Count == 0)

@@ -3,12 +3,10 @@ using RaftMQ.Replica.Disk;
 
 namespace RaftMQ.Node;
 
-/// <summary>The thread of a disk worker. It does all work that waits in one go.</summary>
-/// <param name="name">The name of the thread.</param>
-/// <param name="worker">The worker.</param>
+/// <summary>The thread of a disk worker. It passes all waiting work to the worker at once.</summary>
 /// <param name="isUrgent">Whether commits wait for this thread.</param>
-/// <param name="replica">Receives the answers.</param>
-/// <param name="gauge">A figure that the worker's thread reads for others.</param>
+/// <param name="replica">Receives the replies.</param>
+/// <param name="gauge">Reads the value of <see cref="Gauge"/>, on the worker's thread.</param>
 /// <param name="onFailure">Is called once if the worker fails. Then the thread ends.</param>
 internal sealed class DiskThread(
     string name, IDiskWorker worker, bool isUrgent, Inbox<ReplicaInput> replica, Func<long> gauge, Action<Exception> onFailure)
@@ -21,7 +19,7 @@ internal sealed class DiskThread(
     private volatile bool _isStopping;
     private long _gauge = gauge();
 
-    /// <summary>The figure after the last work. May be read from any thread.</summary>
+    /// <summary>The worker's gauge after the last work. May be read from any thread.</summary>
     public long Gauge => Volatile.Read(ref _gauge);
 
     /// <summary>Starts the thread.</summary>

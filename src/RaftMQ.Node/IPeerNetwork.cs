@@ -11,19 +11,17 @@ public interface IPeerEvents
     /// A member, or another node of the same cluster, has introduced itself in a handshake. Its connection may still be refused.
     /// </summary>
     /// <param name="peer">Its cluster, node and incarnation.</param>
-    /// <param name="address">Its own address as host:port, if it has connected to this node and sent one.</param>
+    /// <param name="address">The peer's own address as host:port, if the peer has connected to this node and sent one.</param>
     void OnPeerMet(ServerIdentity peer, string? address);
 
     /// <summary>
     /// A node without a cluster that is no known member tried to connect and was refused. It may be added soon.
     /// </summary>
-    /// <param name="node">Its id.</param>
-    /// <param name="understands">The cluster versions that its program supports.</param>
+    /// <param name="understands">The cluster versions that the node's program supports.</param>
     void OnStranger(NodeId node, ClusterVersions understands);
 
     /// <summary>There is a connection to a server, in both directions.</summary>
-    /// <param name="server">The server.</param>
-    /// <param name="understands">The cluster versions that its program supports.</param>
+    /// <param name="understands">The cluster versions that the server's program supports.</param>
     void OnLinkUp(ServerId server, ClusterVersions understands);
 
     /// <summary>
@@ -41,13 +39,12 @@ public interface IPeerEvents
     /// A message from a node of the same cluster, or to or from a node without a cluster. The sender is the one of the handshake.
     /// </summary>
     /// <param name="cluster">The cluster of the sender when it sent the message.</param>
-    /// <param name="message">The message.</param>
     void OnMessage(ClusterId cluster, PeerMessage message);
 }
 
 /// <summary>The cluster versions that a node announces in a handshake.</summary>
-/// <param name="Understands">The versions that its program supports.</param>
-/// <param name="Cluster">The version of its configuration; 0 if it has none.</param>
+/// <param name="Understands">The versions that the node's program supports.</param>
+/// <param name="Cluster">The version of the node's configuration; 0 if it has none.</param>
 public readonly record struct SpokenVersions(ClusterVersions Understands, int Cluster);
 
 /// <summary>The connections to the other nodes.</summary>
@@ -80,6 +77,6 @@ public interface IPeerNetwork : IAsyncDisposable
     /// Sends a message if there is a connection to the receiver, and room in it. Otherwise drops it. Messages to the same node
     /// arrive in order. Never blocks.
     /// </summary>
-    /// <returns>False if it was dropped.</returns>
+    /// <returns>False if the message was dropped.</returns>
     bool TrySend(PeerMessage message);
 }

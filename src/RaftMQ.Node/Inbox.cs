@@ -4,8 +4,8 @@ namespace RaftMQ.Node;
 /// The queue in front of a dedicated thread, its owner. The owner takes all items at once. It does not use the thread pool, whose
 /// delays under load would cause elections (measured: 964 ms instead of 0.2 ms).
 /// </summary>
-/// <param name="isUrgent">Whether the owner waits actively for a moment before it sleeps. That is for threads on which every
-/// commit depends.</param>
+/// <param name="isUrgent">Whether the owner spins briefly before it sleeps. Meant for threads on which every commit
+/// depends.</param>
 internal sealed class Inbox<T>(bool isUrgent = true)
 {
     /// <summary>
@@ -33,9 +33,8 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     public long Bytes => Volatile.Read(ref _waitingBytes) + Volatile.Read(ref _takenBytes);
 
     /// <summary>Adds an item. It blocks only while the owner swaps two queues.</summary>
-    /// <param name="item">The item.</param>
-    /// <param name="bytes">Its size, if <see cref="Bytes"/> is used.</param>
-    /// <param name="wakes">Whether the owner must wake up for it. If not, the owner takes it with the next item, or when its wait
+    /// <param name="bytes">The size of the item, if <see cref="Bytes"/> is used.</param>
+    /// <param name="wakes">Whether the item wakes the owner. If not, the owner takes it with the next item, or when the wait
     /// ends.</param>
     public void Post(T item, int bytes = 0, bool wakes = true)
     {

@@ -5,7 +5,7 @@ namespace RaftMQ.Node;
 /// <summary>Why a node ended.</summary>
 public enum NodeEndReason
 {
-    /// <summary>It was asked to.</summary>
+    /// <summary>The node was asked to stop.</summary>
     Stopped,
 
     /// <summary>
@@ -16,7 +16,7 @@ public enum NodeEndReason
     /// <summary>The disk failed. A restart recovers the data that is durable.</summary>
     DiskFailed,
 
-    /// <summary>A defect: an invariant did not hold.</summary>
+    /// <summary>An internal error: an invariant did not hold.</summary>
     Defect,
 
     /// <summary>Applying a committed entry has thrown. <see cref="NodeEnd.FailedEntry"/> says which.</summary>
@@ -24,7 +24,6 @@ public enum NodeEndReason
 }
 
 /// <summary>The end of a node.</summary>
-/// <param name="Reason">Why.</param>
 /// <param name="Message">One line for a person: what happened, why, what to do.</param>
 public sealed record NodeEnd(NodeEndReason Reason, string Message)
 {
@@ -34,11 +33,10 @@ public sealed record NodeEnd(NodeEndReason Reason, string Message)
     /// <summary>
     /// The end of a node whose user may not use its data folder or a file in it, for example after one start as root.
     /// </summary>
-    /// <param name="folder">The data folder.</param>
-    /// <param name="denied">What was refused.</param>
+    /// <param name="denied">The refused access.</param>
     public static NodeEnd AccessDenied(string folder, UnauthorizedAccessException denied)
     {
-        // A user in a container often has a number only.
+        // A user in a container often has only a numeric id.
         string user = Environment.UserName is { Length: > 0 } name ? name : "USER";
         string cure = Directory.Exists(folder)
             ? $"give it to the user of this node: chown -R {user} {folder}"

@@ -8,7 +8,7 @@ namespace RaftMQ.Node;
 /// <param name="Bytes">The bytes of all messages.</param>
 /// <param name="RequestKeys">The number of remembered request keys.</param>
 /// <param name="UncommittedEntries">On a leader: the number of uncommitted entries.</param>
-/// <param name="UncommittedBytes">Their bytes.</param>
+/// <param name="UncommittedBytes">The bytes of the uncommitted entries.</param>
 /// <param name="MemoryBytes">The size of the state (<see cref="RaftMQ.Queues.QueueEngine.MemoryBytes"/>).</param>
 /// <param name="FolderBytes">The size of the data folder.</param>
 /// <param name="FreeBytes">The remaining space for log entries.</param>

@@ -9,79 +9,79 @@ namespace RaftMQ.Node;
 /// <summary>The state of a node.</summary>
 public enum NodePhase
 {
-    /// <summary>It reads its data folder.</summary>
+    /// <summary>The node is reading its data folder, or is not started yet.</summary>
     Recovering,
 
-    /// <summary>It has no data, and waits until it can create or join a cluster.</summary>
+    /// <summary>The node has no data, and waits until it can create or join a cluster.</summary>
     Uninitialised,
 
-    /// <summary>It belongs to a cluster, but is no voter yet.</summary>
+    /// <summary>The node belongs to a cluster, but is not a voter yet.</summary>
     AwaitingPromotion,
 
-    /// <summary>It is a voter.</summary>
+    /// <summary>The node is a voter.</summary>
     Member,
 
-    /// <summary>It was removed from its cluster, and serves no clients.</summary>
+    /// <summary>The node was removed from its cluster, and serves no clients.</summary>
     Removed,
 
     /// <summary>
-    /// Its data folder is an older copy. It takes no part in its cluster until an operator has emptied the folder
-    /// (<see cref="NodeStatus.OlderCopy"/>).
+    /// The data folder is an older copy (<see cref="NodeStatus.OlderCopy"/>). The node takes no part in its cluster until an
+    /// operator has emptied the folder.
     /// </summary>
     OlderCopy,
 
-    /// <summary>It is stopping.</summary>
+    /// <summary>The node refuses new requests, and completes those in flight.</summary>
     Stopping,
 
-    /// <summary>It has stopped; <see cref="RaftNode.Completion"/> says why.</summary>
+    /// <summary>The node has stopped; <see cref="RaftNode.Completion"/> says why.</summary>
     Stopped,
 }
 
 /// <summary>What a leader knows of another member.</summary>
 /// <param name="Node">The member.</param>
-/// <param name="MatchIndex">The last entry that is known to be durable there.</param>
-/// <param name="SnapshotBytes">How many bytes of a snapshot it has received; null if it receives none.</param>
-/// <param name="SilentMs">How long it has not answered, in steps of 100 ms; null if that is less than an election
+/// <param name="MatchIndex">The last entry that is known to be durable on the member.</param>
+/// <param name="SnapshotBytes">How many bytes of a snapshot the member has received; null if it receives none.</param>
+/// <param name="SilentMs">How long the member has not replied, in steps of 100 ms; null if that is less than an election
 /// timeout.</param>
-/// <param name="AcceptsPublishes">Whether it has space for publishes. True until it has answered.</param>
-/// <param name="HasOlderCopy">Whether it takes no part because its data folder is an older copy.</param>
+/// <param name="AcceptsPublishes">Whether the member has space for publishes. True until its first reply.</param>
+/// <param name="HasOlderCopy">Whether the member takes no part, because its data folder is an older copy.</param>
 public readonly record struct FollowerProgress(
     NodeId Node, LogIndex MatchIndex, long? SnapshotBytes, long? SilentMs, bool AcceptsPublishes, bool HasOlderCopy = false);
 
-/// <summary>The state of a node at one moment. Reading it never blocks.</summary>
+/// <summary>An immutable view of the state of a node.</summary>
 public sealed record NodeStatus
 {
-    /// <summary>The state of the node.</summary>
+    /// <summary>Where the node is in its life cycle.</summary>
     public NodePhase Phase { get; init; }
 
     /// <summary>The evidence that the data folder is an older copy; otherwise null.</summary>
     public OlderCopy? OlderCopy { get; init; }
 
-    /// <summary>Its role in Raft.</summary>
+    /// <summary>The node's role in Raft.</summary>
     public Role Role { get; init; }
 
-    /// <summary>Its current term.</summary>
+    /// <summary>The node's current Raft term.</summary>
     public Term Term { get; init; }
 
-    /// <summary>The leader that it knows, if any.</summary>
+    /// <summary>The leader that the node knows, if any.</summary>
     public NodeId? Leader { get; init; }
 
     /// <summary>Cluster, node and incarnation.</summary>
     public ServerIdentity Identity { get; init; }
 
-    /// <summary>Its cluster; not set while it belongs to none.</summary>
+    /// <summary>The node's cluster; not set while the node belongs to none.</summary>
     public ClusterId Cluster => Identity.Cluster;
 
-    /// <summary>Its node and incarnation.</summary>
+    /// <summary>Node id and incarnation.</summary>
     public ServerId Server => Identity.Server;
 
-    /// <summary>The last entry of its log.</summary>
+    /// <summary>The last entry of the node's log.</summary>
     public LogPosition LastLog { get; init; }
 
-    /// <summary>The last entry that it knows to be committed.</summary>
+    /// <summary>The last entry that the node knows to be committed.</summary>
     public LogIndex CommitIndex { get; init; }
 
-    /// <summary>The last entry that it has applied.</summary>
+    /// <summary>The last entry that the node has applied.</summary>
     public LogIndex AppliedIndex { get; init; }
 
     /// <summary>
@@ -89,10 +89,7 @@ public sealed record NodeStatus
     /// </summary>
     public bool IsCaughtUp { get; init; }
 
-    /// <summary>
-    /// The latest period in which the node may serve connections. The node is cut off if it has ended. Null before the node has
-    /// started.
-    /// </summary>
+    /// <summary>The latest period in which the node may serve connections. The node is cut off if the period has ended.</summary>
     public ServingPeriod? Serving { get; init; }
 
     /// <summary>
@@ -137,7 +134,7 @@ public sealed record NodeStatus
     public bool AcceptsPublishes { get; init; } = true;
 
     /// <summary>
-    /// Whether the leader refuses publishes, because disks or its memory are full. Another node knows it a little later.
+    /// Whether the leader refuses publishes, because disks or its memory are full. Followers learn this a little later.
     /// </summary>
     public bool IsClusterFull { get; init; }
 
@@ -150,7 +147,7 @@ public sealed record NodeStatus
     /// <summary>The users, as far as this node has applied the log.</summary>
     public Accounts Accounts { get; init; } = Accounts.Empty;
 
-    /// <summary>The virtual hosts but the default one, as far as it has applied the log.</summary>
+    /// <summary>All virtual hosts except the default one, as far as this node has applied the log.</summary>
     public IReadOnlyList<VirtualHostInfo> VirtualHosts { get; init; } = [];
 
     /// <summary>How often the log was synced since the last start.</summary>

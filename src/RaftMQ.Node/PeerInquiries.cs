@@ -6,12 +6,12 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Asks other nodes of the cluster what only they know, and answers their questions. It needs a link, but no leader. Nothing is
-/// sent twice. May be used from any thread.
+/// Asks other nodes for what only they know, and replies to their questions. Needs a link, but no leader. There are no retries.
+/// Thread-safe.
 /// </summary>
 public sealed class PeerInquiries
 {
-    /// <summary>So many questions are answered at a time. Further ones are dropped.</summary>
+    /// <summary>The most questions that are handled at a time. Further questions are dropped.</summary>
     private const int MaxAnswers = 256;
 
     private readonly IPeerNetwork _network;
@@ -20,22 +20,18 @@ public sealed class PeerInquiries
     private readonly ConcurrentDictionary<NodeId, ServerId> _linked = [];
     private readonly ConcurrentDictionary<(ServerId, ulong), TaskCompletionSource<ReadOnlyMemory<byte>>> _waiting = [];
 
-    /// <summary>Starts at random, so that no answer to a previous process fits.</summary>
+    /// <summary>Starts at random, so that no reply to a previous process matches.</summary>
     private ulong _lastNumber = (ulong)Random.Shared.NextInt64();
     private int _answering;
 
     internal PeerInquiries(IPeerNetwork network, Func<ServerIdentity> self, ILogger logger) =>
         (_network, _self, _logger) = (network, self, logger);
 
-    /// <summary>Answers a question, on the thread pool. Without it, none is answered.</summary>
+    /// <summary>Handles a question, on the thread pool. While this is null, no question gets a reply.</summary>
     public Func<ReadOnlyMemory<byte>, Task<byte[]>>? Answer { get; set; }
 
-    /// <summary>Asks a node.</summary>
-    /// <param name="node">Another node.</param>
-    /// <param name="question">The question.</param>
-    /// <param name="timeout">How long to wait.</param>
-    /// <returns>The answer. Null if the question was not sent. Empty if no answer came in time, or before the link
-    /// broke.</returns>
+    /// <summary>Sends a question to another node, and waits for the reply.</summary>
+    /// <returns>The reply. Null if the question was not sent. Empty after a timeout, or if the link broke.</returns>
     public async Task<ReadOnlyMemory<byte>?> AskAsync(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout)
     {
         if (!_linked.TryGetValue(node, out ServerId server))

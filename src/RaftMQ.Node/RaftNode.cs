@@ -182,7 +182,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
     }
 
-    /// <summary>Stops the node. Requests under way still get their results. It takes about three seconds at most.</summary>
+    /// <summary>Stops the node. Requests in flight still get their results. It takes about three seconds at most.</summary>
     /// <param name="handOver">Whether a leader first hands leadership over.</param>
     public async Task StopAsync(bool handOver)
     {
@@ -230,8 +230,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             return;
         }
 
-        // All other nodes together may send more than fits into memory. They send it again. A
-        // single batch always fits.
+        // The other nodes together may send more than fits into memory. They resend dropped batches. A single batch always fits.
         int bytes = message is BatchMessage batch ? batch.Entry.Length : 0;
         long waiting = _inbox.Bytes;
         bool fits = bytes == 0 || waiting == 0 || waiting + bytes <= _options.MaxRequestBytes;
@@ -241,10 +240,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
     }
 
-    /// <summary>Passes on a request if that exceeds neither a limit nor the share of its virtual host.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="bytes">The size of its command.</param>
-    /// <param name="cancellation">The client has gone.</param>
+    /// <summary>Posts a request if it exceeds neither a limit nor the share of its virtual host.</summary>
+    /// <param name="bytes">The encoded size of the request.</param>
     private async ValueTask<TResult> PostLimitedAsync<TResult>(
         PendingRequest<TResult> request, int bytes, CancellationToken cancellation)
     {
@@ -271,9 +268,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
     }
 
-    /// <summary>Passes on a request.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="cancellation">The client has gone.</param>
+    /// <summary>Posts a request to the replica, without counting it against the limits.</summary>
     private ValueTask<TResult> PostAsync<TResult>(PendingRequest<TResult> request, CancellationToken cancellation)
     {
         if (!_status.Recovered.IsCompleted)
@@ -315,7 +310,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     }
 
     /// <summary>Counts a request, also if it must be refused.</summary>
-    /// <returns>The limit that it exceeds, if any.</returns>
+    /// <returns>The limit that the request exceeds, if any.</returns>
     private NodeLimit Enter(long host, int bytes)
     {
         lock (_ofHosts)
@@ -360,7 +355,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         return request.Result;
     }
 
-    /// <summary>Posts an input unless the node has ended: then nobody would answer.</summary>
+    /// <summary>Posts an input unless the node has ended: then no replica would complete the request.</summary>
     private bool TryPost(ReplicaInput input)
     {
         lock (_gate)

@@ -105,7 +105,7 @@ internal sealed class ReplicaHost : IReplicaPorts
             }
             finally
             {
-                // The log stops first, so that the other thread still gets its messages.
+                // The log thread stops first, so that the other disk thread still gets its messages.
                 _log.Stop();
                 _disk.Stop();
                 _diskWorker.Dispose();
@@ -146,7 +146,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         }
         finally
         {
-            // Clients among them are served by the next replica, or refused when the node ends.
+            // Unhandled requests are served by the next replica, or refused when the node ends.
             foreach (ReplicaInput input in inputs)
             {
                 _inbox.Post(input);

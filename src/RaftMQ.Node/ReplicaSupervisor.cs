@@ -112,8 +112,8 @@ internal sealed class ReplicaSupervisor(
         _repairs = status.Current.Phase == NodePhase.Member ? 1 : _repairs + 1;
         if (status.Current.Membership is { } members)
         {
-            // The configuration file may be older than the membership. The current members are the
-            // ones that can admit this node again.
+            // The configuration file may be older than the membership. The current members are the ones that can admit this node
+            // again.
             _options = _options with
             {
                 Members =
@@ -151,7 +151,7 @@ internal sealed class ReplicaSupervisor(
         }
     }
 
-    /// <summary>Drops answers of the disk and messages of peers: they were for the previous replica.</summary>
+    /// <summary>Drops replies of the disk and messages of peers: they were for the previous replica.</summary>
     private void KeepRequestsOnly()
     {
         var left = new Queue<ReplicaInput>();

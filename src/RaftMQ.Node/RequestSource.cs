@@ -10,7 +10,7 @@ internal abstract class RequestSource
 {
     private PublishTimes _times;
 
-    /// <summary>When it has passed each stage, if it is a publish that is measured.</summary>
+    /// <summary>When the request has passed each stage, if it is a measured publish.</summary>
     public ref PublishTimes Times => ref _times;
 
     /// <summary>The request has ended.</summary>
@@ -18,7 +18,6 @@ internal abstract class RequestSource
 }
 
 /// <summary>The task of a request with a result.</summary>
-/// <typeparam name="TResult">The type of the result.</typeparam>
 internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<TResult>
 {
     private readonly PendingRequest<TResult> _request;
@@ -27,7 +26,7 @@ internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<T
     private CancellationTokenRegistration _registration;
 
     /// <param name="request">The request. This object becomes its owner.</param>
-    /// <param name="inbox">Where to post that the client has gone.</param>
+    /// <param name="inbox">Gets a <see cref="RequestGoneInput"/> when the client disconnects.</param>
     public RequestSource(PendingRequest<TResult> request, Inbox<ReplicaInput> inbox)
     {
         (_request, _inbox) = (request, inbox);
@@ -36,7 +35,7 @@ internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<T
     }
 
     /// <summary>Ends with the result. Call it once, after the request was posted.</summary>
-    /// <param name="cancellation">The client has gone. The replica still gives a result.</param>
+    /// <param name="cancellation">The client has disconnected. The replica still gives a result.</param>
     public ValueTask<TResult> WaitAsync(CancellationToken cancellation)
     {
         _registration = cancellation.UnsafeRegister(static source => ((RequestSource<TResult>)source!).Cancel(), this);

@@ -15,7 +15,9 @@ public sealed class ServingPeriod
     private readonly TaskCompletionSource<ServingPeriod> _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _untilMs = long.MaxValue;
 
-    /// <summary>Reads the clock, so it is right at once after a pause of the process. Once it is true, it stays true.</summary>
+    /// <summary>
+    /// Reads the clock, so the value is right at once after a pause of the process. Once true, the value stays true.
+    /// </summary>
     public bool HasEnded
     {
         get
@@ -38,7 +40,7 @@ public sealed class ServingPeriod
     /// <summary>Ends the period now. The connections are closed by other threads.</summary>
     public void End() => _ = _ended.CancelAsync();
 
-    /// <summary>Follows the replica. Only its thread calls this.</summary>
+    /// <summary>Extends the period to the replica's limit. Only the replica thread calls this.</summary>
     /// <param name="untilMs">See <see cref="Replica.QueueReplica.ServesUntilMs"/>.</param>
     /// <returns>This period, or the next one.</returns>
     internal ServingPeriod Continue(long untilMs)

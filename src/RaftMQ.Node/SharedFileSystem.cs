@@ -6,7 +6,6 @@ namespace RaftMQ.Node;
 /// A data folder that two threads use at the same time. Changes of its files and of their lengths happen one at a time. Reading,
 /// syncing and overwriting do not wait for them.
 /// </summary>
-/// <param name="files">The folder.</param>
 internal sealed class SharedFileSystem(IFileSystem files) : IFileSystem
 {
     private readonly Lock _gate = new();

@@ -8,8 +8,6 @@ namespace RaftMQ.Node;
 /// Reports the progress of a long start once a second: first of reading the log, then of applying its committed entries again. A
 /// start that takes less than a second is not reported.
 /// </summary>
-/// <param name="time">The clock.</param>
-/// <param name="say">Receives the lines.</param>
 public sealed class StartProgress(TimeProvider time, Action<string> say)
 {
     /// <summary>The beginning of a line about reading.</summary>
@@ -49,7 +47,6 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
     public void OnRecovered(LogIndex restored, LogIndex last) => (_counted, _last) = (restored.Value, last.Value);
 
     /// <summary>An entry was applied.</summary>
-    /// <param name="applied">The entry.</param>
     /// <param name="last">The last entry of the log now. Truncated entries are not applied.</param>
     public void OnApplied(LogIndex applied, LogIndex last)
     {

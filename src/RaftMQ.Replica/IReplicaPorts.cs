@@ -14,7 +14,7 @@ public interface IReplicaPorts
     /// <returns>False if the message was certainly not sent.</returns>
     bool Send(PeerMessage message);
 
-    /// <summary>Gives the disk some work. The answer is an input.</summary>
+    /// <summary>Gives the disk some work. The reply is an input.</summary>
     void AskDisk(DiskWork work);
 
     /// <summary>A request has ended, and has its result.</summary>

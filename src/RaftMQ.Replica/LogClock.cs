@@ -37,8 +37,8 @@ public sealed class LogClock
     {
         if (entry.Milliseconds > Now.Milliseconds)
         {
-            // The timestamp already includes the time since the last tick. If that were counted
-            // again, the clock would run more than twice as fast.
+            // The timestamp already includes the time since the last tick. If that were counted again, the clock would run more
+            // than twice as fast.
             Now = entry;
             _started = false;
         }

@@ -121,7 +121,7 @@ public sealed class QueueReplica
     public LogIndex AppliedIndex => _context.Applied.Index;
 
     /// <summary>
-    /// Whether another member may be stopped without loss of service: this one has applied everything that its leader has
+    /// Whether another member may be stopped without loss of service: this member has applied everything that its leader has
     /// committed, as far as it has heard, and nothing delays it. A new voter is not caught up during its joint configuration,
     /// because the old voters still need their own majority (thesis §4.3).
     /// </summary>
@@ -182,7 +182,7 @@ public sealed class QueueReplica
     /// <summary>Whether this leader is stopping and waits for a successor. Not if all other nodes are stopping, too.</summary>
     public bool IsHandingOver => _context.HandsOver && Core.Role == Role.Leader && Core.HasPossibleSuccessor;
 
-    /// <summary>Whether all nodes are idle, so that this one ticks slowly.</summary>
+    /// <summary>Whether all nodes are idle, so that this node ticks slowly.</summary>
     public bool IsClusterIdle => _idle.IsClusterIdle;
 
     /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
@@ -227,8 +227,7 @@ public sealed class QueueReplica
 
         if (End is null && monotonicMs >= NextTickMs)
         {
-            // Ticks that were missed are not repeated in a burst. An election needs time in which
-            // messages can arrive.
+            // Ticks that were missed are not repeated in a burst. An election needs time in which messages can arrive.
             _lastTickMs = Math.Max(NextTickMs, monotonicMs - TickMs);
             Observe(new TickInput(monotonicMs, wallMs));
         }
@@ -388,8 +387,8 @@ public sealed class QueueReplica
         _backups.Update();
         _relay.Update(_output, isDiskFull: _snapshots.MustFreeSpace, _backups.Snapshot);
 
-        // 4. Apply, which completes operations. An entry may show that a later process of this node has replaced this one.
-        // Then all requests end here, before step 6 can serve a read.
+        // 4. Apply, which completes operations. An entry may show that a later process of this node has replaced this one. Then
+        // all requests end here, before step 6 can serve a read.
         _reads.Update(_output);
         HasWork = _applier.ApplyCommitted();
         if (_sender.IsReplaced && Core.OlderCopy is null)
@@ -457,7 +456,7 @@ public sealed class QueueReplica
         _reports.OnTick();
         if (IsHandingOver)
         {
-            // Again, if the first attempt found nobody or has been given up.
+            // Retry, in case the first attempt found no successor or has timed out.
             Core.TransferLeadership(null);
         }
     }

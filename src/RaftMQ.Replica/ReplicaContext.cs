@@ -7,11 +7,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica;
 
 /// <summary>What all parts of a replica share.</summary>
-/// <param name="options">The settings.</param>
 /// <param name="identity">Cluster, node and incarnation of the data folder.</param>
-/// <param name="core">The Raft core.</param>
-/// <param name="machine">The queue up to the newest snapshot.</param>
-/// <param name="ports">The owner of the replica.</param>
+/// <param name="machine">The state up to the newest snapshot.</param>
 internal sealed class ReplicaContext(
     ReplicaOptions options, ServerIdentity identity, RaftCore core, QueueEngine machine, IReplicaPorts ports)
 {
@@ -24,22 +21,22 @@ internal sealed class ReplicaContext(
 
     public RaftCore Core { get; } = core;
 
-    /// <summary>The queue. An installed snapshot replaces it.</summary>
+    /// <summary>The state machine. An installed snapshot replaces it.</summary>
     public QueueEngine Machine { get; set; } = machine;
 
-    /// <summary>The last entry that is applied to the queue.</summary>
+    /// <summary>The last entry that is applied to the state machine.</summary>
     public LogPosition Applied { get; set; }
 
     /// <summary>Cluster, node and incarnation. The cluster is known once the node is initialised.</summary>
     public ServerIdentity Identity { get; set; } = identity;
 
-    /// <summary>The steps of <see cref="Work"/> that the last entry took that belongs to no run.</summary>
+    /// <summary>The steps of <see cref="Work"/> that the leader's last own entry took. Such an entry belongs to no run.</summary>
     public long LeaderEntryWork { get; set; }
 
     /// <summary>The time for new log entries.</summary>
     public LogClock Clock { get; } = new();
 
-    /// <summary>Counts and reports what peers say wrongly.</summary>
+    /// <summary>Counts and logs invalid peer messages.</summary>
     public WrongMessages WrongMessages => field ??= new WrongMessages(this);
 
     /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
@@ -51,7 +48,7 @@ internal sealed class ReplicaContext(
     /// <summary>Whether the owner has asked the replica to stop.</summary>
     public bool IsStopping { get; set; }
 
-    /// <summary>Whether it hands leadership over before it stops.</summary>
+    /// <summary>Whether a leader hands leadership over before it stops.</summary>
     public bool HandsOver { get; set; }
 
     /// <summary>Why the replica has ended by itself; null while it runs.</summary>

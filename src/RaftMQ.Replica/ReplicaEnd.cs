@@ -3,13 +3,15 @@ namespace RaftMQ.Replica;
 /// <summary>Why a replica has ended.</summary>
 public enum ReplicaEndReason
 {
-    /// <summary>It was asked to stop, and nothing is left to wait for.</summary>
+    /// <summary>The replica was asked to stop, and nothing is left to wait for.</summary>
     Stopped,
 
-    /// <summary>It has abandoned its cluster. The owner empties the data folder and starts a new replica in it.</summary>
+    /// <summary>
+    /// The replica has abandoned its cluster. The owner empties the data folder and starts a new replica there.
+    /// </summary>
     ClusterAbandoned,
 }
 
 /// <summary>The end of a replica. It takes no further input.</summary>
-/// <param name="Reason">Why it has ended.</param>
+/// <param name="Reason">Why the replica has ended.</param>
 public sealed record ReplicaEnd(ReplicaEndReason Reason);

@@ -7,7 +7,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica;
 
-/// <summary>Something that happened. A replica depends on its inputs only, so a run can be recorded and repeated.</summary>
+/// <summary>Something that happened. A replica depends only on its inputs, so they can be recorded and replayed.</summary>
 public abstract record ReplicaInput;
 
 /// <summary>
@@ -17,11 +17,9 @@ public abstract record ReplicaInput;
 public abstract record ClientInput : ReplicaInput;
 
 /// <summary>A client or an operator of this node has a request.</summary>
-/// <param name="Request">The request.</param>
 public sealed record RequestInput(PendingRequest Request) : ClientInput;
 
-/// <summary>The client of a request has gone. The request ends, and what was not proposed yet is not done.</summary>
-/// <param name="Request">The request.</param>
+/// <summary>The client of a request has disconnected. The request ends, and what was not proposed yet is not done.</summary>
 public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 
 /// <summary>The node is about to stop. It takes no new requests, and a leader can hand leadership over.</summary>
@@ -51,45 +49,40 @@ public sealed record PeerMetInput(ServerIdentity Peer, string? Address = null) :
 public sealed record StrangerInput(NodeId Node, ClusterVersions Understands) : ReplicaInput;
 
 /// <summary>There is a connection to another server, in both directions.</summary>
-/// <param name="Server">The server.</param>
 /// <param name="Understands">The cluster versions that its program supports.</param>
 public sealed record LinkUpInput(ServerId Server, ClusterVersions Understands) : ReplicaInput;
 
 /// <summary>The connection to a server was closed, and it refuses new ones.</summary>
-/// <param name="Server">The server.</param>
 public sealed record LinkDownInput(ServerId Server) : ReplicaInput;
 
 /// <summary>
 /// After the link to a server went down, it turned out that its process has ended. A silent server may still be alive.
 /// </summary>
-/// <param name="Server">The server.</param>
 public sealed record ProcessEndedInput(ServerId Server) : ReplicaInput;
 
 /// <summary>A message from another node.</summary>
 /// <param name="Cluster">The cluster of the sender when it sent the message; none if it was uninitialised.</param>
-/// <param name="Message">The message.</param>
 public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : ReplicaInput;
 
 /// <summary>All writes up to this one are durable.</summary>
-/// <param name="WriteId">The number of the last one.</param>
+/// <param name="WriteId">The id of the last durable write.</param>
 /// <param name="PaddingBytes">What the log has left empty (<see cref="LogWriter.PaddingBytes"/>).</param>
 public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaInput;
 
-/// <summary>The answer to a <see cref="PeerLoad"/>.</summary>
-/// <param name="Request">The request.</param>
+/// <summary>The reply to a <see cref="PeerLoad"/>.</summary>
 /// <param name="Entries">The entries; none if the log no longer has them.</param>
 public sealed record PeerEntriesLoadedInput(LoadRequest Request, ReadOnlyMemory<LogEntry> Entries) : ReplicaInput;
 
-/// <summary>The answer to an <see cref="ApplyLoad"/>.</summary>
+/// <summary>The reply to an <see cref="ApplyLoad"/>.</summary>
 /// <param name="First">The first requested entry.</param>
 /// <param name="Entries">The entries; none if a snapshot has replaced the log in the meantime.</param>
 public sealed record ApplyEntriesLoadedInput(LogIndex First, ReadOnlyMemory<LogEntry> Entries) : ReplicaInput;
 
-/// <summary>The answer to a <see cref="ContentLoad"/>.</summary>
-/// <param name="Contents">The encoded contents of the messages, in the requested order.</param>
+/// <summary>The reply to a <see cref="ContentLoad"/>.</summary>
+/// <param name="Contents">The encoded payloads of the messages, in the requested order.</param>
 public sealed record ContentsLoadedInput(IReadOnlyList<ReadOnlyMemory<byte>> Contents) : ReplicaInput;
 
-/// <summary>The answer to a <see cref="SnapshotSave"/>.</summary>
+/// <summary>The reply to a <see cref="SnapshotSave"/>.</summary>
 /// <param name="Bytes">The size of the durable snapshot. 0 if the disk had no space for it, or if a snapshot from the leader was
 /// installed in the meantime.</param>
 public sealed record SnapshotSavedInput(long Bytes) : ReplicaInput;
@@ -98,24 +91,20 @@ public sealed record SnapshotSavedInput(long Bytes) : ReplicaInput;
 /// <param name="UpTo">The last of these entries.</param>
 public sealed record LogReleasedInput(LogIndex UpTo) : ReplicaInput;
 
-/// <summary>The answer to a <see cref="SnapshotRead"/>.</summary>
-/// <param name="Request">The request.</param>
+/// <summary>The reply to a <see cref="SnapshotRead"/>.</summary>
 /// <param name="Data">The bytes.</param>
 /// <param name="IsLast">Whether the snapshot ends with them.</param>
 public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<byte> Data, bool IsLast) : ReplicaInput;
 
 /// <summary>The snapshot of a <see cref="SnapshotRead"/> no longer exists.</summary>
-/// <param name="Request">The request.</param>
 public sealed record SnapshotGoneInput(SnapshotLoad Request) : ReplicaInput;
 
 /// <summary>The piece of a <see cref="SnapshotPieceWrite"/> is durable.</summary>
-/// <param name="Piece">The piece.</param>
 public sealed record SnapshotPieceSavedInput(SnapshotPiece Piece) : ReplicaInput;
 
 /// <summary>
 /// The piece of a <see cref="SnapshotPieceWrite"/> could not be stored. The earlier pieces of the snapshot were deleted.
 /// </summary>
-/// <param name="Piece">The piece.</param>
 /// <param name="Reason">The error.</param>
 public sealed record SnapshotPieceFailedInput(SnapshotPiece Piece, string Reason) : ReplicaInput;
 
@@ -133,6 +122,6 @@ public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? Budget
     public long? UnusedBytes { get; init; }
 }
 
-/// <summary>The answer to an <see cref="AsideRemoval"/>, if there was something to delete.</summary>
+/// <summary>The reply to an <see cref="AsideRemoval"/>, if there was something to delete.</summary>
 /// <param name="Files">How many files were deleted.</param>
 public sealed record AsideRemovedInput(int Files) : ReplicaInput;

@@ -29,7 +29,7 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// A new random number for each start. Election timeouts are derived from it. Requests to other servers are numbered from it
-    /// on, so that a late answer to a previous process matches no request.
+    /// on, so that a late reply to a previous process matches no request.
     /// </summary>
     public required ulong Seed { get; init; }
 
@@ -78,7 +78,7 @@ public sealed record ReplicaOptions
     public int LostNodeMilliseconds { get; init; } = 10_000;
 
     /// <summary>
-    /// When entries with so many steps of <see cref="Work"/> were applied, the turn ends, so that heartbeats go out during a long
+    /// A turn ends when its applied entries took this many steps of <see cref="Work"/>, so that heartbeats go out during a long
     /// catch-up. The default is about 10 ms.
     /// </summary>
     public int MaxWorkPerTurn { get; init; } = 200_000;

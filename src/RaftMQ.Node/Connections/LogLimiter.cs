@@ -1,11 +1,10 @@
 namespace RaftMQ.Node.Connections;
 
 /// <summary>
-/// Limits log lines that others cause, so that they cannot fill the disk of the log. The next line says how many were left out.
+/// Rate limit for log lines that other machines cause, so that they cannot fill the disk. The next line says how many lines were
+/// suppressed.
 /// </summary>
 /// <param name="linesPerWindow">The most lines in one window.</param>
-/// <param name="window">The length of a window.</param>
-/// <param name="clock">The clock.</param>
 public sealed class LogLimiter(int linesPerWindow, TimeSpan window, TimeProvider clock)
 {
     private readonly Lock _gate = new();

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace RaftMQ.Node.Connections;
 
-/// <summary>Which addresses count as one in the limits for each address.</summary>
+/// <summary>Groups remote addresses for the limits per address.</summary>
 public static class RemoteNetwork
 {
     private const int IPv6NetworkBytes = 8;

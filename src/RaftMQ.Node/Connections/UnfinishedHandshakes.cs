@@ -1,17 +1,16 @@
 namespace RaftMQ.Node.Connections;
 
 /// <summary>
-/// Limits the connections of a port that have not completed their first step: the first bytes, a handshake or a login. One too
-/// many closes the oldest, so strangers who connect and stay silent cannot keep others out. All members may be called from any
-/// thread.
+/// Limits the connections of a port that have not completed their first step: the first bytes, a handshake or a login. A
+/// connection over the limit evicts the oldest, so silent strangers cannot keep clients out. All members are thread-safe.
 /// </summary>
-/// <param name="max">The most connections at a time, as of now.</param>
+/// <param name="max">Returns the current limit.</param>
 public sealed class UnfinishedHandshakes(Func<int> max)
 {
     private readonly LinkedList<Action> _oldestFirst = [];
 
     /// <summary>Counts a connection until the result is disposed.</summary>
-    /// <param name="close">Closes the connection if it has to give way to a newer one.</param>
+    /// <param name="close">Closes the connection when it is evicted.</param>
     public Entry Add(Action close)
     {
         Action? closeOldest = null;
@@ -39,7 +38,7 @@ public sealed class UnfinishedHandshakes(Func<int> max)
 
         internal Entry(LinkedList<Action> all, LinkedListNode<Action> own) => (_all, _own) = (all, own);
 
-        /// <summary>Counts the connection no longer. It may be called more than once.</summary>
+        /// <summary>Stops counting the connection. Idempotent.</summary>
         public void Dispose()
         {
             lock (_all)

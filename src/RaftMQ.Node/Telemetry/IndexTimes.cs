@@ -12,7 +12,7 @@ internal sealed class IndexTimes(int capacity)
 
     /// <summary>The index has moved. It falls if the log is truncated.</summary>
     /// <param name="index">The new index.</param>
-    /// <param name="time">When; 0 if that is unknown.</param>
+    /// <param name="time">When the index moved; 0 if that is unknown.</param>
     public void Record(ulong index, long time)
     {
         Last = index;
@@ -20,7 +20,7 @@ internal sealed class IndexTimes(int capacity)
     }
 
     /// <summary>
-    /// When an entry was reached; 0 if it is not reached. If that move is forgotten, the time of the oldest one.
+    /// When the index reached an entry; 0 if it has not. If that move is forgotten, the time of the oldest known move.
     /// </summary>
     public long TimeOf(ulong entry)
     {

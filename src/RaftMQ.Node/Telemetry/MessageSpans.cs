@@ -23,8 +23,6 @@ public static class MessageSpans
     private static readonly SpanBudget _deliveries = new(TimeProvider.System);
 
     /// <summary>A message is on its way to a client.</summary>
-    /// <param name="queue">Its queue.</param>
-    /// <param name="content">The message.</param>
     /// <param name="protocol">The protocol of the client.</param>
     public static void RecordDelivery(QueueName queue, in MessageContent content, string protocol)
     {
@@ -37,9 +35,7 @@ public static class MessageSpans
         span?.SetTag(Signals.Protocol, protocol);
     }
 
-    /// <summary>The messages of a take are on their way to a client.</summary>
-    /// <param name="queue">Their queue.</param>
-    /// <param name="messages">The messages.</param>
+    /// <summary>The messages of a receive are on their way to a client.</summary>
     /// <param name="protocol">The protocol of the client.</param>
     public static void RecordDeliveries(QueueName queue, IReadOnlyList<TakenMessage> messages, string protocol)
     {

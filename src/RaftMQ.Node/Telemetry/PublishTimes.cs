@@ -10,11 +10,10 @@ internal struct PublishTimes
 
     public EntryTimes Entry { get; set; }
 
-    /// <summary>Whether it is the oldest publish of its batch, and so stands for it.</summary>
+    /// <summary>Whether this is the oldest publish of its batch, and so represents the batch.</summary>
     public bool IsFirstOfBatch { get; set; }
 
     /// <summary>When a stage began and ended; null if that is unknown.</summary>
-    /// <param name="stage">The stage.</param>
     /// <param name="confirmed">When the last stage ended.</param>
     public readonly (long Begin, long End)? Of(Stage stage, long confirmed)
     {

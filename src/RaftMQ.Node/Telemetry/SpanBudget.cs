@@ -5,7 +5,7 @@ namespace RaftMQ.Node.Telemetry;
 /// </summary>
 internal sealed class SpanBudget(TimeProvider clock)
 {
-    /// <summary>With eight spans each, they fit into the exporter's queue of 2,048.</summary>
+    /// <summary>At eight spans for each message, these fit into the exporter's queue of 2,048.</summary>
     public const int MessagesPerSecond = 200;
 
     private readonly Lock _gate = new();

@@ -15,7 +15,7 @@ internal enum Stage
     /// <summary>From the append until the entry is on the disk of this node.</summary>
     Sync,
 
-    /// <summary>From the append until enough followers have it for a majority.</summary>
+    /// <summary>From the append until enough followers have the entry for a majority.</summary>
     Replicate,
 
     /// <summary>From the append until this node knows that the entry is committed.</summary>
@@ -24,6 +24,6 @@ internal enum Stage
     /// <summary>Until the queues have applied the entry.</summary>
     Apply,
 
-    /// <summary>Until a thread takes the result to answer the client.</summary>
+    /// <summary>Until a thread takes the result to reply to the client.</summary>
     Confirm,
 }

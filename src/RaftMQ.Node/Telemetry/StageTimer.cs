@@ -112,7 +112,7 @@ internal sealed class StageTimer
         }
         else if (_replicated.Last != _appended.Last)
         {
-            // Only a leader knows what followers have. A new one begins with its own entries.
+            // Only a leader knows what followers have. A new leader begins with its own entries.
             _replicated.Record(_appended.Last, 0);
         }
     }

@@ -34,7 +34,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     {
         if (context.Core.IsInstallingSnapshot)
         {
-            // The snapshot replaces the log. A message that is taken now would lose its body.
+            // The snapshot replaces the log. A message that is received now would lose its payload.
             return false;
         }
 
@@ -133,11 +133,8 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     }
 
     /// <summary>Applies an entry. No-op and membership entries do not change the state machine.</summary>
-    /// <param name="machine">The state machine.</param>
-    /// <param name="entry">The entry.</param>
-    /// <param name="results">Receives the results.</param>
     /// <returns>True if the entry contained requests. Only then are there results.</returns>
-    /// <exception cref="EntryFailedException">The state machine has thrown. It must not be used any more.</exception>
+    /// <exception cref="EntryFailedException">The state machine has thrown, and must not be used any more.</exception>
     public static bool Execute(QueueEngine machine, in LogEntry entry, EngineResults results)
     {
         if (RequestsOf(entry) is not { } requests)

@@ -8,8 +8,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Apply;
 
 /// <summary>
-/// Reads the contents of messages for requests of this node's clients. The state machine only knows where a message is in the
-/// log. Most are still in memory. The others are read from disk, many at once.
+/// Reads the payloads of messages for requests of this node's clients. The state machine only knows where a message is in the
+/// log. Most payloads are still in memory. The others are read from disk, many at once.
 /// </summary>
 internal sealed class ContentLoader(ReplicaContext context)
 {
@@ -59,7 +59,7 @@ internal sealed class ContentLoader(ReplicaContext context)
     /// </summary>
     public bool IsWaitingUpTo(LogIndex index) => _waiting.Any(waiting => waiting.Request.AppliedIndex <= index);
 
-    /// <summary>Gives the disk the next read, if it is not busy with one.</summary>
+    /// <summary>Gives the disk the next read, unless a read is in progress.</summary>
     public void LoadNext()
     {
         if (_loading.Count > 0)
@@ -116,7 +116,7 @@ internal sealed class ContentLoader(ReplicaContext context)
     }
 
     /// <summary>
-    /// The content of a small message is copied. Otherwise a slow client would keep the whole entry in memory, with the messages
+    /// The payload of a small message is copied. Otherwise a slow client would keep the whole entry in memory, with the messages
     /// of others.
     /// </summary>
     private static MessageContent ContentOf(ReadOnlyMemory<byte> payload, Message message)
@@ -128,8 +128,7 @@ internal sealed class ContentLoader(ReplicaContext context)
     private static Message MessageOf((PartialRead Partial, int Place) asked) => asked.Partial.Request.Taken[asked.Place].Message;
 
     /// <summary>A request of which some messages are not in memory.</summary>
-    /// <param name="Request">The request.</param>
     /// <param name="Messages">Its messages, as far as they are known.</param>
-    /// <param name="Missing">The places of the others.</param>
+    /// <param name="Missing">The positions of the messages that must be read from disk.</param>
     private sealed record PartialRead(IContentRequest Request, TakenMessage[] Messages, List<int> Missing);
 }

@@ -12,6 +12,6 @@ public sealed class EntryFailedException(CommittedEntry entry, int place, Except
     /// <summary>The entry. Its payload may be unreadable.</summary>
     public CommittedEntry Entry => entry;
 
-    /// <summary>The place of the failed request in the entry, from 0.</summary>
+    /// <summary>The position of the failed request in the entry, from 0.</summary>
     public int Place => place;
 }

@@ -3,7 +3,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Replica.Apply;
 
-/// <summary>A request that needs the contents of messages.</summary>
+/// <summary>A request that needs the payloads of messages.</summary>
 internal interface IContentRequest
 {
     /// <summary>The messages, as they were in their queues at <see cref="AppliedIndex"/>.</summary>
@@ -12,6 +12,6 @@ internal interface IContentRequest
     /// <summary>The log index at which the messages were in their queues.</summary>
     LogIndex AppliedIndex { get; }
 
-    /// <summary>Whether it has ended. Then it needs nothing any more.</summary>
+    /// <summary>Whether the request has ended, and so needs no payloads.</summary>
     bool HasEnded { get; }
 }

@@ -9,8 +9,8 @@ namespace RaftMQ.Replica.Batches;
 
 /// <summary>
 /// The leader's side: appends the batches of all nodes to the log, each once and in the order of its run. It never refuses a
-/// batch, because the ones after it could not follow. A batch waits here while the log cannot take it. What is dropped is sent
-/// again by its node.
+/// batch, because the later batches could not follow. A batch waits here while the log is full. A dropped batch is sent again by
+/// its node.
 /// </summary>
 /// <param name="capacity">Whether the disk has any space left.</param>
 internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
@@ -21,7 +21,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     private Term _term;
 
     /// <summary>Another node has sent an entry for the log.</summary>
-    /// <returns>Why it was dropped, if no correct node sends it.</returns>
+    /// <returns>Why the entry was dropped, if no correct node sends such an entry.</returns>
     public string? Receive(ServerId from, ReadOnlyMemory<byte> entry)
     {
         if (context.Core.Role != Role.Leader)
@@ -51,8 +51,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     /// <summary>Adds an entry that needs no check, because this node has made it.</summary>
     public void Add(ServerId from, ReadOnlyMemory<byte> entry)
     {
-        // One batch is always accepted, however large it is. A node sends more than the limit only
-        // if it repeats itself.
+        // One batch is always accepted, however large it is. A node sends more than the limit only if it repeats itself.
         long bytes = _waitingBytes.GetValueOrDefault(from);
         if (bytes == 0 || bytes + entry.Length <= BatchWindow<PendingOperation>.MaxSentBytes)
         {

@@ -18,13 +18,13 @@ internal sealed class BatchOrder
     public void BeginTerm() => _appended.Clear();
 
     /// <summary>Whether a batch is the next one of its run.</summary>
-    /// <param name="run">Its run in the state of this node, or null if there is none.</param>
-    /// <param name="number">Its number in the run.</param>
+    /// <param name="run">The batch's run in the state of this node, or null if there is none.</param>
+    /// <param name="number">The batch's number in the run.</param>
     public bool IsNext(RunInfo? run, ulong number) =>
         run is { HasEnded: false } live && number == LastOf(live) + 1;
 
     /// <summary>
-    /// Whether a batch is further ahead than a node sends them. Its node has then applied a cut that this node has not.
+    /// Whether a batch is further ahead than a node may send. Then its node has applied a cut that this node has not.
     /// </summary>
     public static bool FollowsCut(RunInfo? run, ulong number) =>
         run is { HasEnded: false } live && number > live.LastBatch + Batch.MaxInFlight;

@@ -51,7 +51,7 @@ internal sealed class BatchSender
     public bool CanSend =>
         _context is { IsExcluded: false, IsLagging: false, Core.Leader: not null } && _context.Core.DurableIndex > LogIndex.Zero;
 
-    /// <summary>Whether the cluster has lately applied a batch of this node, so that the later ones only need time.</summary>
+    /// <summary>Whether the cluster has lately applied a batch of this node, so that the later batches only need time.</summary>
     public bool MakesProgress => CanSend && _appliedMs >= _context.NowMs - _context.Options.LeaderWaitMilliseconds;
 
     /// <summary>Adds a request to the next batch.</summary>
@@ -119,7 +119,7 @@ internal sealed class BatchSender
     }
 
     /// <summary>An entry was applied.</summary>
-    /// <returns>The requests of this process in it, in the order of their results.</returns>
+    /// <returns>The requests of this process in the entry, in the order of their results.</returns>
     public IReadOnlyList<BatchPart<PendingOperation>> OnApplied(in LogEntry entry, EngineResults results)
     {
         if (results.Run == 0)
@@ -140,15 +140,14 @@ internal sealed class BatchSender
             return _window.OnApplied(results, _context.NowMs);
         }
 
-        // The number of the batch is used up. The requests that were sent with it get no results,
-        // and end at their deadline.
+        // The number of the batch is used up. The requests that were sent with it get no results, and end at their deadline.
         _context.WrongMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
         _window.TakeUpTo(_context.Machine.FindRun(results.Run)!.Value.LastBatch);
         return [];
     }
 
     /// <summary>A snapshot replaced the state.</summary>
-    /// <returns>The requests that it contains, or may contain. Their results are lost.</returns>
+    /// <returns>The requests that the snapshot contains, or may contain. Their results are lost.</returns>
     public IReadOnlyList<PendingOperation> OnSnapshotInstalled()
     {
         ulong last = OwnRun is { } run && run.Number == _run.Number ? run.LastBatch : ulong.MaxValue;
@@ -160,8 +159,7 @@ internal sealed class BatchSender
     private RunInfo? OwnRun => _context.Machine.LastRunOf(_context.Identity.Server.Node.Value);
 
     /// <summary>
-    /// Whether the run of the process before this one has not ended. Nobody else may notice that, if the node has restarted
-    /// quickly.
+    /// Whether the run of the previous process has not ended. After a quick restart, no other node may notice the restart.
     /// </summary>
     private bool HasFormerRun => _context.IsCaughtUp && OwnRun is { HasEnded: false };
 

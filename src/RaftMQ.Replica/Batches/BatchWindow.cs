@@ -7,10 +7,10 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Packs the requests of this node into numbered batches, and sends each batch to the leader until this node has applied it. The
-/// leader appends every batch once and in order (<see cref="BatchOrder"/>), so it does no harm to send a batch again.
+/// The sliding window of batches in flight. Packs waiting requests into numbered batches, and retransmits each batch until this
+/// node has applied it. The leader appends every batch once and in order (<see cref="BatchOrder"/>), so a retransmission does no
+/// harm.
 /// </summary>
-/// <typeparam name="TRequest">The type of the requests.</typeparam>
 /// <param name="send">Sends a log entry to the leader. The entry may be lost.</param>
 /// <param name="maxBatchBytes">The most bytes of a batch of several requests.</param>
 internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, int maxBatchBytes)
@@ -90,7 +90,6 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     }
 
     /// <summary>Sends everything again if nothing was applied for a while.</summary>
-    /// <param name="nowMs">Monotonic milliseconds.</param>
     /// <param name="retryMs">How long to wait for the first result. The time doubles with each attempt.</param>
     public void OnTick(long nowMs, int retryMs)
     {

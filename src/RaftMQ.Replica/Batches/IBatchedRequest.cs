@@ -12,21 +12,23 @@ internal interface IBatchedRequest
     /// <summary>The user who sent it; empty for the node itself.</summary>
     string User { get; }
 
-    /// <summary>How many requests it has, if it is a <see cref="RequestList"/>; otherwise 0.</summary>
+    /// <summary>The number of requests in a <see cref="RequestList"/>; 0 for a single request.</summary>
     int ListCount { get; }
 
-    /// <summary>The most messages that it hands out or settles, at least 1. This decides how long it takes to apply.</summary>
+    /// <summary>
+    /// The most messages that the request delivers or settles, at least 1. This decides how long applying takes.
+    /// </summary>
     int Messages { get; }
 
     /// <inheritdoc cref="QueueRequest.Client"/>
     RequestClient Client { get; }
 
-    /// <summary>How many requests of its list are applied, while others are not. Otherwise 0.</summary>
+    /// <summary>How many requests of the list are applied, while others are not. Otherwise 0.</summary>
     int AppliedCount { get; set; }
 
-    /// <summary>Whether it has ended already. Then it is left out of the next batch.</summary>
+    /// <summary>Whether the request has ended already, and so is left out of the next batch.</summary>
     bool HasEnded { get; }
 
-    /// <summary>Whether it is in a batch that was sent. Until then it was certainly not done.</summary>
+    /// <summary>Whether the request is in a batch that was sent. Until then it was certainly not executed.</summary>
     bool IsSent { set; }
 }

@@ -4,16 +4,15 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// The run of this process. A run is one process of a node, until the cluster ends it. This process asks for one when it begins,
-/// and again if its run was ended although it is alive.
+/// The run of this process. A run is one process of a node, until the cluster ends it. This process asks for a run when it
+/// begins, and again if the cluster has ended the run although the process is alive.
 /// </summary>
-/// <param name="node">The node.</param>
 /// <param name="nonce">A random number, by which this process recognises its runs.</param>
 internal sealed class ProcessRun(uint node, ulong nonce)
 {
     private uint _lastOwn;
 
-    /// <summary>The number of the run; 0 while there is none.</summary>
+    /// <summary>The id of the run; 0 while there is none.</summary>
     public uint Number { get; private set; }
 
     /// <summary>

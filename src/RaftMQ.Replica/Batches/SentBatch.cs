@@ -1,10 +1,10 @@
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>A batch that this node has sent and not applied yet.</summary>
-/// <param name="Number">Its number in the run.</param>
+/// <param name="Number">The batch's number in the run.</param>
 /// <param name="Payload">The log entry.</param>
-/// <param name="Parts">Its requests in order.</param>
-/// <param name="SentMs">When it was sent first, in monotonic milliseconds.</param>
+/// <param name="Parts">The batch's requests in order.</param>
+/// <param name="SentMs">When the batch was sent first, in monotonic milliseconds.</param>
 internal sealed record SentBatch<TRequest>(
     ulong Number, ReadOnlyMemory<byte> Payload, List<BatchPart<TRequest>> Parts, long SentMs);
 
@@ -13,9 +13,9 @@ internal sealed record SentBatch<TRequest>(
 /// <param name="Count">How many requests of the list are in this batch; 1 for a single request.</param>
 internal readonly record struct BatchPart<TRequest>(TRequest Request, int Count)
 {
-    /// <summary>The steps above those of ordinary requests that it was expected to take.</summary>
+    /// <summary>The expected steps above those of ordinary requests.</summary>
     public long ExpectedWork { get; init; }
 
-    /// <summary>The steps above those of ordinary requests that it took.</summary>
+    /// <summary>The measured steps above those of ordinary requests.</summary>
     public long ExtraWork { get; init; }
 }

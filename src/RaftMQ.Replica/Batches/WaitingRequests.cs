@@ -35,7 +35,7 @@ internal sealed class WaitingRequests<TRequest>
     /// <summary>Less extra work of a virtual host in one entry slows nobody down: a subscription, or a rare fan-out.</summary>
     private long NoticeableWork => MaxWorkPerEntry / 64;
 
-    /// <summary>So much extra work in one entry from clients that were not slow pauses their whole virtual host.</summary>
+    /// <summary>If clients that were not slow cause this much extra work in one entry, their whole virtual host pauses.</summary>
     private long SurprisingWork => MaxWorkPerEntry / 8;
 
     public void Add(TRequest request)
@@ -117,7 +117,6 @@ internal sealed class WaitingRequests<TRequest>
     /// <summary>Learns which clients are slow from the executed parts of a batch.</summary>
     /// <param name="parts">The parts, with the work that they took.</param>
     /// <param name="sentMs">When the batch was sent, in monotonic milliseconds.</param>
-    /// <param name="nowMs">Monotonic milliseconds.</param>
     public void OnExecuted(List<BatchPart<TRequest>> parts, long sentMs, long nowMs)
     {
         if (!parts.Exists(static part => part.ExpectedWork > 0 || part.ExtraWork > 0))
@@ -143,7 +142,9 @@ internal sealed class WaitingRequests<TRequest>
         }
     }
 
-    /// <summary>Whether a request waits because its virtual host is slowed down, which has made progress since a time.</summary>
+    /// <summary>
+    /// Whether a request waits because its virtual host is slowed down, and the host has made progress since the given time.
+    /// </summary>
     public bool IsSlowedDown(TRequest request, long sinceMs) =>
         _tenants.TryGetValue(request.Client.VirtualHost, out Tenant? tenant) && tenant.ProgressMs >= sinceMs;
 
@@ -215,7 +216,7 @@ internal sealed class WaitingRequests<TRequest>
         /// <summary>Older than all requests of this client in <see cref="Tenant.Ordinary"/>.</summary>
         public LinkedList<TRequest> Waiting { get; } = new();
 
-        /// <summary>The extra steps that its next request is expected to take.</summary>
+        /// <summary>The extra steps that the client's next request is expected to take.</summary>
         public long ExtraWork { get; set; }
 
         public long ExecutedMs { get; set; }

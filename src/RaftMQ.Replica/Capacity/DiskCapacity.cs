@@ -69,8 +69,8 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>
-    /// Why a publish is refused; null if it is not. The leader decides. The others know it from the last report, which may be a
-    /// little old: a leader still appends what was sent before.
+    /// Why a publish is refused; null if it is allowed. The leader decides. Followers use the leader's last report, which may be
+    /// a little old: a leader still appends what was sent before.
     /// </summary>
     /// <param name="bytes">The size of the request and of those that wait before it.</param>
     public (RequestOutcome Outcome, LimitReached Limit)? RefusalOfPublish(long bytes)
@@ -88,7 +88,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>Why a virtual host may not publish more on this node; null if it may.</summary>
-    /// <param name="virtualHost">The number of the virtual host.</param>
+    /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="bytes">The size of the request and of those that wait before it.</param>
     public (RequestOutcome Outcome, LimitReached Limit)? RefusalOfShare(uint virtualHost, long bytes) =>
         Share.Allows(context.Machine, virtualHost, bytes) ? null

@@ -9,17 +9,17 @@ namespace RaftMQ.Replica.Capacity;
 /// <param name="UnusedBytes">The space that is left on the disk; null if the rule does not hold on this node now.</param>
 public readonly record struct DiskShare(long? UnusedBytes)
 {
-    /// <summary>About what a message takes in the log and in two snapshots, besides its content.</summary>
+    /// <summary>About what a message takes in the log and in two snapshots, besides its payload.</summary>
     private const int BytesPerMessage = 64;
 
     /// <summary>About how many bytes of each disk a virtual host uses.</summary>
     public static long UsedBy(QueueEngine queues, uint virtualHost) =>
         queues.Used(virtualHost, Resource.Bytes) + (queues.Used(virtualHost, Resource.Messages) * BytesPerMessage);
 
-    /// <summary>The most bytes for a virtual host that uses so many now.</summary>
+    /// <summary>The limit in bytes for a virtual host with the given usage.</summary>
     public long MostFor(long usedBytes) => UnusedBytes is { } unused ? SharedLimit.ShareOf(usedBytes + unused, 0) : long.MaxValue;
 
-    /// <summary>Whether a virtual host may add so many bytes.</summary>
+    /// <summary>Whether a virtual host may add the given bytes.</summary>
     public bool Allows(QueueEngine queues, uint virtualHost, long bytes) =>
         UnusedBytes is null || (UsedBy(queues, virtualHost) is var used && used + bytes <= MostFor(used));
 }

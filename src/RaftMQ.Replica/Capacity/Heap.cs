@@ -28,8 +28,8 @@ public readonly record struct Heap(long Bytes)
 
     /// <summary>Requires that a state fits.</summary>
     /// <param name="stateBytes">See <see cref="QueueEngine.MemoryBytes"/>.</param>
-    /// <param name="limits">The limits of that state.</param>
-    /// <exception cref="StorageRefusedException">It does not fit. The message says how much memory the process needs.</exception>
+    /// <exception cref="StorageRefusedException">The state does not fit. The message says how much memory the process
+    /// needs.</exception>
     public void Require(long stateBytes, EngineLimits limits)
     {
         if (stateBytes <= MaxStateBytes)

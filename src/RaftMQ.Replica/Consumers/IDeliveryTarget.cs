@@ -7,22 +7,20 @@ namespace RaftMQ.Replica.Consumers;
 /// </summary>
 public interface IDeliveryTarget
 {
-    /// <summary>The number of the consumer within the run of the node.</summary>
+    /// <summary>The id of the consumer within the run of the node.</summary>
     uint Number { get; }
 
-    /// <summary>The number of its session. The consumer ends with it.</summary>
+    /// <summary>The id of the consumer's session. The consumer ends with the session.</summary>
     uint Session { get; }
 
     /// <summary>The consumer exists. Its first message comes after this call.</summary>
     void OnSubscribed();
 
     /// <summary>The consumer got a message.</summary>
-    /// <param name="delivery">The message.</param>
-    /// <param name="content">The content as it is in the log; empty if it must be read from disk first. It keeps the whole log
+    /// <param name="content">The payload as it is in the log; empty if it must be read from disk first. It keeps the whole log
     /// entry in memory.</param>
     void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content);
 
-    /// <summary>The consumer no longer exists, and nobody has asked for that.</summary>
-    /// <param name="end">Why.</param>
+    /// <summary>The consumer no longer exists, although its client has not cancelled it.</summary>
     void OnEnded(SubscriptionEnd end);
 }

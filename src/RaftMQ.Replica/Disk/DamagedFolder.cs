@@ -22,7 +22,6 @@ public static class DamagedFolder
     /// <summary>Sets a damaged folder aside, durably.</summary>
     /// <param name="files">The folder, which is not in use.</param>
     /// <param name="node">The node that should own it.</param>
-    /// <param name="options">The options of the replica.</param>
     /// <param name="sizes">The sizes of the log.</param>
     /// <param name="damage">A description of the damage.</param>
     /// <returns>Null if the folder was set aside; otherwise the reason why not.</returns>

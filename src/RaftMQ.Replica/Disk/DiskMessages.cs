@@ -3,16 +3,16 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
 
-/// <summary>The log worker has made records durable. It tells this before it tells the replica.</summary>
-/// <param name="Update">What it has written.</param>
+/// <summary>The log worker has made records durable. The other worker gets this message before the replica is told.</summary>
+/// <param name="Update">What the log worker has written.</param>
 public sealed record LogWritten(LogUpdate Update) : DiskWork
 {
     /// <inheritdoc/>
     public override bool IsUrgent => false;
 }
 
-/// <summary>The log worker cannot write its next write without more spare segments.</summary>
-/// <param name="Count">How many it needs, including those that it has.</param>
+/// <summary>The log worker needs more spare segments for its next write.</summary>
+/// <param name="Count">How many spare segments it needs, including those that it has.</param>
 public sealed record SparesRequired(int Count) : DiskWork;
 
 /// <summary>A spare segment for the log worker.</summary>
@@ -20,13 +20,13 @@ public sealed record SparesRequired(int Count) : DiskWork;
 public sealed record SpareAdded(SpareSegment Spare) : DiskWork;
 
 /// <summary>
-/// The log worker is to replace the log by a received snapshot. It answers with <see cref="LogReplaced"/>. Until then the other
+/// The log worker is to replace the log by a received snapshot. It replies with <see cref="LogReplaced"/>. Until then the other
 /// worker does nothing else.
 /// </summary>
 /// <param name="Metadata">The snapshot.</param>
 public sealed record LogReplacement(SnapshotMetadata Metadata) : DiskWork;
 
-/// <summary>The answer to <see cref="LogReplacement"/>.</summary>
+/// <summary>The reply to <see cref="LogReplacement"/>.</summary>
 /// <param name="Update">What was written; null if nothing has changed.</param>
 /// <param name="DiskFull">If nothing has changed: what the disk has no space for, or null if only spare segments are
 /// missing.</param>

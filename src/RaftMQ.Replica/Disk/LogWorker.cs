@@ -6,8 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Writes the log. Every commit waits for it, so it does nothing else. It appends all writes that wait, and makes them durable
-/// with one sync (group commit). A write for which the disk has no space waits until there is some.
+/// Writes the log. Every commit waits for this worker, so it does nothing else. It appends all waiting writes, and makes them
+/// durable with one sync (group commit). On a full disk a write waits until there is space.
 /// </summary>
 public sealed class LogWorker : IDiskWorker
 {
@@ -19,8 +19,6 @@ public sealed class LogWorker : IDiskWorker
     private bool _hasWritten = true;
 
     /// <summary>Continues the log of a folder.</summary>
-    /// <param name="files">The folder.</param>
-    /// <param name="folder">The opened folder.</param>
     public LogWorker(IFileSystem files, ReplicaFolder folder) =>
         (_files, _identity, _log) = (files, folder.Identity, folder.Log.Writer);
 
@@ -98,8 +96,8 @@ public sealed class LogWorker : IDiskWorker
     }
 
     /// <summary>
-    /// Writes that wait for space are not written: the snapshot replaces their entries, and the new log begins with their term
-    /// and vote. Otherwise they would wait for ever, because only the snapshot frees space.
+    /// Writes that wait for space are dropped: the snapshot replaces their entries, and the new log begins with their term and
+    /// vote. Otherwise they would wait for ever, because only the snapshot frees space.
     /// </summary>
     private void Replace(LogReplacement replacement, List<DiskAnswer> answers)
     {

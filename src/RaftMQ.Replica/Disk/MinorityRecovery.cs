@@ -15,7 +15,7 @@ namespace RaftMQ.Replica.Disk;
 /// The data has the form of a backup. <see cref="BackupRestore"/> creates a new cluster from it, which members of the old one
 /// cannot join.
 /// </summary>
-/// <param name="Machine">The queue after all entries were applied.</param>
+/// <param name="Machine">The state machine after all entries were applied.</param>
 /// <param name="Last">The last entry of the log.</param>
 /// <param name="KnownCommitted">The last entry that is known to be committed. Later ones may have been committed, too.</param>
 /// <param name="Pieces">The backup. It is created while it is enumerated, so the folder must stay open.</param>
@@ -46,7 +46,7 @@ public sealed record MinorityRecovery(
         ApplyLog(folder, machine, cuts ?? new RecoveryCuts(), progress);
         EngineSnapshot state = machine.Capture();
 
-        // The last one contains the cluster version of the state.
+        // The last configuration contains the cluster version of the state.
         IReadOnlyList<LogEntry> known = recovered.Configurations;
         LogEntry[] configurations = known.Count > 1 ? [known[0], known[^1]] : [.. known];
         Term lastTerm = recovered.Terms.Count > 0 ? recovered.Terms[^1].Term : recovered.Base.Term;

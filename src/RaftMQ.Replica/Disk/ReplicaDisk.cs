@@ -34,8 +34,6 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     private int _requiredSpares;
 
     /// <summary>Continues with an opened folder.</summary>
-    /// <param name="files">The folder.</param>
-    /// <param name="folder">The opened folder.</param>
     public ReplicaDisk(IFileSystem files, ReplicaFolder folder)
     {
         (_files, _folder) = (files, folder);

@@ -15,7 +15,6 @@ namespace RaftMQ.Replica.Disk;
 /// </summary>
 /// <param name="Identity">Cluster, node and incarnation.</param>
 /// <param name="IsNew">Whether the folder was empty, so that the incarnation is new.</param>
-/// <param name="Log">The log.</param>
 /// <param name="Recovered">The content of the log, all of it durable.</param>
 /// <param name="Snapshots">The snapshots of the state.</param>
 /// <param name="Restored">The state from the newest complete snapshot; null if there is none.</param>
@@ -43,7 +42,6 @@ public sealed record ReplicaFolder(
     public Heap Heap { get; private init; }
 
     /// <summary>Opens a folder that the caller has locked, and recovers its content.</summary>
-    /// <param name="files">The folder.</param>
     /// <param name="node">The node that should own it.</param>
     /// <param name="options">The sizes of the log.</param>
     /// <param name="drawId">Returns a new random number with each call, never zero. They are used for the incarnation and for
@@ -54,7 +52,7 @@ public sealed record ReplicaFolder(
     /// <param name="heap">The memory of the process; null for no limit.</param>
     /// <exception cref="StorageRefusedException">The folder belongs to another node, has a newer format or cluster version, or a
     /// state that is too large.</exception>
-    /// <exception cref="StorageDamagedException">The files do not fit together.</exception>
+    /// <exception cref="StorageDamagedException">The files do not match each other.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     /// <exception cref="DiskFullException">There is not enough space.</exception>
     public static ReplicaFolder Open(

@@ -11,7 +11,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>The state that was restored from a snapshot. The replica continues after it.</summary>
-/// <param name="Machine">The queue.</param>
+/// <param name="Machine">The restored state machine.</param>
 /// <param name="Metadata">The metadata of the snapshot.</param>
 /// <param name="Bytes">The size of the snapshot.</param>
 /// <param name="Live">The bodies that the state refers to.</param>
@@ -69,7 +69,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
             : throw new FormatException("the state in the snapshot is newer than its last entry");
     }
 
-    /// <summary>Where the content of a message is in the log.</summary>
+    /// <summary>Where the payload of a message is in the log.</summary>
     internal static EntryPart PartOf(Message message) =>
         new(new LogIndex(message.Entry), (int)message.Offset, (int)message.Length);
 

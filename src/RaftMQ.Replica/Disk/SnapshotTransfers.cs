@@ -50,7 +50,6 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
     }
 
     /// <summary>Writes a received piece of a snapshot.</summary>
-    /// <param name="piece">The piece.</param>
     /// <returns>The state when the snapshot is complete and can be installed; null before.</returns>
     /// <exception cref="FormatException">The snapshot is damaged. The received part was deleted.</exception>
     /// <exception cref="DiskFullException">There is not enough space. The received part was deleted.</exception>

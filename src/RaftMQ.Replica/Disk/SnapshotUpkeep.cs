@@ -27,7 +27,7 @@ internal sealed class SnapshotUpkeep
         {
             _live.Add((restored.Metadata.Last, restored.Live));
 
-            // The previous run may have ended before everything was freed.
+            // The previous process may have ended before everything was freed.
             Release();
         }
     }

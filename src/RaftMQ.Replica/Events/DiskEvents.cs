@@ -16,8 +16,8 @@ public sealed record DiskReserveUsed(long? BudgetBytes) : ReplicaEvent;
 
 /// <summary>A snapshot of the leader replaced the data of this node.</summary>
 /// <param name="Last">The last log entry in the snapshot.</param>
-/// <param name="Messages">How many messages it contains.</param>
-/// <param name="Queues">How many queues.</param>
+/// <param name="Messages">How many messages the snapshot contains.</param>
+/// <param name="Queues">How many queues the snapshot contains.</param>
 public sealed record SnapshotInstalled(LogPosition Last, long Messages, int Queues) : ReplicaEvent;
 
 /// <summary>A snapshot of the leader could not be stored. The leader sends it again.</summary>

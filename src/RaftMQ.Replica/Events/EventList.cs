@@ -5,7 +5,6 @@ namespace RaftMQ.Replica.Events;
 /// <summary>
 /// A list in an event. It equals every list with the same items in the same order, so that events can be compared.
 /// </summary>
-/// <typeparam name="T">The type of the items.</typeparam>
 /// <param name="items">The items. They are copied.</param>
 public sealed class EventList<T>(IEnumerable<T> items) : IReadOnlyList<T>, IEquatable<EventList<T>>
 {

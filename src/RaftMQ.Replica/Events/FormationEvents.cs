@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Events;
 public sealed record WaitingToJoin(ClusterId Cluster) : ReplicaEvent;
 
 /// <summary>This node has no data and cannot reach members that are needed for a new cluster.</summary>
-/// <param name="Missing">The members that it cannot reach.</param>
+/// <param name="Missing">The unreachable members.</param>
 /// <param name="IsMajorityEnough">Whether a majority of the members may create a cluster.</param>
 public sealed record WaitingForMembers(EventList<Member> Missing, bool IsMajorityEnough) : ReplicaEvent;
 
@@ -25,13 +25,12 @@ public sealed record ClusterCreated(ClusterId Cluster, int Reachable, int Member
 public sealed record OtherDataDiscarded : ReplicaEvent;
 
 /// <summary>This node joined a cluster.</summary>
-/// <param name="Cluster">The cluster.</param>
 /// <param name="Creator">The node that created it.</param>
 /// <param name="IsVoter">Whether this node is a voter at once.</param>
 public sealed record ClusterJoined(ClusterId Cluster, NodeId Creator, bool IsVoter) : ReplicaEvent;
 
 /// <summary>This node was invited to a cluster that it must not join.</summary>
-/// <param name="Refused">That cluster.</param>
+/// <param name="Refused">The inviting cluster.</param>
 /// <param name="Own">The only cluster that this node may join.</param>
 public sealed record JoinRefused(ClusterId Refused, ClusterId Own) : ReplicaEvent;
 
@@ -39,15 +38,15 @@ public sealed record JoinRefused(ClusterId Refused, ClusterId Own) : ReplicaEven
 public sealed record CreatorLostLog : ReplicaEvent;
 
 /// <summary>This node leaves its cluster and deletes its data, because a majority of the members does not belong to it.</summary>
-/// <param name="Own">The cluster that it leaves.</param>
+/// <param name="Own">The cluster that this node leaves.</param>
 /// <param name="Other">The cluster of the node that showed this; none if it has no data.</param>
 /// <param name="Lost">What is lost; null if nothing was confirmed to a client.</param>
 public sealed record ClusterAbandoned(ClusterId Own, ClusterId Other, LostData? Lost) : ReplicaEvent;
 
 /// <summary>The data of a node that leaves its cluster.</summary>
-/// <param name="Messages">How many messages it knew.</param>
-/// <param name="Queues">How many queues.</param>
-/// <param name="Entries">How many log entries.</param>
+/// <param name="Messages">How many messages the node had.</param>
+/// <param name="Queues">How many queues the node had.</param>
+/// <param name="Entries">How many log entries the node had.</param>
 public readonly record struct LostData(long Messages, int Queues, ulong Entries);
 
 /// <summary>

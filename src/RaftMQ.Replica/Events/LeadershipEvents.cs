@@ -3,12 +3,9 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Events;
 
 /// <summary>Another node is the leader.</summary>
-/// <param name="Leader">The leader.</param>
-/// <param name="Term">Its term.</param>
 public sealed record LeaderChanged(NodeId Leader, Term Term) : ReplicaEvent;
 
 /// <summary>This node became the leader.</summary>
-/// <param name="Term">Its term.</param>
 public sealed record LeadershipGained(Term Term) : ReplicaEvent;
 
 /// <summary>This node is no longer the leader.</summary>

@@ -14,13 +14,12 @@ public sealed record NodeRemoved : ReplicaEvent;
 public sealed record NodePromoted : ReplicaEvent;
 
 /// <summary>This leader proposed what an operator asked for.</summary>
-/// <param name="Change">The change.</param>
 /// <param name="Position">The position of its log entry.</param>
 public sealed record ChangeProposed(ClusterChange Change, LogPosition Position) : ReplicaEvent;
 
 /// <summary>This leader makes servers voters, because they have caught up. They are learners, or nodes with a new disk.</summary>
-/// <param name="Nodes">Their nodes.</param>
-/// <param name="Replaced">Other nodes that they replace.</param>
+/// <param name="Nodes">The new voters.</param>
+/// <param name="Replaced">Other nodes that the new voters replace.</param>
 public sealed record VotersPromoted(EventList<NodeId> Nodes, EventList<NodeId> Replaced) : ReplicaEvent;
 
 /// <summary>So many voters lost their data that the others cannot elect a leader.</summary>
@@ -33,10 +32,8 @@ public sealed record MajorityLost(EventList<NodeId> Nodes) : ReplicaEvent;
 public sealed record VersionRaiseProposed(int From, int To) : ReplicaEvent;
 
 /// <summary>The cluster is at a version that not every program supports.</summary>
-/// <param name="Version">The version.</param>
 public sealed record VersionChanged(int Version) : ReplicaEvent;
 
 /// <summary>This node dropped an entry of a version that its program does not support.</summary>
-/// <param name="From">The sender.</param>
 /// <param name="Reason">Both versions, and what to do.</param>
 public sealed record VersionRefused(NodeId From, string Reason) : ReplicaEvent;

@@ -2,15 +2,15 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Events;
 
-/// <summary>A follower does not answer this leader, although there is a connection.</summary>
+/// <summary>A follower does not reply to this leader, although there is a connection.</summary>
 /// <param name="Node">The follower.</param>
-/// <param name="SilentMs">For how long it has not answered.</param>
+/// <param name="SilentMs">How long the follower has not replied.</param>
 /// <param name="HasOlderCopy">Whether the reason is that its data folder is an older copy.</param>
 public sealed record PeerUnreachable(NodeId Node, long SilentMs, bool HasOlderCopy) : ReplicaEvent;
 
-/// <summary>A follower that was reported as unreachable answers again.</summary>
+/// <summary>A follower that was reported as unreachable replies again.</summary>
 /// <param name="Node">The follower.</param>
-/// <param name="SilentMs">For how long it did not answer.</param>
+/// <param name="SilentMs">How long the follower did not reply.</param>
 public sealed record PeerReachable(NodeId Node, long SilentMs) : ReplicaEvent;
 
 /// <summary>No leader confirms that it hears this node, so the node sends its clients away.</summary>
@@ -20,14 +20,12 @@ public sealed record NodeCutOff : ReplicaEvent;
 public sealed record NodeHeardAgain : ReplicaEvent;
 
 /// <summary>This node dropped a message that breaks the protocol.</summary>
-/// <param name="From">The sender.</param>
 /// <param name="Reason">What is wrong with the message.</param>
 /// <param name="Dropped">How many such messages were dropped since the start.</param>
 public sealed record InvalidMessageDropped(NodeId From, string Reason, long Dropped) : ReplicaEvent;
 
 /// <summary>This node applied a committed entry that no correct leader appends.</summary>
-/// <param name="Entry">The entry.</param>
-/// <param name="Reason">What is wrong with it.</param>
+/// <param name="Reason">What is wrong with the entry.</param>
 public sealed record InvalidEntryApplied(LogIndex Entry, string Reason) : ReplicaEvent;
 
 /// <summary>The configuration file and the cluster have different addresses of a node.</summary>
@@ -36,12 +34,12 @@ public sealed record InvalidEntryApplied(LogIndex Entry, string Reason) : Replic
 public sealed record ConfiguredAddressDiffers(Member Configured, Member? Known) : ReplicaEvent;
 
 /// <summary>This node has moved and has found no leader, because the others look for it at its old address.</summary>
-/// <param name="Configured">Its address in the configuration file.</param>
-/// <param name="Known">Its address in the log.</param>
+/// <param name="Configured">This node's address in the configuration file.</param>
+/// <param name="Known">This node's address in the log.</param>
 public sealed record OwnAddressUnknown(string Configured, string Known) : ReplicaEvent;
 
 /// <summary>A member connects to this leader, and this leader cannot connect to it.</summary>
 /// <param name="Node">The member.</param>
-/// <param name="Configured">The address that it says it has.</param>
-/// <param name="Known">Its address in the log.</param>
+/// <param name="Configured">The address that the member announces.</param>
+/// <param name="Known">The member's address in the log.</param>
 public sealed record MemberAddressWrong(NodeId Node, string Configured, string Known) : ReplicaEvent;

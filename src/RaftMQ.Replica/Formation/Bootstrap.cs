@@ -33,8 +33,6 @@ internal sealed class Bootstrap
     private ClusterId _refused;
     private ClusterId? _toPersist;
 
-    /// <param name="context">What all parts of a replica share.</param>
-    /// <param name="peers">What this node knows of the others.</param>
     /// <param name="recovered">What the log contains at the start.</param>
     public Bootstrap(ReplicaContext context, PeerDirectory peers, RecoveredLog recovered)
     {
@@ -96,8 +94,7 @@ internal sealed class Bootstrap
     }
 
     /// <summary>Another node has introduced itself.</summary>
-    /// <param name="peer">Who it is.</param>
-    /// <param name="isContact">Whether it has contacted this node, and not this node it.</param>
+    /// <param name="isContact">Whether the peer has opened the connection.</param>
     public void OnIntroduced(ServerIdentity peer, bool isContact)
     {
         if (isContact && peer.Cluster.IsSet)
@@ -118,8 +115,8 @@ internal sealed class Bootstrap
     public void OnMessage(ServerId server) => _sender.OnMessage(server);
 
     /// <summary>
-    /// Sends the first entry to others as soon as it is durable. Earlier, the server that created the cluster could forget it in
-    /// a crash, and lead term 1 a second time.
+    /// Sends the first entry to others as soon as it is durable. If it were sent earlier, the creator of the cluster could forget
+    /// the entry in a crash, and lead term 1 a second time.
     /// </summary>
     public void OnPersisted()
     {

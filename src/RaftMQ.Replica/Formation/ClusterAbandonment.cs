@@ -9,8 +9,6 @@ namespace RaftMQ.Replica.Formation;
 /// Leaves a cluster that never had a majority and never will, because too many of its first members joined another one. By the
 /// rule of the assignment, a cluster is also left when a majority of its members belongs to another one now.
 /// </summary>
-/// <param name="context">What all parts of a replica share.</param>
-/// <param name="peers">What this node knows of the others.</param>
 internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory peers)
 {
     private bool _isDone;
@@ -52,8 +50,7 @@ internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory p
     }
 
     /// <summary>Whether a first member may have the first entry, or may still get it.</summary>
-    /// <param name="member">The member.</param>
-    /// <param name="peer">How its node introduced itself, if it did.</param>
+    /// <param name="peer">How the member's node introduced itself, if it did.</param>
     private bool MayBelong(Member member, ServerIdentity? peer)
     {
         if (member.Incarnation == BootstrapEntry.NotStarted)
@@ -67,8 +64,8 @@ internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory p
             return !peer.Value.Cluster.IsSet || peer.Value.Cluster == context.Identity.Cluster;
         }
 
-        // A node with another incarnation has lost its data. If clients have written nothing yet, a
-        // new cluster loses nothing either. Otherwise only the rule above may give up data.
+        // A node with another incarnation has lost its data. If clients have written nothing yet, a new cluster loses nothing
+        // either. Otherwise only the rule above may give up data.
         bool isGone = peer is not null && HasOnlyFirstEntry && context.Options.Bootstrap == BootstrapPolicy.Majority;
         return !isGone;
     }

@@ -5,8 +5,6 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>Sends the first log entry to members without data until they have it.</summary>
-/// <param name="context">What all parts of a replica share.</param>
-/// <param name="peers">What this node knows of the others.</param>
 internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>A link can stay up and lose a message.</summary>

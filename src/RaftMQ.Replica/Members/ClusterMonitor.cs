@@ -5,9 +5,7 @@ using RaftMQ.Replica.Peers;
 
 namespace RaftMQ.Replica.Members;
 
-/// <summary>
-/// Notices after each turn that the leader or the members have changed, and whether this node still is a member. It reports that.
-/// </summary>
+/// <summary>Reports after each turn whether the leader or the members have changed, and whether this node was removed.</summary>
 /// <param name="bootstrap">Tells whether this node joined a cluster that existed already.</param>
 /// <param name="addresses">Compares the configuration file with the members.</param>
 /// <param name="peers">The connected servers, among them former members.</param>
@@ -98,7 +96,6 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
     }
 
     /// <param name="before">The members that were reported last; null after a start.</param>
-    /// <param name="now">The members.</param>
     private void OnMembersChanged(Membership? before, Membership now)
     {
         bool isListed = now.Find(Self) is not null;

@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Members;
 internal sealed class LeadershipTransfers(ReplicaContext context)
 {
     /// <summary>Continues with a transfer as far as possible.</summary>
-    /// <returns>How it ended, or null while it waits.</returns>
+    /// <returns>How the transfer ended, or null while it waits.</returns>
     public ChangeOutcome? Continue(PendingChange change, LeadershipTransfer transfer)
     {
         bool leads = context.Core.Role == Role.Leader;

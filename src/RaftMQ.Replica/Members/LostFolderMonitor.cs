@@ -9,7 +9,6 @@ namespace RaftMQ.Replica.Members;
 /// Detects that too many voters have lost their data folders. This is the only case in which a cluster needs an operator although
 /// all of its nodes run.
 /// </summary>
-/// <param name="peers">What this node knows of the others.</param>
 internal sealed class LostFolderMonitor(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
@@ -20,8 +19,7 @@ internal sealed class LostFolderMonitor(ReplicaContext context, PeerDirectory pe
 
     public void OnTick()
     {
-        // By the rule of the assignment, an empty majority creates a new cluster, and this node
-        // joins it.
+        // By the rule of the assignment, an empty majority creates a new cluster, and this node joins it.
         bool canElect = context.Options.Bootstrap == BootstrapPolicy.Majority || context.Core.Leader is not null
             || context.Core.Membership is not { } inForce || Quorum.IsMajority(inForce, voter => !HasLostFolder(voter));
         NodeId[] lost = canElect ? [] : [.. context.Core.Membership!.Voters.Where(HasLostFolder).Select(voter => voter.Node)];

@@ -7,9 +7,9 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// The leader ends the run of a node that it has not heard for long, or whose process has ended. So others get the messages that
-/// its consumers held. A process that is still alive has closed its connections by then (docs/decisions/0031), and opens a new
-/// run later.
+/// The leader ends the run of a node that has been silent for long, or whose process has ended. So other consumers get the
+/// messages that the node's consumers held. A process that is still alive has closed its connections by then
+/// (docs/decisions/0031), and opens a new run later.
 /// </summary>
 /// <param name="peers">Which processes seem to have ended.</param>
 internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)

@@ -7,10 +7,9 @@ namespace RaftMQ.Replica.Members;
 
 /// <summary>
 /// Changes the members of the cluster (docs/decisions/0010). For a change that an operator wants, the leader makes the first step
-/// and answers when that is committed. The configuration then contains what is still to be done, so every later leader can
+/// and replies when that is committed. The configuration then contains what is still to be done, so every later leader can
 /// continue.
 /// </summary>
-/// <param name="peers">What this node knows of the others.</param>
 /// <param name="version">Refuses nodes whose program is too old.</param>
 internal sealed class MembershipController(ReplicaContext context, PeerDirectory peers, VersionController version)
 {
@@ -41,7 +40,7 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
         _pending.Add(change);
     }
 
-    /// <summary>The operator no longer waits for the answer.</summary>
+    /// <summary>The operator no longer waits for the reply.</summary>
     public void Cancel(PendingChange change)
     {
         if (_pending.Remove(change))
@@ -133,7 +132,7 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
 
         if (!context.Core.HearsMajorityOf(target))
         {
-            // They may answer again in a moment.
+            // The voters may be reachable again soon.
             change.Reason = new MajorityUnreachable(target.NewVoters.Count);
             return null;
         }

@@ -8,7 +8,6 @@ namespace RaftMQ.Replica.Members;
 /// Makes servers voters that have caught up with the leader: learners, and nodes that lost their disk and returned as a new
 /// incarnation (docs/decisions/0002).
 /// </summary>
-/// <param name="peers">What this node knows of the others.</param>
 internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>

@@ -19,7 +19,7 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     /// <summary>Reports come every second. Without one, its node may have failed.</summary>
     private const int ReportValidMs = 2_000;
 
-    /// <summary>So long before a message is due, the node is no longer idle.</summary>
+    /// <summary>The node stops being idle this long before a message is due.</summary>
     private const int TimerLeadMs = 1_000;
 
     private readonly Dictionary<NodeId, long> _reportedIdleMs = [];
@@ -76,7 +76,7 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
 
     /// <summary>
     /// The leader measures response times in ticks (docs/decisions/0012). Slow ticks would hide a network that needs a longer
-    /// election timeout. So every answer must come before the next tick.
+    /// election timeout. So every reply must come before the next tick.
     /// </summary>
     private bool MayLeaderIdle() =>
         context.Core.ElectionTimeoutTicks == context.Options.Raft.ElectionTimeoutTicks

@@ -26,7 +26,7 @@ internal sealed class LeaderContacts(ReplicaContext context)
     /// <summary>When a node was last heard in this term, in monotonic milliseconds.</summary>
     public long? HeardMs(NodeId node) => _contacts.GetValueOrDefault(node)?.HeardMs;
 
-    /// <summary>Whether a server that answers says that the process of a node has ended.</summary>
+    /// <summary>Whether a server that replies says that the process of a node has ended.</summary>
     public bool SawEnd(ServerId witness, NodeId node) =>
         _contacts.GetValueOrDefault(witness.Node)?.EndedNode == node.Value
         && context.Core.Peers.TryGetValue(witness.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
@@ -93,8 +93,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
     }
 
     /// <summary>
-    /// A report counts only while its node also answers heartbeats. A node that only sends cannot get its confirmation, and must
-    /// not keep its consumers.
+    /// A report counts only while its node also replies to heartbeats. A node that only sends cannot get its confirmation, and
+    /// must not keep its consumers.
     /// </summary>
     private void Update(PeerProgress peer, Contact contact)
     {

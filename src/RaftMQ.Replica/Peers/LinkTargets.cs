@@ -2,7 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Peers;
 
-/// <summary>Decides with which nodes this one keeps a link, and at which address it calls them.</summary>
+/// <summary>Decides with which nodes this node keeps a link, and which addresses it dials.</summary>
 internal sealed class LinkTargets
 {
     private readonly ReplicaContext _context;
@@ -19,7 +19,7 @@ internal sealed class LinkTargets
     }
 
     /// <summary>
-    /// All that the targets depend on. It is compared in every turn, and they are computed only after a change.
+    /// The inputs of the targets. They are compared in every turn, and the targets are computed only after a change.
     /// </summary>
     private readonly record struct Basis(
         Membership? InForce,
@@ -54,8 +54,8 @@ internal sealed class LinkTargets
         bool hasJustLeft = hasLeft && !_basis.HasLeft;
         _basis = now;
 
-        // The log may be out of date, and its members may all have left. No target is dropped
-        // before a leader has confirmed the members.
+        // The log may be out of date, and its members may all have left. No target is dropped before a leader has confirmed the
+        // members.
         _knowsMembers |= now.Leader is not null && now.IsCommitted && _context.IsMember;
         Dictionary<NodeId, string> targets =
             hasLeft ? [] : _context.Identity.Cluster.IsSet ? Members(now.Leader) : ConfiguredPeers;

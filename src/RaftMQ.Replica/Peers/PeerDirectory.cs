@@ -4,8 +4,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Keeps one record for each other node: who it is, whether there is a link, which cluster versions its program understands, and
-/// for nodes that are no known members where they can be reached.
+/// Keeps one record for each other node: its identity, its link, the cluster versions that its program supports, and, if the node
+/// is not a known member, its address.
 /// </summary>
 internal sealed class PeerDirectory(ReplicaContext context)
 {
@@ -15,7 +15,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
     /// <summary>The most nodes that get a link although they are no known members.</summary>
     private const int MaxVisits = Membership.MaxMembers;
 
-    /// <summary>Such a node is forgotten this long after it last introduced itself, unless it has a link.</summary>
+    /// <summary>A visitor without a link is forgotten this long after it last introduced itself.</summary>
     private const int VisitMs = 30_000;
 
     private readonly NodeMap<PeerRecord> _peers = new();
@@ -78,8 +78,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
         peer.Cluster.IsSet && (!context.Identity.Cluster.IsSet || peer.Cluster == context.Identity.Cluster);
 
     /// <summary>A node has introduced itself.</summary>
-    /// <param name="identity">Who it is.</param>
-    /// <param name="address">Where it can be reached; null if it did not say.</param>
+    /// <param name="address">The node's address; null if it sent none.</param>
     public void OnMet(ServerIdentity identity, string? address)
     {
         NodeId node = identity.Server.Node;
@@ -123,7 +122,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
 
     public void OnProcessEnded(ServerId server) => FindOrAdd(server.Node).HasEnded = !IsLinked(server.Node);
 
-    /// <summary>Ends visits: of nodes that have become members, and of those that have gone.</summary>
+    /// <summary>Ends the visits of nodes that have become members or have disconnected.</summary>
     public void OnTick()
     {
         foreach (PeerRecord peer in _peers)

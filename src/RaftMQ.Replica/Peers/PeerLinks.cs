@@ -13,10 +13,10 @@ namespace RaftMQ.Replica.Peers;
 internal sealed class PeerLinks(
     ReplicaContext context, PeerDirectory peers, AddressCheck addresses, Bootstrap bootstrap, BatchSender sender)
 {
-    /// <summary>The nodes to which this one keeps a link.</summary>
+    /// <summary>The nodes to which this node keeps a link.</summary>
     public LinkTargets Targets { get; } = new(context, peers);
 
-    /// <summary>The nodes that do not answer.</summary>
+    /// <summary>The nodes that do not reply.</summary>
     public SilenceMonitor Silence { get; } = new(context, peers);
 
     /// <summary>The cluster versions that each node with a link supports.</summary>

@@ -7,19 +7,15 @@ namespace RaftMQ.Replica.Peers;
 /// <summary>
 /// A message between two nodes. Sender and receiver name incarnations. The transport adds the sender's cluster.
 /// </summary>
-/// <param name="From">The sender.</param>
-/// <param name="To">The receiver.</param>
 public abstract record PeerMessage(ServerId From, ServerId To);
 
 /// <summary>A message between the cores.</summary>
-/// <param name="Message">The message.</param>
 public sealed record RaftPeerMessage(Message Message) : PeerMessage(Message.From, Message.To);
 
 /// <summary>
 /// An initialised node sends its cluster's first entry to a member that may be uninitialised (docs/decisions/0016).
 /// </summary>
 /// <param name="From">Any initialised member.</param>
-/// <param name="To">The receiver.</param>
 /// <param name="Entry">Entry 1 of term 1.</param>
 public sealed record BootstrapMessage(ServerId From, ServerId To, LogEntry Entry) : PeerMessage(From, To);
 
@@ -27,7 +23,6 @@ public sealed record BootstrapMessage(ServerId From, ServerId To, LogEntry Entry
 /// A node sends an entry for the log to the leader: a batch of requests, or one that opens its run. There is no reply. The node
 /// sends it again until it has applied it.
 /// </summary>
-/// <param name="From">The node.</param>
 /// <param name="To">The leader that it knows.</param>
 /// <param name="Entry">The payload of the entry.</param>
 public sealed record BatchMessage(ServerId From, ServerId To, ReadOnlyMemory<byte> Entry) : PeerMessage(From, To);
@@ -36,8 +31,6 @@ public sealed record BatchMessage(ServerId From, ServerId To, ReadOnlyMemory<byt
 /// The status that the leader and each other server send each other. It is sent about once a second, and after any change other
 /// than of the clock.
 /// </summary>
-/// <param name="From">The sender.</param>
-/// <param name="To">The receiver.</param>
 /// <param name="WallMs">The wall clock of the sender, in Unix milliseconds.</param>
 public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : PeerMessage(From, To)
 {
@@ -49,7 +42,7 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     /// <summary>The sender's <see cref="ReplicaOptions.MemoryBudgetBytes"/>; not negative.</summary>
     public long MemoryBudgetBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The limit for which they are refused.</summary>
+    /// <summary>The limit that makes the leader refuse publishes.</summary>
     public LimitReached Limit { get; init; }
 
     /// <summary>

@@ -3,31 +3,30 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica.Peers;
 
-/// <summary>What this node knows of another one.</summary>
+/// <summary>What this node knows of another node.</summary>
 internal sealed class PeerRecord(NodeId node)
 {
     public NodeId Node { get; } = node;
 
-    /// <summary>How it last introduced itself; null if it has not.</summary>
+    /// <summary>How the node last introduced itself; null if it has not.</summary>
     public ServerIdentity? Identity { get; set; }
 
-    /// <summary>The link with it; null if there is none.</summary>
+    /// <summary>The link with the node; null if there is none.</summary>
     public PeerLink? Link { get; set; }
 
-    /// <summary>Whether its last process is known to have ended, and no other was seen.</summary>
+    /// <summary>Whether the node's last process is known to have ended, and no later process was seen.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>Set while it wants a link although this node does not know it as a member.</summary>
+    /// <summary>Set while the node wants a link although it is not a known member.</summary>
     public PeerVisit? Visit { get; set; }
 }
 
 /// <summary>A link with another server.</summary>
-/// <param name="Server">The server.</param>
 /// <param name="SinceTick">When the link came up, in <see cref="ReplicaContext.Ticks"/>.</param>
 /// <param name="Understands">The cluster versions that its program understands.</param>
 internal readonly record struct PeerLink(ServerId Server, long SinceTick, ClusterVersions Understands);
 
 /// <summary>A node of the same cluster that wants a link and is not known as a member.</summary>
-/// <param name="Address">Where it can be reached.</param>
-/// <param name="UntilMs">When it is forgotten, unless there is a link by then.</param>
+/// <param name="Address">The visitor's address as host:port.</param>
+/// <param name="UntilMs">When the visitor is forgotten, unless there is a link by then.</param>
 internal readonly record struct PeerVisit(string Address, long UntilMs);

@@ -4,12 +4,12 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Reports followers that do not answer their leader although there is a link. A process or machine that hangs, or a network that
-/// loses everything, keeps its connections open for a long time.
+/// Reports followers that do not reply to their leader although there is a link. A process or machine that hangs, or a network
+/// that loses everything, keeps its connections open for a long time.
 /// </summary>
 internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers)
 {
-    /// <summary>Reported after so many election timeouts. One or two are only a pause.</summary>
+    /// <summary>Silence is reported after this many election timeouts. One or two timeouts are only a pause.</summary>
     private const int SilentTimeouts = 5;
 
     private readonly NodeMap<Silence> _reported = new();
@@ -17,10 +17,11 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     /// <summary>A follower that was reported.</summary>
     /// <param name="Server">The server. A new incarnation of the node is another server.</param>
     /// <param name="SinceMs">When its silence began.</param>
-    /// <param name="Ticks">How long it had been silent by then. If it is less later, it has answered.</param>
+    /// <param name="Ticks">How long the follower had been silent at the report. A lower value later means that it has
+    /// replied.</param>
     private readonly record struct Silence(ServerId Server, long SinceMs, int Ticks);
 
-    /// <summary>For how long a follower has not answered; null if it has within an election timeout.</summary>
+    /// <summary>For how long a follower has not replied; null if it has within an election timeout.</summary>
     public long? SilentMsOf(PeerProgress peer) =>
         context.Core.IsActive(peer) ? null : (long)peer.SilentTicks * context.Options.Raft.TickMilliseconds;
 
@@ -66,8 +67,8 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     }
 
     /// <summary>
-    /// For how long a follower has not answered while there was a link. A node that was down could not answer, and that does not
-    /// mean that it hangs. Ticks are counted, because this node could not hear an answer while it was suspended itself.
+    /// For how long a follower has not replied while there was a link. A node that was down could not reply, and that does not
+    /// mean that it hangs. Ticks are counted, because this node could not hear a reply while it was suspended itself.
     /// </summary>
     private long? SilentMsOnLinkOf(PeerProgress peer) =>
         peers.LinkWith(peer.Server.Node) is { } link && SilentMsOf(peer) is { } silentMs

@@ -8,15 +8,15 @@ namespace RaftMQ.Replica.Peers;
 /// </summary>
 internal sealed class WrongMessages(ReplicaContext context)
 {
-    /// <summary>One report in this time, in milliseconds: a peer that sends one such message may send thousands.</summary>
+    /// <summary>At most one report in this time: a peer that sends one invalid message may send thousands.</summary>
     private const int BetweenReportsMs = 60_000;
 
     private long? _reportedMs;
 
-    /// <summary>How many were found.</summary>
+    /// <summary>How many invalid messages and entries were found.</summary>
     public long Count { get; private set; }
 
-    /// <summary>A message was dropped, if there is a reason.</summary>
+    /// <summary>Counts a dropped message. Does nothing if the reason is null.</summary>
     public void OnDropped(NodeId from, string? reason)
     {
         if (reason is not null && CountAndMayReport())

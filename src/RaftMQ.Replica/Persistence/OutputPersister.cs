@@ -9,8 +9,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>
-/// Gives the disk what the Raft core wants to store, in writes, and tells the core what is durable and what was deleted. Messages
-/// that depend on the stored data are sent when it is durable (Figure 2: "updated on stable storage before responding").
+/// Turns what the Raft core wants to store into writes for the disk, and tells the core what is durable and what was deleted.
+/// Messages that depend on the stored data are sent when the data is durable (Figure 2: "updated on stable storage before
+/// responding").
 /// </summary>
 /// <param name="bootstrap">The first entry of the cluster.</param>
 /// <param name="capacity">Whether the disk is full.</param>

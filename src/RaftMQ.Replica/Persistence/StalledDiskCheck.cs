@@ -46,7 +46,7 @@ internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capa
             isAhead |= peer.MatchIndex >= last && context.Core.CanLeadNow(peer);
         }
 
-        // A server that answers only heartbeats has a stalled disk, too, and could not vote.
+        // A server that replies only to heartbeats has a stalled disk, too, and could not vote.
         return isAhead && Quorum.IsMajority(context.Core.Membership!, voter => context.Core.Peers.Any(peer =>
             peer.Server == voter && context.Core.IsActive(peer) && peer.WaitingTicks < context.Core.ElectionTimeoutTicks));
     }

@@ -11,7 +11,7 @@ public abstract record ChangeRefusal
 }
 
 /// <summary>Another member has one of the requested addresses.</summary>
-/// <param name="Node">That member.</param>
+/// <param name="Node">The member that has the address.</param>
 /// <param name="PeerAddress">Its address for the other nodes.</param>
 /// <param name="ClientAddress">Its address for clients.</param>
 public sealed record AddressInUse(NodeId Node, string PeerAddress, string ClientAddress) : ChangeRefusal;
@@ -42,7 +42,6 @@ public sealed record AlreadyBeingReplaced(NodeId Leaves, NodeId Newcomer) : Chan
 public sealed record MemberDoesNotReplace(NodeId Node, NodeId Leaves, bool IsLearner) : ChangeRefusal;
 
 /// <summary>A node cannot replace itself.</summary>
-/// <param name="Node">The node.</param>
 public sealed record SelfReplacement(NodeId Node) : ChangeRefusal;
 
 /// <summary>The last voter cannot be removed.</summary>
@@ -50,11 +49,9 @@ public sealed record SelfReplacement(NodeId Node) : ChangeRefusal;
 public sealed record LastVoter(NodeId Node) : ChangeRefusal;
 
 /// <summary>The change needs a voter, and the node is not a voter.</summary>
-/// <param name="Node">The node.</param>
 public sealed record NotAVoter(NodeId Node) : ChangeRefusal;
 
 /// <summary>The change needs a member, and the node is not a member.</summary>
-/// <param name="Node">The node.</param>
 public sealed record NotAMember(NodeId Node) : ChangeRefusal;
 
 /// <summary>The program of the new node does not support the cluster's version.</summary>
@@ -63,14 +60,14 @@ public sealed record NotAMember(NodeId Node) : ChangeRefusal;
 /// <param name="Version">The version of the cluster.</param>
 public sealed record VersionNotSupported(NodeId Node, ClusterVersions Understands, int Version) : ChangeRefusal;
 
-/// <summary>Fewer than a majority of the future voters answer.</summary>
+/// <summary>Fewer than a majority of the future voters reply.</summary>
 /// <param name="Voters">The number of future voters.</param>
 public sealed record MajorityUnreachable(int Voters) : ChangeRefusal;
 
 /// <summary>The leader is the only voter, so it cannot transfer leadership.</summary>
 public sealed record NoOtherVoter : ChangeRefusal;
 
-/// <summary>The transfer target does not answer, or its log is far behind.</summary>
+/// <summary>The transfer target does not reply, or its log is far behind.</summary>
 /// <param name="Node">The target; null if any other voter was allowed.</param>
 public sealed record TransferTargetNotReady(NodeId? Node) : ChangeRefusal;
 

@@ -129,7 +129,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>An entry was applied: the requests in it have their results.</summary>
+    /// <summary>An entry was applied, so its requests have their results.</summary>
     public void OnApplied(in LogEntry entry, EngineResults results)
     {
         (LogIndex index, uint run) = (entry.Index, batches.Run);
@@ -181,7 +181,7 @@ internal sealed class ClientRequests(
             }
             else
             {
-                // The key brings the result back.
+                // A retry with the request key gets the remembered result.
                 operation.MayBeInSnapshot = true;
                 batches.Add(operation);
             }
@@ -199,7 +199,7 @@ internal sealed class ClientRequests(
                 _polls.KeepQueueInUse(operation);
                 break;
             case OperationStage.Polling:
-                // It is linearizable at the index at which its queue was empty.
+                // The empty result is linearizable at the index at which the queue was empty.
                 EndWith(operation, []);
                 break;
             case OperationStage.Reading:
@@ -209,7 +209,7 @@ internal sealed class ClientRequests(
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && batches.CanSend:
-                // Later publishes of its chain wait, too. They would overtake it.
+                // Later publishes of the chain wait, too. If this publish were refused, they would overtake it.
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && context.Core.Leader is not null:
@@ -244,7 +244,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>The read that a take needs is served: this node has applied all that the take has to see.</summary>
+    /// <summary>The read that a receive needs is served: this node has applied all that the receive has to see.</summary>
     private void Serve(PendingOperation take)
     {
         QueueInfo? queue = context.Machine.FindQueue(take.Request.TakesFrom!.Value);
@@ -283,11 +283,11 @@ internal sealed class ClientRequests(
 
         if (capacity.IsExhausted)
         {
-            // Results come from this node's own log, and it takes no entries.
+            // Results come from this node's own log, which accepts no entries now.
             return (RequestOutcome.DiskFull, capacity.Limit);
         }
 
-        // A repeated request is answered from memory.
+        // A repeated request is served from memory.
         bool isNew = operation.Request.AddsToQueues && !context.Machine.HasRequestKey(operation.Request.Key.Span);
         long bytes = batches.WaitingBytes + operation.Request.Encoded.Length;
         bool addsMessages = operation.Request.Kind is OperationKind.Publish or OperationKind.Transaction;
@@ -296,8 +296,8 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Whether a take needs no log entry as far as this node knows. A queue that expires when it is not used has to learn of
-    /// every take, and some queues refuse them.
+    /// Whether a receive needs no log entry as far as this node knows. A queue that expires when it is not used has to learn of
+    /// every receive, and some queues refuse them.
     /// </summary>
     private bool LooksEmpty(QueueName name) => !context.Machine.CanTakeFrom(name)
         && context.Machine.FindQueue(name) is null or
@@ -328,12 +328,12 @@ internal sealed class ClientRequests(
         }
         else if (operation.Taken.Length == 0)
         {
-            // Others were faster.
+            // Other consumers were faster.
             PollOrEnd(operation);
         }
         else if (operation.BodyReservation?.Reserve(operation.Taken.Sum(delivery => delivery.Message.Length)) is { } limit)
         {
-            // With a key the messages stay for a repetition, so something was done.
+            // With a request key the messages stay held for a retry, so the request had an effect.
             Refuse(operation, operation.Request.Key.IsEmpty ? RequestOutcome.Overloaded : RequestOutcome.OutcomeUnknown, limit);
         }
         else if (contents.TryLoad(operation) is { } messages)
@@ -379,7 +379,7 @@ internal sealed class ClientRequests(
         });
     }
 
-    /// <summary>The queue of a take is empty at the index in its reply.</summary>
+    /// <summary>The queue of a receive is empty at the index in its reply.</summary>
     private void PollOrEnd(PendingOperation take)
     {
         if (!_polls.TryAdd(take))
@@ -390,7 +390,7 @@ internal sealed class ClientRequests(
 
     private void EndWith(PendingOperation take, TakenMessage[] messages)
     {
-        // They are with the client now.
+        // The client has the messages now.
         take.Taken = [];
         End(take, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
         {
@@ -423,13 +423,13 @@ internal sealed class ClientRequests(
 
         if (leavesMessage)
         {
-            // It was woken for a message that the next one may have.
+            // Pass the wake-up to the next long poll.
             _polls.Wake(operation.PolledQueue);
         }
     }
 
     /// <summary>
-    /// Returns the messages that a take got and that its client does not get. With a request key they stay for a repetition.
+    /// Returns the messages that a receive got and that its client does not get. With a request key they stay held for a retry.
     /// </summary>
     private void ReturnUnseen(PendingOperation take)
     {

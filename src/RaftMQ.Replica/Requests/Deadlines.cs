@@ -20,7 +20,7 @@ internal sealed class Deadlines
         MoveUp(request, _heap.Count - 1);
     }
 
-    /// <summary>Removes a request if it is here.</summary>
+    /// <summary>Removes a request; does nothing if the request has no deadline.</summary>
     public void Remove(PendingRequest request)
     {
         if (request.Slot is not { } slot)

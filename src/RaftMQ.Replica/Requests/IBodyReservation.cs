@@ -1,12 +1,12 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>Memory for the messages that a take got.</summary>
+/// <summary>Memory for the messages that a receive got.</summary>
 public interface IBodyReservation
 {
     /// <summary>
     /// Reserves memory, before the messages are read. If there is too little, the messages return to their queue.
     /// </summary>
     /// <param name="bytes">The size of all messages together.</param>
-    /// <returns>The limit that prevents it, or null.</returns>
+    /// <returns>The limit that prevents the reservation, or null.</returns>
     LimitReached? Reserve(long bytes);
 }

@@ -6,10 +6,10 @@ public enum NodeLimit : byte
     /// <summary>No limit, or one that only a newer program knows.</summary>
     None = 0,
 
-    /// <summary>The requests under way on the node that got the request.</summary>
+    /// <summary>The requests in flight on the node that got the request.</summary>
     Requests = 1,
 
-    /// <summary>The bytes of these requests.</summary>
+    /// <summary>The bytes of the requests in flight on the node that got the request.</summary>
     RequestBytes = 2,
 
     /// <summary>The backups that one node creates at the same time.</summary>
@@ -24,9 +24,7 @@ public enum NodeLimit : byte
     /// <summary>The number of nodes that must have free space: a majority.</summary>
     NodesWithSpace = 10,
 
-    /// <summary>
-    /// The bytes of large messages that clients have popped and not received yet, on the node that got the request.
-    /// </summary>
+    /// <summary>The bytes of large messages that are on their way to clients, on the node that got the request.</summary>
     PoppedBytes = 11,
 
     /// <summary>The share that a virtual host has of the disk of the node that got the request.</summary>
@@ -34,6 +32,5 @@ public enum NodeLimit : byte
 }
 
 /// <summary>The limit for which a request was refused.</summary>
-/// <param name="Limit">The limit.</param>
-/// <param name="Value">Its value in its own unit; 0 if it has none.</param>
+/// <param name="Value">The value of the limit in its own unit; 0 if it has none.</param>
 public readonly record struct LimitReached(NodeLimit Limit, long Value);

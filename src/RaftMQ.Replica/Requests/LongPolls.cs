@@ -4,7 +4,7 @@ using RaftMQ.Replica.Batches;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Takes that wait until their queue has a message. They need no log entry while they wait, and do not depend on a leader.
+/// Receives that wait until their queue has a message. They need no log entry while they wait, and do not depend on a leader.
 /// </summary>
 /// <param name="deadlines">The deadlines of all requests.</param>
 /// <param name="batches">Brings requests into the log.</param>
@@ -19,15 +19,15 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     private readonly Dictionary<uint, LinkedList<PendingOperation>> _byQueue = [];
     private readonly Dictionary<uint, long> _nextReportMs = [];
 
-    /// <summary>Whether any take waits.</summary>
+    /// <summary>Whether any receive waits.</summary>
     public bool Any => _byQueue.Count > 0;
 
-    /// <summary>Returns a copy of the list of waiting takes.</summary>
+    /// <summary>Returns a copy of the list of waiting receives.</summary>
     public PendingOperation[] All() => Any ? [.. _byQueue.OrderBy(queue => queue.Key).SelectMany(queue => queue.Value)] : [];
 
-    /// <summary>Adds a take after those that wait for the same queue.</summary>
-    /// <param name="take">A take whose reply says that its queue is empty.</param>
-    /// <returns>False if it must not wait: its time is over, or the node stops.</returns>
+    /// <summary>Adds a receive after those that wait for the same queue.</summary>
+    /// <param name="take">A receive whose reply says that its queue is empty.</param>
+    /// <returns>False if the receive must not wait: its time is over, or the node is stopping.</returns>
     public bool TryAdd(PendingOperation take)
     {
         if (take.PollUntilMs <= context.NowMs || context.IsStopping)
@@ -49,7 +49,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
         return true;
     }
 
-    /// <summary>Removes a take, if it waits here.</summary>
+    /// <summary>Removes a receive, if it waits here.</summary>
     public void Remove(PendingOperation take)
     {
         if (take.PollPlace is not { List: { } takes } place)
@@ -66,7 +66,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
         }
     }
 
-    /// <summary>A queue has messages. Sends the take that has waited longest to the log.</summary>
+    /// <summary>A queue has messages. Sends the receive that has waited longest to the log.</summary>
     public void Wake(uint queue)
     {
         if (_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? takes))
@@ -79,7 +79,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// Messages may have come while this node did not see the entries, or while its takes were lost with a run.
+    /// Messages may have come while this node did not see the entries, or while its receives were lost with a run.
     /// </summary>
     public void WakeOneOfEachQueue()
     {
@@ -91,8 +91,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// A take has reached a deadline and continues to wait. It reports that its queue is in use. One take reports for all, once
-    /// in each interval.
+    /// A receive has reached a deadline and continues to wait. It reports that its queue is in use. One receive reports for all,
+    /// once in each interval.
     /// </summary>
     public void KeepQueueInUse(PendingOperation take)
     {
@@ -108,7 +108,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// A queue that expires learns only from the log that it is in use. So a take that waits for such a queue has earlier
+    /// A queue that expires learns only from the log that it is in use. So a receive that waits for such a queue has earlier
     /// deadlines, at which it reports the use.
     /// </summary>
     private void SetDeadline(PendingOperation take) =>

@@ -68,7 +68,6 @@ public sealed record MemberAddition(Member Newcomer) : MembershipChange
 }
 
 /// <summary>Removes a node.</summary>
-/// <param name="Node">The node.</param>
 public sealed record MemberRemoval(NodeId Node) : MembershipChange
 {
     /// <inheritdoc/>
@@ -122,7 +121,6 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
 }
 
 /// <summary>Changes the addresses of a node.</summary>
-/// <param name="Node">The node.</param>
 /// <param name="PeerAddress">The new address for the other nodes.</param>
 /// <param name="ClientAddress">The new address for clients.</param>
 public sealed record MemberMove(NodeId Node, string PeerAddress, string ClientAddress) : MembershipChange

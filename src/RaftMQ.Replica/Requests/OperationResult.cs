@@ -5,7 +5,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>The result of a request to the queues.</summary>
-/// <param name="Outcome">How it ended. The other fields but <see cref="Limit"/> are set only if it was replied to.</param>
+/// <param name="Outcome">How the request ended. Except for <see cref="Limit"/>, the other fields are set only after
+/// <see cref="RequestOutcome.Replied"/>.</param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Leader)
 {
@@ -13,11 +14,11 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     public RequestResult Reply { get; init; }
 
     /// <summary>
-    /// The log index at which it was applied. For a take that found nothing: the index of the state that was read.
+    /// The log index at which the request was applied. For an empty receive: the index of the state that was read.
     /// </summary>
     public ulong Index { get; init; }
 
-    /// <summary>The messages that a take got, in the order of the queue.</summary>
+    /// <summary>The messages that a receive got, in the order of the queue.</summary>
     public IReadOnlyList<TakenMessage> Messages { get; init; } = [];
 
     /// <summary>One result for each receipt of a settle.</summary>
@@ -26,7 +27,7 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// <summary>One result for each publish of a transaction, or of a list. Empty for a list of which none was refused.</summary>
     public IReadOnlyList<RequestResult> Published { get; init; } = [];
 
-    /// <summary>The limit of a node that was reached, if that is why it was refused.</summary>
+    /// <summary>The limit of a node that was reached, if that is why the request was refused.</summary>
     public LimitReached Limit { get; init; }
 
     /// <summary>
@@ -35,7 +36,7 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     /// </summary>
     public bool IsLargerThanEntry { get; init; }
 
-    /// <summary>Builds the settle for all messages of a take that got at least one.</summary>
+    /// <summary>Builds the settle for all messages of a receive that got at least one.</summary>
     public Settle ToSettle(SettleOutcome outcome)
     {
         Receipt[] receipts = [.. Messages.Select(message => message.Receipt)];

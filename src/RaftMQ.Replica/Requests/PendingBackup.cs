@@ -6,7 +6,7 @@ namespace RaftMQ.Replica.Requests;
 /// <param name="Outcome">Replied: there is a piece. Overloaded: another backup is in progress. NoLeader: the node belongs to no
 /// cluster yet. Stopping: the node stops. OutcomeUnknown: the backup was given up.</param>
 /// <param name="Data">The bytes.</param>
-/// <param name="IsLast">Whether it is the last piece.</param>
+/// <param name="IsLast">Whether this is the last piece.</param>
 public readonly record struct BackupPiece(RequestOutcome Outcome, ReadOnlyMemory<byte> Data = default, bool IsLast = false);
 
 /// <summary>
@@ -44,7 +44,7 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
 /// <summary>How far a backup has come.</summary>
 internal sealed class BackupProgress
 {
-    /// <summary>Stands for a follower where snapshots are read for followers.</summary>
+    /// <summary>Identifies the backup to the disk, in the place of a follower.</summary>
     public ServerId Reader { get; set; }
 
     /// <summary>The backup has to contain everything up to this entry.</summary>

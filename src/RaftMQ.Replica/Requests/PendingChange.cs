@@ -17,7 +17,7 @@ public enum ChangeOutcome
     /// <summary>Another change was in progress, or too many wait. Nothing was done.</summary>
     Busy,
 
-    /// <summary>Fewer than a majority of the future voters answered. Nothing was done.</summary>
+    /// <summary>Fewer than a majority of the future voters replied. Nothing was done.</summary>
     TooFewVoters,
 
     /// <summary>This node does not lead. Nothing was done.</summary>
@@ -31,18 +31,17 @@ public enum ChangeOutcome
 }
 
 /// <summary>The result of a change of the cluster.</summary>
-/// <param name="Outcome">How it ended.</param>
-/// <param name="Reason">Why it was refused, or what it waited for; otherwise null.</param>
+/// <param name="Outcome">How the change ended.</param>
+/// <param name="Reason">Why the change was refused, or what it waited for; otherwise null.</param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct ChangeResult(ChangeOutcome Outcome, ChangeRefusal? Reason, NodeId? Leader);
 
 /// <summary>Changes the members of the cluster, or its leader. Only the leader does that.</summary>
-/// <param name="change">The change.</param>
 public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeResult>
 {
     private ChangeResult? _result;
 
-    /// <summary>The change.</summary>
+    /// <summary>The change that the operator wants.</summary>
     public ClusterChange Change => change;
 
     /// <inheritdoc/>

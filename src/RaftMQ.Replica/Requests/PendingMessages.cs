@@ -6,9 +6,9 @@ using RaftMQ.Replica.Apply;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Reads messages with their contents, and leaves them where they are. The contents are read from disk if they have left memory.
+/// Reads messages with their payloads, and leaves them where they are. The payloads are read from disk if they have left memory.
 /// </summary>
-/// <param name="find">Finds the messages, on the thread of the replica. It must be fast and change nothing. All contents together
+/// <param name="find">Finds the messages, on the thread of the replica. It must be fast and change nothing. All payloads together
 /// should have a few MiB at most.</param>
 /// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is linearizable.</param>
 public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isLocal)
@@ -23,10 +23,10 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
     /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
 
-    /// <summary>Whether it needs no confirmation by the leader.</summary>
+    /// <summary>Whether the read needs no confirmation by the leader.</summary>
     internal bool IsLocal => isLocal;
 
-    /// <summary>The state that was read; 0 before that.</summary>
+    /// <summary>The index of the state that was read; 0 before the read.</summary>
     internal LogIndex Index { get; private set; }
 
     Delivery[] IContentRequest.Taken => _found;
@@ -40,7 +40,7 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
     /// <summary>Finds the messages.</summary>
     internal void Find(QueueEngine queues, LogIndex index) => (_found, Index) = (find(queues), index);
 
-    /// <summary>Ends with the messages and their contents.</summary>
+    /// <summary>Ends with the messages and their payloads.</summary>
     internal void End(TakenMessage[] messages, NodeId? leader) =>
         End(new ReadResult<IReadOnlyList<TakenMessage>>(RequestOutcome.Replied, Index.Value, leader, messages));
 

@@ -9,39 +9,38 @@ namespace RaftMQ.Replica.Requests;
 /// <summary>How far a request to the queues has come.</summary>
 internal enum OperationStage : byte
 {
-    /// <summary>It is in no batch, so it was certainly not done.</summary>
+    /// <summary>The request is in no batch, so it was certainly not executed.</summary>
     Waiting,
 
-    /// <summary>It is a take. Its queue looks empty here, and a read has to confirm that.</summary>
+    /// <summary>The queue of a receive looks empty here, and a linearizable read has to confirm that.</summary>
     Reading,
 
-    /// <summary>It is a take, and waits for a message.</summary>
+    /// <summary>A receive waits for a message.</summary>
     Polling,
 
-    /// <summary>It is in a batch that was sent to the leader.</summary>
+    /// <summary>The request is in a batch that was sent to the leader.</summary>
     Sent,
 
-    /// <summary>It was applied, and the messages that it took are being read.</summary>
+    /// <summary>A receive was applied, and its payloads are being read from disk.</summary>
     Loading,
 
-    /// <summary>It has ended.</summary>
+    /// <summary>The request has its result.</summary>
     Done,
 }
 
 /// <summary>A request to the queues: of a client, or of the node itself.</summary>
-/// <param name="request">The request.</param>
 public sealed class PendingOperation(QueueRequest request) : PendingRequest<OperationResult>, IBatchedRequest, IContentRequest
 {
     private OperationResult _result;
 
-    /// <summary>The request.</summary>
+    /// <summary>The encoded request and its traits.</summary>
     public QueueRequest Request => request;
 
-    /// <summary>Reserves memory for the messages of a take; null for no limit.</summary>
+    /// <summary>Reserves memory for the messages of a receive; null for no limit.</summary>
     public IBodyReservation? BodyReservation { get; init; }
 
     /// <summary>
-    /// The consumer that the request subscribes or cancels. With another request, it only learns when the run is lost.
+    /// The consumer that the request subscribes or cancels. With other requests, the consumer only learns when the run is lost.
     /// </summary>
     public IDeliveryTarget? Consumer { get; init; }
 
@@ -53,28 +52,30 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     internal OperationStage Stage { get; set; }
 
-    /// <summary>Whether a snapshot replaced the log while it was under way. The state may contain it.</summary>
+    /// <summary>
+    /// Whether a snapshot replaced the log while the request was in flight. The state may contain the request's effect.
+    /// </summary>
     internal bool MayBeInSnapshot { get; set; }
 
-    /// <summary>Whether the node itself sends it, so that nobody waits for its result.</summary>
+    /// <summary>Whether the node itself sends the request, so that no client waits for the result.</summary>
     internal bool IsOfNode { get; init; }
 
-    /// <summary>Until when it waits for a leader, in monotonic milliseconds.</summary>
+    /// <summary>Until when the request waits for a leader, in monotonic milliseconds.</summary>
     internal long LeaderDeadlineMs { get; set; }
 
-    /// <summary>Until when it waits for its result, in monotonic milliseconds.</summary>
+    /// <summary>Until when the request waits for its result, in monotonic milliseconds.</summary>
     internal long DeadlineMs { get; set; }
 
-    /// <summary>Until when a take waits for a message, in monotonic milliseconds.</summary>
+    /// <summary>Until when a receive waits for a message, in monotonic milliseconds.</summary>
     internal long PollUntilMs { get; set; }
 
-    /// <summary>The number of the queue for whose messages it waited last; 0 for none.</summary>
+    /// <summary>The id of the queue on which the receive waited last; 0 for none.</summary>
     internal uint PolledQueue { get; set; }
 
-    /// <summary>Its place among the takes that wait for this queue, while it waits.</summary>
+    /// <summary>The position among the long polls of <see cref="PolledQueue"/>, while the receive waits.</summary>
     internal LinkedListNode<PendingOperation>? PollPlace { get; set; }
 
-    /// <summary>The messages that a take got, while they are read.</summary>
+    /// <summary>The messages that a receive got, while they are read.</summary>
     internal Delivery[] Taken { get; set; } = [];
 
     /// <summary>The reply that belongs to <see cref="Taken"/>, and its log index.</summary>

@@ -6,7 +6,7 @@ namespace RaftMQ.Replica.Requests;
 /// <summary>A read of the queues, whatever it returns.</summary>
 internal interface IPendingRead
 {
-    /// <summary>Whether it is served at once, however old the state of this node is.</summary>
+    /// <summary>Whether the read is served at once, however old the state of this node is.</summary>
     bool IsLocal { get; }
 
     /// <summary>Reads the state, which contains all that the read has to see.</summary>
@@ -14,19 +14,17 @@ internal interface IPendingRead
 }
 
 /// <summary>The result of a read.</summary>
-/// <typeparam name="TValue">The type of the value.</typeparam>
-/// <param name="Outcome">How it ended. There is a value only if it was replied to.</param>
+/// <param name="Outcome">How the read ended. There is a value only after <see cref="RequestOutcome.Replied"/>.</param>
 /// <param name="Index">The log index of the state that was read.</param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 /// <param name="Value">What was read.</param>
 public readonly record struct ReadResult<TValue>(RequestOutcome Outcome, ulong Index, NodeId? Leader, TValue? Value = default)
 {
-    /// <summary>The limit of a node that was reached, if that is why it was refused.</summary>
+    /// <summary>The limit of a node that was reached, if that is why the read was refused.</summary>
     public LimitReached Limit { get; init; }
 }
 
 /// <summary>Reads something of the queues. The read is linearizable unless it is local.</summary>
-/// <typeparam name="TValue">The type of what is read.</typeparam>
 /// <param name="read">Reads the value, on the thread of the replica. It must be fast and change nothing, and the value must not
 /// hold on to the state.</param>
 public sealed class PendingRead<TValue>(Func<QueueEngine, TValue> read) : PendingRequest<ReadResult<TValue>>, IPendingRead

@@ -2,10 +2,10 @@ namespace RaftMQ.Replica.Requests;
 
 /// <summary>
 /// Publishes of one channel that are in flight together, and must not overtake each other (docs/decisions/0036). Once the node
-/// has refused one for lack of space, it refuses the later ones with <see cref="RequestOutcome.Overloaded"/>. Any thread may use
-/// it.
+/// has refused a publish for lack of space, it refuses the later ones with <see cref="RequestOutcome.Overloaded"/>. Thread-safe.
 /// </summary>
-/// <param name="epoch">The <see cref="Queues.Entries.Request.Epoch"/> of all of them. It does the same in the log.</param>
+/// <param name="epoch">The <see cref="Queues.Entries.Request.Epoch"/> of all its publishes. The epoch keeps their order in the
+/// log.</param>
 public sealed class PublishChain(uint epoch)
 {
     private volatile bool _isBroken;

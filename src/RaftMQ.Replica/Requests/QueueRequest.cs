@@ -11,10 +11,10 @@ public readonly record struct QueueRequest
     /// <summary>The request as it goes into a batch.</summary>
     public ReadOnlyMemory<byte> Encoded { get; private init; }
 
-    /// <summary>Its operation.</summary>
+    /// <summary>The kind of the encoded operation.</summary>
     public OperationKind Kind { get; private init; }
 
-    /// <summary>The user who sends it, for reports about its log entry; null for the node itself.</summary>
+    /// <summary>The user who sends the request, for reports about its log entry; null for the node itself.</summary>
     /// <exception cref="ArgumentException">The name has more than 255 bytes.</exception>
     public string? User
     {
@@ -23,35 +23,35 @@ public readonly record struct QueueRequest
             : throw new ArgumentException($"the name of a user has at most {BatchWriter.MaxUserBytes} bytes", nameof(value));
     }
 
-    /// <summary>Who sends it. By default this is the virtual host that the operation names, without a connection.</summary>
+    /// <summary>
+    /// Who sends the request. By default this is the virtual host that the operation names, without a connection.
+    /// </summary>
     public RequestClient Client { get; init; }
 
-    /// <summary>The earlier publishes that it must not overtake; null for none.</summary>
+    /// <summary>The earlier publishes that the request must not overtake; null for none.</summary>
     public PublishChain? Chain { get; init; }
 
-    /// <summary>How many publishes it has, if it is a list of them; otherwise 0.</summary>
+    /// <summary>The number of publishes in a list; 0 for a single request.</summary>
     public int ListCount { get; private init; }
 
-    /// <summary>The most messages that it hands out or settles; 1 for other requests.</summary>
+    /// <summary>The most messages that the request delivers or settles; 1 for other requests.</summary>
     internal int Messages { get; private init; }
 
-    /// <summary>Its request key; empty for none.</summary>
+    /// <summary>The request key; empty for none.</summary>
     public ReadOnlyMemory<byte> Key { get; private init; }
 
     /// <summary>
-    /// The queue of a take without a key, otherwise null. If this queue has no message, the take needs no log entry.
+    /// The queue of a receive without a key, otherwise null. If this queue has no message, the receive needs no log entry.
     /// </summary>
     public QueueName? TakesFrom { get; private init; }
 
-    /// <summary>How long a take waits for a message if there is none, in milliseconds. 0 for not at all.</summary>
+    /// <summary>How long a receive waits for a message if there is none, in milliseconds. 0 for not at all.</summary>
     public int WaitMs { get; init; }
 
-    /// <summary>
-    /// Whether it needs space for a long time, as a publish does. Such a request is refused when the disk is full.
-    /// </summary>
+    /// <summary>Whether the request needs space for a long time, as a publish does. A full disk refuses these requests.</summary>
     public bool AddsToQueues { get; init; }
 
-    /// <summary>Publishes that are sent and answered as one. Empties the list.</summary>
+    /// <summary>Publishes that are sent and completed as one. Empties the list.</summary>
     /// <param name="publishes">Only <see cref="Publish"/>, at least one.</param>
     public static QueueRequest Of(RequestList publishes)
     {
@@ -67,7 +67,6 @@ public readonly record struct QueueRequest
     }
 
     /// <summary>Encodes a request.</summary>
-    /// <param name="operation">The operation.</param>
     /// <param name="key">The request key, at most 255 bytes; empty for none.</param>
     /// <exception cref="ArgumentException">A field is outside its limits, or the operation takes no key.</exception>
     public static QueueRequest Of<T>(in T operation, ReadOnlyMemory<byte> key = default)

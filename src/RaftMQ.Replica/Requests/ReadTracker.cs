@@ -7,8 +7,8 @@ namespace RaftMQ.Replica.Requests;
 
 /// <summary>
 /// Linearizable reads without a log entry (thesis §6.4). A leader that has confirmed its leadership names an index. The read is
-/// served as soon as this node has applied that index. Clients read on any node. A take also needs a read before it may say that
-/// its queue is empty.
+/// served as soon as this node has applied that index. Clients read on any node. A receive also needs a read before it may say
+/// that its queue is empty.
 /// </summary>
 internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, ContentLoader contents)
 {
@@ -26,7 +26,7 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
     private int _endedToServe;
 
     /// <summary>
-    /// Reads that have an index which is not applied yet. It includes ended ones: at most as many as the others, or as
+    /// Reads whose index is not applied yet. The count includes ended reads: at most as many as the others, or
     /// <see cref="MaxEndedToServe"/>.
     /// </summary>
     public int ToServe => _toServe.Count;

@@ -6,30 +6,30 @@ public enum RequestOutcome : byte
     /// <summary>The request was applied, or the read was served.</summary>
     Replied = 0,
 
-    /// <summary>Not done: there was no leader in time. The client may repeat it.</summary>
+    /// <summary>Not executed: there was no leader in time. The client may repeat it.</summary>
     NoLeader = 1,
 
-    /// <summary>Not done: this node does not lead, and is configured not to forward.</summary>
+    /// <summary>Not executed: this node does not lead, and is configured not to forward.</summary>
     NotLeader = 2,
 
     /// <summary>
-    /// Not done: this node lacks entries, because it receives a snapshot or its disk has stalled. The client may ask another
+    /// Not executed: this node lacks entries, because it receives a snapshot or its disk has stalled. The client may ask another
     /// node.
     /// </summary>
     NotReady = 3,
 
-    /// <summary>Not done: a limit was reached. The client may repeat it later.</summary>
+    /// <summary>Not executed: a limit was reached. The client may repeat it later.</summary>
     Overloaded = 4,
 
-    /// <summary>Not done: too many nodes have only the reserve of their disk left.</summary>
+    /// <summary>Not executed: too many nodes have only the reserve of their disk left.</summary>
     DiskFull = 5,
 
-    /// <summary>Not done: the node is stopping. The client may ask another node.</summary>
+    /// <summary>Not executed: the node is stopping. The client may ask another node.</summary>
     Stopping = 6,
 
     /// <summary>Sent to the leader, and not applied here until the deadline. It may still be done.</summary>
     OutcomeUnknown = 7,
 
-    /// <summary>Not done: the client has gone.</summary>
+    /// <summary>Not executed: the client has disconnected.</summary>
     Cancelled = 8,
 }

@@ -10,7 +10,7 @@ namespace RaftMQ.Replica.Snapshots;
 /// </summary>
 internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler snapshots)
 {
-    /// <summary>A client that does not ask for the next piece within this time is gone.</summary>
+    /// <summary>A client that does not ask for the next piece within this time counts as disconnected.</summary>
     private const int ClientTimeoutMs = 60_000;
 
     private const int PieceBytes = 1024 * 1024;
@@ -64,7 +64,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         }
     }
 
-    /// <summary>The client has gone.</summary>
+    /// <summary>The client has disconnected.</summary>
     public void Cancel(PendingBackup request)
     {
         if (_backup == request.Progress)
@@ -73,7 +73,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         }
     }
 
-    /// <summary>Begins to read once the snapshot is saved, and gives up a client that has gone.</summary>
+    /// <summary>Begins to read once the snapshot is saved, and gives up a client that has disconnected.</summary>
     public void Update()
     {
         if (_backup is not { } backup)
@@ -114,7 +114,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         }
     }
 
-    /// <summary>Answers the client that waits: the node stops.</summary>
+    /// <summary>Ends the backup, because the node is stopping.</summary>
     public void Stop() => EndBackup(RequestOutcome.Stopping);
 
     private void AskDisk(BackupProgress backup)

@@ -46,8 +46,8 @@ internal sealed class SnapshotRelay(ReplicaContext context)
     }
 
     /// <summary>Gives the received pieces to the disk.</summary>
-    /// <param name="awaitsBodies">Whether clients wait for bodies of messages that they popped. The last piece replaces the files
-    /// with these bodies, so it has to wait.</param>
+    /// <param name="awaitsBodies">Whether clients wait for the payloads of received messages. The last piece replaces the files
+    /// with these payloads, so it has to wait.</param>
     public void WritePieces(bool awaitsBodies)
     {
         while (_piecesToWrite.TryPeek(out SnapshotPiece? piece) && !(piece.IsLast && awaitsBodies))

@@ -9,8 +9,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>
-/// Decides when the queue is saved as a snapshot (§7; docs/decisions/0008). The next start continues after it, and the disk can
-/// reuse the log before it. Each replica decides for itself.
+/// Decides when the state is saved as a snapshot (§7; docs/decisions/0008). The next start continues after the snapshot, and the
+/// disk can reuse the log before it. Each replica decides for itself.
 /// </summary>
 /// <param name="capacity">The free space on the disk.</param>
 /// <param name="contents">The messages that still have to be read. A new snapshot may not refer to them, and the disk deletes
@@ -18,7 +18,7 @@ namespace RaftMQ.Replica.Snapshots;
 internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity capacity, ContentLoader contents)
 {
     /// <summary>
-    /// A small queue is saved when the log after the last snapshot is this many times as large, but not before a quarter of
+    /// A small state is saved when the log after the last snapshot is this many times as large, but not before a quarter of
     /// <see cref="ReplicaOptions.SnapshotLogBytes"/>.
     /// </summary>
     private const int SmallStateShare = 4;
@@ -36,7 +36,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private const int MaxBacklogFactor = 4;
 
     /// <summary>
-    /// Each batch begins on a new page of the log, so small batches leave most of the log empty. Empty bytes take disk space, but
+    /// Each write begins on a new page of the log, so small writes leave most of the log empty. Empty bytes take disk space, but
     /// hardly any time at a start. So they count for a quarter when a snapshot is due.
     /// </summary>
     private const int PaddingShare = 4;
@@ -78,7 +78,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </summary>
     public IReadOnlyList<LogEntry> Configurations { get; private set; } = [];
 
-    /// <summary>The empty bytes between batches in the log, as last reported by the disk.</summary>
+    /// <summary>The empty bytes between writes in the log, as last reported by the disk.</summary>
     public long PaddingBytes { get; set; }
 
     /// <summary>
@@ -110,7 +110,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     /// <summary>
     /// The amount of applied log that makes a snapshot due. A start has to apply it again, and only a snapshot saves that time. A
-    /// small queue is cheap to save, so it is saved sooner (docs/decisions/0008).
+    /// small state is cheap to save, so it is saved sooner (docs/decisions/0008).
     /// </summary>
     private long DueBytes
     {
@@ -155,9 +155,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     /// <summary>Takes a snapshot if one is due.</summary>
     /// <param name="isWanted">Whether a backup waits for a new snapshot.</param>
-    /// <param name="isTruncating">Whether the disk has yet to replace an applied entry. It may have the right entry now, lose it
-    /// with the next batch, and get it back with a later one (Figure 8). After a crash in between, a snapshot with that entry
-    /// would not fit the log.</param>
+    /// <param name="isTruncating">Whether the disk has yet to replace an applied entry. The disk may have the right entry now,
+    /// lose it with the next write, and get it back with a later write (Figure 8). After a crash in between, a snapshot with that
+    /// entry would not match the log.</param>
     public void Update(bool isWanted, bool isTruncating = false)
     {
         if (_saving is not null || context.Core.IsInstallingSnapshot || (!isWanted && KeepsLogForFollower()))
@@ -169,21 +169,20 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes;
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
-        // Once it is saved, the disk deletes what only the snapshot before the newest refers to.
+        // Once the new snapshot is saved, the disk deletes what only the snapshot before the newest refers to.
         if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index))
         {
             TakeSnapshot();
         }
         else if (_older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
         {
-            // After many messages were consumed at once, perhaps nothing follows that would bring
-            // the next snapshot. Half of this lies between two snapshots in any case.
+            // After many messages were consumed at once, perhaps nothing follows that would bring the next snapshot. Half of this
+            // lies between two snapshots in any case.
             DropOlderSnapshot();
         }
         else if (MayFreeFollower || (isTruncating && capacity.IsFull))
         {
-            // The follower gets a snapshot only when the log that it lacks is gone. And a
-            // truncation may itself wait for space.
+            // The follower gets a snapshot only when the log that it lacks is gone. And a truncation may itself wait for space.
             DropOlderSnapshot();
         }
     }
@@ -196,7 +195,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         state.Dispose();
         if (saved.Bytes == 0)
         {
-            // The disk had no space for it. That matters more than a second copy.
+            // The disk had no space for the new snapshot, which matters more than keeping the older one.
             _noSnapshotBeforeMs = context.NowMs + FreeingPauseMs;
             if (MustFreeSpace)
             {
@@ -218,8 +217,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     private void TakeSnapshot()
     {
-        // No older snapshot is kept beside one that frees space, so everything that it does not
-        // refer to can be deleted.
+        // No older snapshot is kept beside one that frees space, so everything that it does not refer to can be deleted.
         bool freesSpace = MustFreeSpace && !contents.IsWaitingUpTo(context.Applied.Index);
         EngineSnapshot state = context.Machine.Capture();
         _saving = (Now, state);
