@@ -7,7 +7,7 @@ namespace RaftMQ.Cli;
 /// <summary>The shared parts of commands that send requests to a node.</summary>
 internal static class ApiCommand
 {
-    /// <summary>Adds the shared options, and says what the command does.</summary>
+    /// <summary>Adds the shared options, and sets an action that chooses the exit code.</summary>
     public static Command Runs(this Command command, Func<ApiCall, Task> act, bool inVirtualHost = true) => command.Runs(
         async call =>
         {
@@ -16,10 +16,9 @@ internal static class ApiCommand
         },
         inVirtualHost);
 
-    /// <summary>Adds the shared options, and says what the command does.</summary>
-    /// <param name="command">The command.</param>
+    /// <summary>Adds the shared options, and sets an action that chooses the exit code.</summary>
     /// <param name="act">Returns the exit code.</param>
-    /// <param name="inVirtualHost">Whether it has the option <c>--vhost</c>.</param>
+    /// <param name="inVirtualHost">Whether the command has the option <c>--vhost</c>.</param>
     public static Command Runs(this Command command, Func<ApiCall, Task<int>> act, bool inVirtualHost = true)
     {
         Option<Uri> url = SharedOptions.Url();
@@ -44,9 +43,7 @@ internal static class ApiCommand
         return command;
     }
 
-    /// <summary>The name of a queue.</summary>
     public static Argument<string> Queue() => new("QUEUE") { Description = "Name of the queue." };
 
-    /// <summary>The name of an exchange.</summary>
     public static Argument<string> Exchange() => new("EXCHANGE") { Description = "Name of the exchange." };
 }

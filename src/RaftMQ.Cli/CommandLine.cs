@@ -19,9 +19,7 @@ using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Cli;
 
-/// <summary>
-/// The command line with all commands. Every error becomes one line and an exit code.
-/// </summary>
+/// <summary>The command line with all commands. Every error becomes one line and an exit code.</summary>
 internal static class CommandLine
 {
     /// <summary>Returns the program with all its commands.</summary>
@@ -55,7 +53,7 @@ internal static class CommandLine
         return root;
     }
 
-    /// <summary>Carries out a command line.</summary>
+    /// <summary>Executes a command line.</summary>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(string[] args)
     {
@@ -68,8 +66,7 @@ internal static class CommandLine
                 throw new CommandFailedException(ExitCode.Configuration, ErrorOf(parsed));
             }
 
-            // The commands handle signals themselves, because an orderly stop takes longer than the
-            // timeout of the library.
+            // The commands handle signals themselves, because an orderly stop takes longer than the timeout of the library.
             var configuration = new InvocationConfiguration
             {
                 EnableDefaultExceptionHandler = false,
@@ -111,8 +108,8 @@ internal static class CommandLine
     }
 
     /// <summary>
-    /// The library takes an unknown option as an argument, for example as the text of a message.
-    /// After <c>--</c> everything is an argument.
+    /// The library treats an unknown option as an argument, for example as the text of a message. After <c>--</c> everything is
+    /// an argument.
     /// </summary>
     private static string? UnknownOption(ParseResult parsed) =>
         parsed.CommandResult.Command.Subcommands.Count > 0 ? null
@@ -136,9 +133,7 @@ internal static class CommandLine
             + (ConfigurationKeys.IsNear(unknown, nearest) ? $"; the nearest known name is \"{nearest}\"" : "");
     }
 
-    /// <summary>
-    /// The missing options and arguments. The library would name only one of them.
-    /// </summary>
+    /// <summary>The missing options and arguments. The library would name only one of them.</summary>
     private static IEnumerable<string> Missing(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
@@ -149,7 +144,7 @@ internal static class CommandLine
                 .Select(option => option.Name));
     }
 
-    /// <summary>The option or argument that is empty. None may be.</summary>
+    /// <summary>Finds an option or argument that is empty. No empty value is allowed.</summary>
     private static string? Empty(ParseResult parsed) =>
         parsed.CommandResult.Children.FirstOrDefault(given => given.Tokens.Any(token => token.Value.Length == 0)) switch
         {

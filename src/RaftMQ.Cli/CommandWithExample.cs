@@ -3,7 +3,6 @@ using System.CommandLine;
 namespace RaftMQ.Cli;
 
 /// <summary>A command whose help ends with examples.</summary>
-/// <param name="name">Its name.</param>
 /// <param name="description">One line for the list of commands.</param>
 /// <param name="example">The command lines, one in each line.</param>
 internal sealed class CommandWithExample(string name, string description, string example) : Command(name, description)

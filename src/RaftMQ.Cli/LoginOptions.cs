@@ -6,8 +6,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli;
 
 /// <summary>
-/// The options and variables for the login of a command. An option overrides its variable. No
-/// option takes a secret, because other users of a machine can see arguments.
+/// The options and variables for the login of a command. An option overrides its variable. No option takes a secret, because
+/// other users of a machine can see arguments.
 /// </summary>
 internal sealed class LoginOptions
 {
@@ -55,7 +55,7 @@ internal sealed class LoginOptions
     }
 
     /// <summary>Reads the files, and asks for the password if that is necessary.</summary>
-    /// <exception cref="CommandFailedException">Something is missing or cannot be used.</exception>
+    /// <exception cref="CommandFailedException">A file or the password is missing or cannot be used.</exception>
     public ClientCredentials Read(ParseResult arguments)
     {
         string? folder = arguments.GetValue(_certificate) ?? ClientVariables.Read(ClientVariables.Certificate);

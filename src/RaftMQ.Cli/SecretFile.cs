@@ -8,8 +8,7 @@ internal static class SecretFile
     /// <summary>More than any valid secret has.</summary>
     private const int MaxCharacters = 1_024;
 
-    /// <exception cref="CommandFailedException">The file cannot be read, or its first line is
-    /// empty or too long.</exception>
+    /// <exception cref="CommandFailedException">The file cannot be read, or its first line is empty or too long.</exception>
     public static string FirstLineOf(string path, string option)
     {
         string line = Read(path, option).Split('\n')[0].TrimEnd('\r');

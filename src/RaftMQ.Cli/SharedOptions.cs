@@ -69,9 +69,8 @@ internal static class SharedOptions
     };
 
     /// <summary>A number with limits; null if it is not given.</summary>
-    /// <param name="name">The name of the option.</param>
     /// <param name="description">What it counts.</param>
-    /// <param name="help">The name of its value.</param>
+    /// <param name="help">The name of the value in the help.</param>
     /// <param name="max">The maximum; the minimum is 1.</param>
     public static Option<int?> Number(string name, string description, string help, int max) => new(name)
     {
@@ -100,7 +99,7 @@ internal static class SharedOptions
         CustomParser = result => UrlOf(result.Tokens[0].Value, result),
     };
 
-    /// <summary><c>--url URL</c>, which may be there several times.</summary>
+    /// <summary><c>--url URL</c>, which may be repeated.</summary>
     public static Option<Uri[]> Urls() => new("--url")
     {
         Description = "Client address of any node. Repeat it to name nodes that are asked if the first one fails.",
@@ -117,9 +116,7 @@ internal static class SharedOptions
     /// <param name="description">Who uses the address.</param>
     public static Option<string> Peer(string description) => Address("--peer", description, Settings.PeerAddress);
 
-    /// <summary>The number of a node.</summary>
-    /// <param name="name">The name of the argument.</param>
-    /// <param name="description">Which node it is.</param>
+    /// <summary>The id of a node.</summary>
     public static Argument<uint> Node(string name, string description) => new(name)
     {
         Description = description,
@@ -137,7 +134,7 @@ internal static class SharedOptions
     };
 
     /// <summary>Requires two different addresses that others can reach.</summary>
-    /// <exception cref="CommandFailedException">They are not.</exception>
+    /// <exception cref="CommandFailedException">An address is invalid, or both addresses are equal.</exception>
     public static void RequireAddresses(string client, string peer)
     {
         try

@@ -5,8 +5,8 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 
-// The members and the limits of the cluster. These requests go to the leader, and throw CommandFailedException if they fail.
-// A change is retried while there is no leader or its outcome is unknown.
+// The members and the limits of the cluster. These requests go to the leader, and throw CommandFailedException if they fail. A
+// change is retried while there is no leader or its outcome is unknown.
 public sealed partial class ApiClient
 {
     /// <summary>A node waits ten seconds for a change by default. The rest of the retry time is for another leader.</summary>
@@ -56,8 +56,8 @@ public sealed partial class ApiClient
         new(HttpMethod.Patch, $"cluster/members/{node}", Utf8(addresses)), new Deadline(MaxRetrySeconds), null, cancellation);
 
     /// <summary>
-    /// Transfers leadership. Without a successor, a retry would transfer leadership again. So that request is done as soon as
-    /// the leader has changed.
+    /// Transfers leadership. Without a successor, a retry would transfer leadership again. So that request is done as soon as the
+    /// leader has changed.
     /// </summary>
     /// <param name="successor">Null for the node with the most complete log.</param>
     public Task TransferLeadershipAsync(uint? successor, CancellationToken cancellation)

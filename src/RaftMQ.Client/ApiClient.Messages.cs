@@ -14,8 +14,8 @@ public sealed partial class ApiClient
             new(HttpMethod.Post, destination.Path, MessageEncoder.Encode(properties, body)) { Key = NewKey() }, cancellation);
 
     /// <summary>
-    /// Publishes messages with the same properties; each message has its own result. The request is not retried after an
-    /// unknown outcome: every message would need an idempotency key, and a long file would use up the keys of the cluster.
+    /// Publishes messages with the same properties; each message has its own result. The request is not retried after an unknown
+    /// outcome: every message would need an idempotency key, and a long file would use up the keys of the cluster.
     /// </summary>
     public Task<ApiReply<PublishResponse>> PublishAllAsync(
         Destination destination, JsonObject properties, IReadOnlyList<ReadOnlyMemory<byte>> bodies,

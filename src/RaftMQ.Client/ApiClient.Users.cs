@@ -3,8 +3,8 @@ using static RaftMQ.Client.ApiRequest;
 
 namespace RaftMQ.Client;
 
-// Users, tokens and virtual hosts. Changes of users and tokens have no idempotency key, so each method says how it
-// handles an unknown outcome.
+// Users, tokens and virtual hosts. Changes of users and tokens have no idempotency key, so each method says how it handles an
+// unknown outcome.
 public sealed partial class ApiClient
 {
     /// <summary>Lists the stored users with their permissions.</summary>
@@ -16,8 +16,8 @@ public sealed partial class ApiClient
         SendAsync<UserResponse>(new(HttpMethod.Get, UserPath(user)), cancellation);
 
     /// <summary>
-    /// Creates a user. The caller has checked that the user does not exist. So if a retry finds the user, the first attempt
-    /// has created that user.
+    /// Creates a user. The caller has checked that the user does not exist. So if a retry finds the user, the first attempt has
+    /// created that user.
     /// </summary>
     public async Task<ApiReply<UserResponse>> CreateUserAsync(string user, SetUserRequest fields, CancellationToken cancellation)
     {

@@ -7,12 +7,12 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client;
 
 /// <summary>
-/// The client of <c>/v1</c>. It retries a request while the cluster is not ready, for example during an election. This file
-/// sends and retries; the other parts have one method for each request. An instance serves one caller at a time.
+/// The client of <c>/v1</c>. It retries a request while the cluster is not ready, for example during an election. This file sends
+/// and retries; the other parts have one method for each request. An instance serves one caller at a time.
 /// </summary>
 /// <param name="nodes">
-/// The client addresses of one or more nodes. Requests go to the first node. Only the overview and the requests about the
-/// cluster also try the others.
+/// The client addresses of one or more nodes. Requests go to the first node. Only the overview and the requests about the cluster
+/// also try the others.
 /// </param>
 /// <param name="report">Receives a line for the user when a request is retried or a node is skipped.</param>
 public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials credentials, Action<string> report)

@@ -8,8 +8,8 @@ namespace RaftMQ.Client;
 internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory<byte>? Body = null)
 {
     /// <summary>
-    /// The <c>Idempotency-Key</c>, with which the cluster executes a retried request only once. A deletion has a key by
-    /// default, because a second deletion would find nothing.
+    /// The <c>Idempotency-Key</c>, with which the cluster executes a retried request only once. A deletion has a key by default,
+    /// because a second deletion would find nothing.
     /// </summary>
     public string? Key { get; init; } = Method == HttpMethod.Delete ? NewKey() : null;
 

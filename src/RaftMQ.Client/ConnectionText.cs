@@ -2,7 +2,7 @@ using RaftMQ.Client.Login;
 
 namespace RaftMQ.Client;
 
-/// <summary>Says why a node has not answered a request.</summary>
+/// <summary>Says why a node has not responded to a request.</summary>
 public static class ConnectionText
 {
     private const string Question = "is it the address for clients?";
@@ -11,10 +11,7 @@ public static class ConnectionText
     public static string TimeoutOf(Uri url) =>
         $"it accepts no connection within {ClientCredentials.ConnectTimeoutOf(url).TotalSeconds} s";
 
-    /// <summary>The reason, and what to check.</summary>
-    /// <param name="failure">The error of the request.</param>
-    /// <param name="url">The address of the node.</param>
-    /// <param name="credentials">The login.</param>
+    /// <summary>The reason for a failed request, and what the user can check.</summary>
     public static string Of(HttpRequestException failure, Uri url, ClientCredentials credentials)
     {
         if (failure.HttpRequestError == HttpRequestError.SecureConnectionError)
@@ -28,8 +25,8 @@ public static class ConnectionText
             return failure.Message.TrimEnd('.');
         }
 
-        // With TLS 1.3, a server checks the certificate after the client has finished its
-        // handshake. It need not say why it closes the connection.
+        // With TLS 1.3, a server checks the certificate after the client has finished its handshake. The server need not say why
+        // it closes the connection.
         string cause = url.Scheme == Uri.UriSchemeHttp ? "if the node uses TLS, write https://; otherwise, "
             : credentials.Certificate is null ? ""
             : "the node does that if the client certificate is expired or from another authority; otherwise, ";

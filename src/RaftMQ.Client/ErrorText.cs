@@ -8,9 +8,7 @@ public static partial class ErrorText
 {
     private const int MaxCharacters = 1_000;
 
-    /// <summary>
-    /// The advice in an error names HTTP requests. A terminal shows the matching commands instead.
-    /// </summary>
+    /// <summary>The advice in an error names HTTP requests. A terminal shows the matching commands instead.</summary>
     private static readonly (string Request, string Command)[] Commands =
     [
         ("PUT /v1/queues/", "raftmq queue create "),

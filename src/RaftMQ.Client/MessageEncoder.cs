@@ -29,8 +29,8 @@ internal static class MessageEncoder
     });
 
     /// <summary>
-    /// JSON writes a control character as six bytes. Base64 needs four bytes for three, so it is
-    /// used for every long text that has something to escape. The node stores the same bytes.
+    /// JSON writes a control character as six bytes. Base64 needs four bytes for three, so a long text with anything to escape is
+    /// sent in Base64. The node stores the same bytes.
     /// </summary>
     private static bool IsSentAsText(ReadOnlySpan<byte> body) =>
         Utf8.IsValid(body)

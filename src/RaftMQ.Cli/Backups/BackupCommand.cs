@@ -5,8 +5,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// <c>raftmq backup</c>: writes everything that a running node holds to one file. The file gets its
-/// name only when it is complete, checked and durable.
+/// <c>raftmq backup</c>: writes everything that a running node holds to one file. The file gets its name only when it is
+/// complete, checked and durable.
 /// </summary>
 internal static class BackupCommand
 {

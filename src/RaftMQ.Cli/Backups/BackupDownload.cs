@@ -9,36 +9,33 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Cli.Backups;
 
-/// <summary>
-/// Downloads a backup from a running node. Each part is checked when it arrives, and each wait is
-/// limited.
-/// </summary>
+/// <summary>Downloads a backup from a running node. Each part is checked when it arrives, and each wait has a timeout.</summary>
 /// <param name="node">The client address of the node.</param>
-/// <param name="credentials">The login.</param>
 internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : IDisposable
 {
     private const int PieceBytes = 256 * 1024;
     private const int MaxAnswerCharacters = 500;
 
-    /// <summary>The maximum time for the first answer. The node answers it at once.</summary>
+    /// <summary>The timeout of the first request, to which a healthy node responds at once.</summary>
     private static readonly TimeSpan FirstAnswerTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The maximum pause before a piece, for example while the node takes a snapshot. The node
-    /// itself gives up earlier and then says why.
+    /// The maximum pause before a piece, for example while the node takes a snapshot. The node itself gives up earlier and then
+    /// says why.
     /// </summary>
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(70);
 
     private readonly HttpClient _http = credentials.CreateClient(node);
 
     /// <summary>Writes the backup to a file.</summary>
-    /// <returns>Its size in bytes.</returns>
-    /// <exception cref="CommandFailedException">The node cannot be reached, refuses, or does not
-    /// send a complete backup.</exception>
+    /// <returns>The size of the backup in bytes.</returns>
+    /// <exception cref="CommandFailedException">
+    /// The node cannot be reached, refuses, or does not send a complete backup.
+    /// </exception>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public async Task<long> ToAsync(Stream file, CancellationToken cancellation)
     {
-        // This finds a node that hangs. The backup itself may take longer.
+        // This request detects a node that hangs. The backup itself may take longer.
         (await WithTimeoutAsync(FirstAnswerTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
         using HttpResponseMessage answer = await WithTimeoutAsync(
             ChunkTimeout, token => GetAsync("/v1/backup", token), cancellation);
@@ -95,9 +92,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     private Task<HttpResponseMessage> GetAsync(string path, CancellationToken cancellation) =>
         _http.GetAsync(new Uri(node, path), HttpCompletionOption.ResponseHeadersRead, cancellation);
 
-    /// <summary>
-    /// Waits for the node. If it does not answer, the error says why and what to do.
-    /// </summary>
+    /// <summary>Waits for the node. If the node does not respond, the error says why and what to do.</summary>
     private async Task<T> WithTimeoutAsync<T>(
         TimeSpan timeout, Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
     {

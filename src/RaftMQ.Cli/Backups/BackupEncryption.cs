@@ -4,9 +4,7 @@ using Org.BouncyCastle.Bcpg.OpenPgp;
 
 namespace RaftMQ.Cli.Backups;
 
-/// <summary>
-/// Writes a backup as an OpenPGP message with a passphrase (RFC 4880, decision 24).
-/// </summary>
+/// <summary>Writes a backup as an OpenPGP message with a passphrase (RFC 4880, decision 24).</summary>
 internal static class BackupEncryption
 {
     private const int PacketBytes = 64 * 1024;
@@ -15,8 +13,7 @@ internal static class BackupEncryption
     private const int CodedHashCount = 0xFF;
 
     /// <summary>Encrypts a backup while it is written.</summary>
-    /// <param name="file">The new file. It never receives plain text.</param>
-    /// <param name="passphrase">The passphrase.</param>
+    /// <param name="file">The new file, which never receives plain text.</param>
     /// <param name="writeAsync">Writes the backup to a stream.</param>
     /// <returns>The size of the file in bytes.</returns>
     /// <exception cref="IOException">The file cannot be written.</exception>
@@ -29,7 +26,7 @@ internal static class BackupEncryption
             encrypted, PgpLiteralData.Binary, name: "", DateTime.UnixEpoch, new byte[PacketBytes]);
         await writeAsync(content);
 
-        // Not `using`: this writes the integrity code, which a failed backup must not get.
+        // Not `using`: closing writes the integrity code, which a failed backup must not get.
         content.Dispose();
         encrypted.Dispose();
         return file.Position;

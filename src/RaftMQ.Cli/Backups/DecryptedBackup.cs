@@ -6,9 +6,8 @@ using Org.BouncyCastle.Utilities.IO;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// The content of an encrypted backup. The integrity code is at the end of the file, so the content
-/// is authentic only after a read has returned 0. A read throws <see cref="FormatException"/> if
-/// the file is damaged.
+/// The content of an encrypted backup. The integrity code is at the end of the file, so the content is authentic only after a
+/// read has returned 0. A read throws <see cref="FormatException"/> if the file is damaged.
 /// </summary>
 internal sealed class DecryptedBackup : BaseInputStream
 {
@@ -24,10 +23,9 @@ internal sealed class DecryptedBackup : BaseInputStream
         (_file, _message, _content) = (file, message, content);
 
     /// <summary>Begins to decrypt a file.</summary>
-    /// <param name="file">The file, at any position. The caller closes it.</param>
+    /// <param name="file">The file, at any position. The caller closes the file.</param>
     /// <param name="readPassphrase">Called only if the file is of a supported kind.</param>
-    /// <exception cref="FormatException">The passphrase is wrong, or the file is damaged or of
-    /// another kind.</exception>
+    /// <exception cref="FormatException">The passphrase is wrong, or the file is damaged or of another kind.</exception>
     public static Stream Open(Stream file, Func<string> readPassphrase)
     {
         if (!file.CanSeek)

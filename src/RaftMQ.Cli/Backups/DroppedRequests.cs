@@ -9,8 +9,8 @@ using RaftMQ.Server.Logging;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// Lists what <c>raftmq recover</c> drops, and the later requests that have no effect. These may have needed a dropped request:
-/// for example a publish to a queue whose declaration is dropped.
+/// Lists the requests that <c>raftmq recover</c> drops, and the later requests that have no effect. A later request may depend on
+/// a dropped request: for example, a publish to a queue whose declaration is dropped.
 /// </summary>
 internal sealed class DroppedRequests
 {
@@ -76,7 +76,9 @@ internal sealed class DroppedRequests
             : null;
     }
 
-    /// <summary>Counts requests by their description. A log may have millions, so the number of lines is limited.</summary>
+    /// <summary>
+    /// Counts requests by their description. A log may have millions of requests, so the number of lines is limited.
+    /// </summary>
     private sealed class Groups
     {
         private const int MaxLines = 100;

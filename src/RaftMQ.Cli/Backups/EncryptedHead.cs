@@ -1,9 +1,8 @@
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// The first bytes of an encrypted backup. OpenPGP also permits data without an integrity code, any
-/// number of keys, and key derivations that need gigabytes. These are refused here, before the
-/// library reads the file.
+/// The first bytes of an encrypted backup. OpenPGP also permits data without an integrity code, any number of keys, and key
+/// derivations that need gigabytes. This class refuses those variants before the library reads the file.
 /// </summary>
 internal static class EncryptedHead
 {

@@ -5,18 +5,15 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// The data folder that <c>restore</c> and <c>recover</c> fill. It must be empty, is created if it
-/// is missing, and stays locked. If the command fails, everything that it created is deleted.
+/// The data folder that <c>restore</c> and <c>recover</c> fill. The folder must be empty, is created if it is missing, and stays
+/// locked. If the command fails, everything that the command created is deleted.
 /// </summary>
 internal sealed class NewDataFolder : IDisposable
 {
     private const string LockName = "lock";
     private const int MaxNames = 3;
 
-    /// <summary>
-    /// Files that an empty folder may contain: the lock, and what mkfs creates in a new file
-    /// system.
-    /// </summary>
+    /// <summary>Files that an empty folder may contain: the lock, and what mkfs creates in a new file system.</summary>
     private static readonly string[] Ignored = [LockName, "lost+found"];
 
     private readonly string _path;
@@ -26,8 +23,7 @@ internal sealed class NewDataFolder : IDisposable
     private bool _isKept;
 
     /// <summary>Creates and locks the folder.</summary>
-    /// <exception cref="CommandFailedException">It cannot be created, is not empty, or is in
-    /// use.</exception>
+    /// <exception cref="CommandFailedException">The folder cannot be created, is not empty, or is in use.</exception>
     public NewDataFolder(string path)
     {
         (_path, _created, _hadLock) = (path, new CreatedFolders(path), File.Exists(Path.Combine(path, LockName)));
@@ -63,10 +59,8 @@ internal sealed class NewDataFolder : IDisposable
 
     public IFileSystem Files { get; }
 
-    /// <summary>
-    /// Requires that a folder is empty or can be created. <see cref="Ignored"/> names do not count.
-    /// </summary>
-    /// <exception cref="CommandFailedException">It is not.</exception>
+    /// <summary>Requires that a folder is empty or can be created. <see cref="Ignored"/> names do not count.</summary>
+    /// <exception cref="CommandFailedException">The folder is not empty, or cannot be created.</exception>
     public static void RequireEmpty(string path)
     {
         try
@@ -101,16 +95,13 @@ internal sealed class NewDataFolder : IDisposable
         new(ExitCode.DataRefused, $"this user may not read and write the folder {path}; name another one");
 
     /// <summary>The error if the disk fails while the folder is filled.</summary>
-    /// <param name="source">The source of the data.</param>
-    /// <param name="path">The folder.</param>
-    /// <param name="failure">The error of the disk.</param>
     public static CommandFailedException WriteFailed(string source, string path, Exception failure) => new(
         ExitCode.DiskFailed,
         $"{source} could not be written to {path}: {failure.Message.TrimEnd('.')}; "
         + (failure is DiskFullException ? "free some space, or name another folder with --data"
             : "check the disk, and try again"));
 
-    /// <summary>The folder is complete.</summary>
+    /// <summary>Marks the folder as complete, so that disposing does not delete it.</summary>
     public void Keep() => _isKept = true;
 
     public void Dispose()

@@ -5,8 +5,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// The passphrase of a backup: from a file, from the environment, or from the terminal, in this
-/// order. It is never an argument, because other users can see the arguments of a process.
+/// The passphrase of a backup: from a file, from the environment, or from the terminal, in this order. The passphrase is never an
+/// argument, because other users can see the arguments of a process.
 /// </summary>
 /// <param name="file">The value of <c>--passphrase-file</c>, or null.</param>
 internal sealed class PassphraseSource(string? file)
@@ -29,7 +29,7 @@ internal sealed class PassphraseSource(string? file)
     };
 
     /// <summary>Returns the passphrase for a new backup. A person types it twice.</summary>
-    /// <exception cref="CommandFailedException">There is none, or it is invalid.</exception>
+    /// <exception cref="CommandFailedException">The passphrase is missing or invalid.</exception>
     public string ReadNew()
     {
         string passphrase = Read();
@@ -43,7 +43,7 @@ internal sealed class PassphraseSource(string? file)
     }
 
     /// <summary>Returns the passphrase of an existing backup.</summary>
-    /// <exception cref="CommandFailedException">There is none, or it is invalid.</exception>
+    /// <exception cref="CommandFailedException">The passphrase is missing or invalid.</exception>
     public string Read()
     {
         string passphrase = file is not null ? SecretFile.FirstLineOf(file, OptionName) : _variable ?? Ask("Passphrase: ");

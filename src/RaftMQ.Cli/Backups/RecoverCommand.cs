@@ -16,9 +16,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// <c>raftmq recover</c>: creates a new cluster of one node from the folder of one member. It is
-/// for clusters that have lost a majority of their data folders, or whose log has an entry that
-/// cannot be applied. It is the only way to continue without a quorum.
+/// <c>raftmq recover</c>: creates a new cluster of one node from the folder of one member. The command is for a cluster that has
+/// lost a majority of its data folders, or whose log has an entry that cannot be applied. There is no other way to continue
+/// without a quorum.
 /// </summary>
 internal static class RecoverCommand
 {
@@ -171,7 +171,7 @@ internal static class RecoverCommand
             : found;
     }
 
-    /// <summary>The old folder is only read, so the new one must be outside it.</summary>
+    /// <summary>The old folder is only read, so the new folder must be outside the old folder.</summary>
     private static void RequireOutside(string path, string data)
     {
         string old = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
@@ -189,8 +189,8 @@ internal static class RecoverCommand
             ExitCode.Configuration, $"there is no folder {path}; DIR is the data folder of a member");
 
     /// <summary>
-    /// The next start of this node would first empty the folder. This command only reads it, so it
-    /// must not do that.
+    /// Refuses a folder that the next start of its node would empty first. This command only reads the folder, and cannot do that
+    /// step.
     /// </summary>
     private static void RequireSettled(string path, IFileSystem files)
     {
@@ -216,8 +216,8 @@ internal static class RecoverCommand
         + $"remove {DataFolder.AsideOf("")} from their names, check that folder with raftmq inspect, and recover from it";
 
     /// <summary>
-    /// The node's own entry in the last configuration of its folder. Without one, the folder holds
-    /// an old state of a cluster that continued without this node.
+    /// The node's own entry in the last configuration of its folder. If the entry is missing, the folder holds an old state of a
+    /// cluster that continued without this node.
     /// </summary>
     private static Member MemberOf(string path, ReplicaFolder folder, NodeId node, string? client, string? peer)
     {

@@ -13,9 +13,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Cli.Backups;
 
-/// <summary>
-/// <c>raftmq restore</c>: creates a new cluster of one node from a backup, in an empty folder.
-/// </summary>
+/// <summary><c>raftmq restore</c>: creates a new cluster of one node from a backup, in an empty folder.</summary>
 internal static class RestoreCommand
 {
     private const int PieceBytes = 1024 * 1024;
@@ -99,7 +97,7 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Checks the header, and returns the plain text after it.</summary>
+    /// <summary>Checks the header, and returns the plain text after the header.</summary>
     private static Stream ContentOf(FileStream file, PassphraseSource passphrase)
     {
         byte[] head = HeadOf(file);

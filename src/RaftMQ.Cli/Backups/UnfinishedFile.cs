@@ -4,9 +4,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// A file that gets its name only when it is complete and durable. Until then it is called
-/// <c>NAME.part</c>. It never replaces an existing file. An incomplete file is deleted, also if
-/// Ctrl-C or SIGTERM ends the process.
+/// A file that gets its name only when it is complete and durable. Until then the file is called <c>NAME.part</c>. An existing
+/// file is never replaced. An incomplete file is deleted, also if Ctrl-C or SIGTERM ends the process.
 /// </summary>
 internal sealed class UnfinishedFile : IDisposable
 {
@@ -19,10 +18,8 @@ internal sealed class UnfinishedFile : IDisposable
     private volatile bool _isFinished;
 
     /// <summary>Creates the file under its temporary name.</summary>
-    /// <exception cref="IOException">It cannot be created, or a file with this name
-    /// exists.</exception>
-    /// <exception cref="UnauthorizedAccessException">The user may not write to the
-    /// folder.</exception>
+    /// <exception cref="IOException">The file cannot be created, or a file with this name exists.</exception>
+    /// <exception cref="UnauthorizedAccessException">The user may not write to the folder.</exception>
     public UnfinishedFile(string path)
     {
         (_path, _part) = (path, PartOf(path));
@@ -38,8 +35,7 @@ internal sealed class UnfinishedFile : IDisposable
     public static string PartOf(string path) => path + ".part";
 
     /// <summary>Makes the data durable and gives the file its name.</summary>
-    /// <exception cref="IOException">The disk failed, or a file with this name exists
-    /// now.</exception>
+    /// <exception cref="IOException">The disk failed, or a file with this name exists now.</exception>
     public void Finish()
     {
         _file.Flush(flushToDisk: true);
@@ -56,8 +52,8 @@ internal sealed class UnfinishedFile : IDisposable
     }
 
     /// <summary>
-    /// Ends the process in any case, even if its parent ignores the signal: a backup must not
-    /// continue without its file. The exit code is the usual one for a signal.
+    /// Ends the process in any case, even if its parent ignores the signal: a backup must not continue without its file. The exit
+    /// code is the usual one for a signal.
     /// </summary>
     private PosixSignalRegistration EndBy(PosixSignal signal, int number) => PosixSignalRegistration.Create(signal, context =>
     {

@@ -5,8 +5,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Cluster;
 
 /// <summary>
-/// <c>raftmq cluster</c>: shows and changes the members. Every change can be repeated safely. Once
-/// a change has started, the cluster completes it, even if the command is stopped.
+/// <c>raftmq cluster</c>: shows and changes the members. Every change is idempotent. Once a change has started, the cluster
+/// completes the change, even if the command is stopped.
 /// </summary>
 internal static class ClusterCommand
 {
@@ -160,7 +160,7 @@ internal static class ClusterCommand
         });
     }
 
-    /// <summary>Adds the shared options, and says what the command does.</summary>
+    /// <summary>Adds the shared options, and sets the action of the command.</summary>
     private static CommandWithExample Runs(
         CommandWithExample command, Option<Uri> url, Func<ClusterCall, ParseResult, CancellationToken, Task> act)
     {

@@ -7,9 +7,7 @@ using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Cli.Cluster;
 
-/// <summary>
-/// <c>--set NAME=VALUE</c> of the commands that change limits. The cluster checks names and values.
-/// </summary>
+/// <summary><c>--set NAME=VALUE</c> of the commands that change limits. The cluster checks names and values.</summary>
 internal static class LimitOption
 {
     private const string Name = "--set";

@@ -3,9 +3,9 @@ using System.Text;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// Writes the output of a node to a file of limited size. At 4 MiB it is renamed to <c>log.1</c>,
-/// which replaces the previous one. If the disk is full, lines are lost. The supervisor must not
-/// stop for that, because all nodes would stop with it.
+/// Writes the output of a node to a file of limited size. At 4 MiB the file is renamed to <c>log.1</c>, which replaces the
+/// previous <c>log.1</c>. If the disk is full, lines are lost. A full disk must not stop the supervisor, because all nodes would
+/// stop, too.
 /// </summary>
 internal sealed class BoundedLog(string path) : IDisposable
 {

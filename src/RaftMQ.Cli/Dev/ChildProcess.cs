@@ -4,8 +4,8 @@ using RaftMQ.Server.Hosting;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// The process of a node. The supervisor holds the other end of its standard input, so the node
-/// ends with the supervisor in every case. Closing this end stops the node.
+/// The process of a node. The supervisor holds the other end of its standard input, so the node ends with the supervisor in every
+/// case. Closing this end stops the node.
 /// </summary>
 internal sealed class ChildProcess : IDisposable
 {
@@ -21,8 +21,8 @@ internal sealed class ChildProcess : IDisposable
     public TimeSpan RanFor => Stopwatch.GetElapsedTime(_started);
 
     /// <summary>Starts a node with this program.</summary>
-    /// <param name="configuration">Its configuration file.</param>
-    /// <param name="onLine">Gets each line of its output, on threads of the pool.</param>
+    /// <param name="configuration">The configuration file of the node.</param>
+    /// <param name="onLine">Gets each line of the node's output, on threads of the pool.</param>
     public static ChildProcess Start(string configuration, Action<string> onLine)
     {
         var start = new ProcessStartInfo(ThisProgram.Command[0])
@@ -41,7 +41,7 @@ internal sealed class ChildProcess : IDisposable
             start.ArgumentList.Add(argument);
         }
 
-        // These variables override the configuration, so all nodes would become the same one.
+        // These variables override the configuration, so all nodes would get the same id and folder.
         foreach (string name
             in start.Environment.Keys.Where(name => name.StartsWith(OverridePrefix, StringComparison.OrdinalIgnoreCase))
             .ToArray())
@@ -67,7 +67,7 @@ internal sealed class ChildProcess : IDisposable
     }
 
     /// <summary>Waits for the end.</summary>
-    /// <returns>The exit code. After a signal it is 128 plus the number of the signal.</returns>
+    /// <returns>The exit code; after a signal, 128 plus the number of the signal.</returns>
     public async Task<int> WaitAsync()
     {
         await _process.WaitForExitAsync();
@@ -77,7 +77,7 @@ internal sealed class ChildProcess : IDisposable
     public void Stop() => _process.StandardInput.Close();
 
     /// <summary>Kills the process.</summary>
-    /// <returns>False if it has ended already.</returns>
+    /// <returns>False if the process has already ended.</returns>
     public bool Kill()
     {
         if (_process.HasExited)

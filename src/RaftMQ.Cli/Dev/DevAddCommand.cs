@@ -6,9 +6,9 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// <c>raftmq dev add</c>: adds a node to a running <c>dev</c> cluster. First the cluster adds it as
-/// a learner, so that a refusal changes nothing. Then the node is added to the plan, and the
-/// supervisor starts it. If the command is interrupted, the next call continues.
+/// <c>raftmq dev add</c>: adds a node to a running <c>dev</c> cluster. First the cluster adds the node as a learner, so that a
+/// refusal changes nothing. Then the node is added to the plan, and the supervisor starts its process. If the command is
+/// interrupted, the next call continues.
 /// </summary>
 internal static class DevAddCommand
 {

@@ -6,9 +6,7 @@ using RaftMQ.Server.Logging;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>
-/// <c>raftmq dev</c>: runs a whole cluster on this machine. Each node is a process of a supervisor.
-/// </summary>
+/// <summary><c>raftmq dev</c>: runs a whole cluster on this machine. Each node is a process of a supervisor.</summary>
 internal static class DevCommand
 {
     private const int DefaultNodes = 3;
@@ -62,9 +60,7 @@ internal static class DevCommand
         HelpName = "DIR",
     };
 
-    /// <summary>
-    /// Returns a command that changes the cluster in a folder, for the current shell.
-    /// </summary>
+    /// <summary>Returns a command that changes the cluster in a folder, for the current shell.</summary>
     public static string InShell(string change, string folder)
     {
         string data = ThisProgram.PathInShell(folder);
@@ -105,9 +101,7 @@ internal static class DevCommand
 
     private static string OnSeparateLine(string sentence) => sentence + Environment.NewLine;
 
-    /// <summary>
-    /// An existing cluster keeps its nodes and ports, because the nodes know each other by them.
-    /// </summary>
+    /// <summary>An existing cluster keeps its nodes and ports, because the nodes know each other by these ports.</summary>
     private static void RequireSameOptions(DevPlan last, int? nodes, int? port, string folder)
     {
         if (nodes is { } count && count != last.Nodes.Count)

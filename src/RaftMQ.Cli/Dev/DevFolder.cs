@@ -5,9 +5,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// The folder of a <c>dev</c> cluster, with the plan in <c>dev.json</c> and a folder for each node.
-/// It is locked for one supervisor (<c>dev.lock</c>), and for one command that changes the plan
-/// (<c>change.lock</c>).
+/// The folder of a <c>dev</c> cluster, with the plan in <c>dev.json</c> and a folder for each node. <c>dev.lock</c> admits one
+/// supervisor, and <c>change.lock</c> admits one command that changes the plan.
 /// </summary>
 internal sealed class DevFolder : IDisposable
 {
@@ -29,8 +28,7 @@ internal sealed class DevFolder : IDisposable
     private string PlanPath => System.IO.Path.Combine(Path, "dev.json");
 
     /// <summary>Opens the folder for the supervisor, and creates it if it is missing.</summary>
-    /// <exception cref="CommandFailedException">It cannot be used, or another supervisor uses
-    /// it.</exception>
+    /// <exception cref="CommandFailedException">The folder cannot be used, or has another supervisor.</exception>
     public static DevFolder Open(string data)
     {
         string path = System.IO.Path.GetFullPath(data);
@@ -62,8 +60,9 @@ internal sealed class DevFolder : IDisposable
     }
 
     /// <summary>Opens the folder of a running cluster to change its plan.</summary>
-    /// <exception cref="CommandFailedException">No cluster runs there, or another command changes
-    /// it.</exception>
+    /// <exception cref="CommandFailedException">
+    /// No cluster runs in the folder, or another command is changing the plan.
+    /// </exception>
     public static DevFolder OpenRunning(string data)
     {
         string path = System.IO.Path.GetFullPath(data);
@@ -91,8 +90,7 @@ internal sealed class DevFolder : IDisposable
     }
 
     /// <summary>The plan, or null for a new folder.</summary>
-    /// <exception cref="CommandFailedException">It cannot be read, or it is missing although there
-    /// is data of nodes.</exception>
+    /// <exception cref="CommandFailedException">The plan cannot be read, or is missing although nodes have data.</exception>
     public DevPlan? ReadPlanOrBegin()
     {
         DevPlan? plan = ReadPlan();
@@ -107,7 +105,7 @@ internal sealed class DevFolder : IDisposable
     }
 
     /// <summary>The plan, or null if there is none.</summary>
-    /// <exception cref="CommandFailedException">It cannot be read.</exception>
+    /// <exception cref="CommandFailedException">The plan cannot be read.</exception>
     public DevPlan? ReadPlan()
     {
         try
@@ -126,7 +124,7 @@ internal sealed class DevFolder : IDisposable
         ExitCode.ClusterRefused, $"`raftmq dev` is still starting in {Path}; try again in a moment");
 
     /// <summary>Writes the configuration of each node, and then the plan.</summary>
-    /// <exception cref="CommandFailedException">The disk refuses them.</exception>
+    /// <exception cref="CommandFailedException">The files cannot be written.</exception>
     public void Save(DevPlan plan)
     {
         try
@@ -151,16 +149,15 @@ internal sealed class DevFolder : IDisposable
     public string ConfigurationOf(int node) => System.IO.Path.Combine(FolderOf(node), "config.json");
 
     /// <summary>
-    /// This file in a node's folder means that the cluster has removed the node. Only then may the
-    /// folder be deleted.
+    /// This file in a node's folder means that the cluster has removed the node. Only then may the folder be deleted.
     /// </summary>
     public string RemovalMarkOf(int node) => System.IO.Path.Combine(FolderOf(node), "left");
 
     public string LogOf(int node) => System.IO.Path.Combine(FolderOf(node), "log");
 
     /// <summary>
-    /// Writes a node's process id to a file for people and scripts, who never see half of it. If
-    /// the disk is full the file is missing, but the node runs.
+    /// Writes a node's process id to a file for people and scripts, atomically. If the disk is full, the file is missing, but the
+    /// node runs.
     /// </summary>
     public void WritePid(int node, int pid)
     {
@@ -177,13 +174,12 @@ internal sealed class DevFolder : IDisposable
     }
 
     /// <summary>Deletes the folder of a removed node.</summary>
-    /// <returns>Why it still exists, or null.</returns>
+    /// <returns>Why the folder still exists, or null.</returns>
     public string? RemoveFolderOf(int node)
     {
         if (!File.Exists(RemovalMarkOf(node)))
         {
-            // A user may have changed the plan by hand. That is no reason to delete the data of a
-            // voter.
+            // A user may have changed the plan by hand. A manual change must not delete the data of a voter.
             return "the plan no longer names it, but it was not let go with `raftmq dev remove`";
         }
 
@@ -198,10 +194,7 @@ internal sealed class DevFolder : IDisposable
         }
     }
 
-    /// <summary>
-    /// Releases the folder. If no cluster was created in it, everything that the supervisor created
-    /// is deleted.
-    /// </summary>
+    /// <summary>Releases the folder. If no cluster was created, everything that the supervisor created is deleted.</summary>
     public void Dispose()
     {
         bool cameToNothing = _created is not null && !File.Exists(PlanPath);
@@ -223,7 +216,7 @@ internal sealed class DevFolder : IDisposable
     {
         try
         {
-            // A shared lock is granted as soon as nobody has an exclusive one.
+            // A shared lock is granted as soon as nobody has an exclusive lock.
             using var free = new FileStream(
                 System.IO.Path.Combine(path, SupervisorLock), FileMode.Open, FileAccess.Read, FileShare.Read);
             return false;
@@ -246,7 +239,7 @@ internal sealed class DevFolder : IDisposable
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // It does no harm.
+            // A lock file that stays does no harm.
         }
     }
 

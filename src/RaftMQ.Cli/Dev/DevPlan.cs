@@ -7,11 +7,9 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// The nodes of a <c>dev</c> cluster and their ports. The ports of a node never change, because the
-/// cluster knows them.
+/// The nodes of a <c>dev</c> cluster and their ports. The ports of a node never change, because the cluster knows them.
 /// </summary>
-/// <param name="FirstClientPort">The client port of node 1. Node n uses the port n - 1 above
-/// it.</param>
+/// <param name="FirstClientPort">The client port of node 1. Node n uses this port plus n - 1.</param>
 /// <param name="Nodes">The nodes, in ascending order.</param>
 internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int FirstClientPort, IReadOnlyList<DevNode> Nodes)
 {
@@ -26,14 +24,10 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     /// <summary>The port of RabbitMQ's management API.</summary>
     public const int UsualManagementPort = 15_672;
 
-    /// <summary>
-    /// The highest number for a new node. It is far above the maximum number of members.
-    /// </summary>
+    /// <summary>The highest id for a new node; far above the maximum number of members.</summary>
     private const int LargestNumber = 100;
 
-    /// <summary>
-    /// Creates the plan for a new cluster of the nodes 1 to <paramref name="nodes"/>.
-    /// </summary>
+    /// <summary>Creates the plan for a new cluster of the nodes 1 to <paramref name="nodes"/>.</summary>
     /// <exception cref="CommandFailedException">A client port is in use.</exception>
     public static DevPlan Create(int firstClientPort, int nodes)
     {
@@ -49,8 +43,8 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     }
 
     /// <summary>Requires that the ports of all nodes are free.</summary>
-    /// <param name="advice">What the user can do if not.</param>
-    /// <exception cref="CommandFailedException">One is in use.</exception>
+    /// <param name="advice">What the user can do if a port is in use.</param>
+    /// <exception cref="CommandFailedException">A port is in use.</exception>
     public void RequireFreePorts(string advice)
     {
         foreach (DevNode node in Nodes)
@@ -63,8 +57,8 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         }
     }
 
-    /// <summary>The lowest free number for a new node, or null if there is none.</summary>
-    /// <param name="isTaken">Whether a number is in use.</param>
+    /// <summary>The lowest free id for a new node, or null if there is none.</summary>
+    /// <param name="isTaken">Whether an id is in use.</param>
     public int? FreeNumber(Func<int, bool> isTaken)
     {
         for (int number = 1; number <= LargestNumber && ClientPort(number) <= LargestPort; number++)
@@ -94,8 +88,8 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     }
 
     /// <summary>
-    /// Returns the plan with the ports of each node for the clients of RabbitMQ: node n gets the
-    /// ports n - 1 above the first ones, or any other if those are in use.
+    /// Returns the plan with the AMQP port and the management port of each node. Node n gets the first port plus n - 1, or any
+    /// free port if that port is in use.
     /// </summary>
     public DevPlan WithRabbitPorts(int firstAmqp, int firstManagement)
     {
@@ -109,9 +103,8 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     }
 
     /// <summary>Returns a node with free ports for the clients of RabbitMQ.</summary>
-    /// <param name="node">The node.</param>
     /// <param name="firstAmqp">The usual AMQP port of node 1.</param>
-    /// <param name="firstManagement">The usual port of its management API.</param>
+    /// <param name="firstManagement">The usual management port of node 1.</param>
     public DevNode WithRabbitPorts(DevNode node, int firstAmqp = UsualAmqpPort, int firstManagement = UsualManagementPort)
     {
         int amqp = ChoosePort(node.Number, firstAmqp);
@@ -132,7 +125,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 
     public DevNode? Find(int number) => Nodes.FirstOrDefault(node => node.Number == number);
 
-    /// <summary>Returns the plan with a node, which replaces a node with the same number.</summary>
+    /// <summary>Returns the plan with a node, which replaces a node with the same id.</summary>
     public DevPlan With(DevNode node) => this with
     {
         Nodes = [.. Without(node.Number).Nodes.Append(node).OrderBy(other => other.Number)],
@@ -168,7 +161,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            // Like the server itself, so that old connections of an earlier run do not matter.
+            // Like the server itself, so that old connections of an earlier process do not matter.
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
             socket.Listen(1);
@@ -182,16 +175,16 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 }
 
 /// <summary>A node of a <c>dev</c> cluster.</summary>
-/// <param name="Number">Its number, 1 or more.</param>
-/// <param name="PeerPort">Its peer port; 0 if it is not chosen yet.</param>
-/// <param name="Joins">Whether it joined an existing cluster.</param>
+/// <param name="Number">The id of the node, 1 or more.</param>
+/// <param name="PeerPort">0 if the port is not chosen yet.</param>
+/// <param name="Joins">Whether the node joined an existing cluster.</param>
 internal sealed record DevNode(
     [property: JsonPropertyName("node")] int Number, int PeerPort, [property: JsonPropertyOrder(1)] bool Joins)
 {
-    /// <summary>Its port for AMQP clients; 0 if it is not chosen yet.</summary>
+    /// <summary>0 if the port is not chosen yet.</summary>
     public int AmqpPort { get; init; }
 
-    /// <summary>Its port for clients of the management API; 0 if it is not chosen yet.</summary>
+    /// <summary>0 if the port is not chosen yet.</summary>
     public int ManagementPort { get; init; }
 
     [JsonIgnore]

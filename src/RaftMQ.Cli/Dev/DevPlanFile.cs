@@ -6,8 +6,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// The file <c>dev.json</c> with the plan of a <c>dev</c> cluster, and the configuration of each
-/// node. A command changes the plan by replacing the file, and the supervisor follows it.
+/// The file <c>dev.json</c> with the plan of a <c>dev</c> cluster, and the configuration of each node. A command changes the plan
+/// by replacing the file, and the supervisor follows the new plan.
 /// </summary>
 internal static class DevPlanFile
 {

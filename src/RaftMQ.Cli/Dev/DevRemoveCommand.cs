@@ -7,15 +7,12 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// <c>raftmq dev remove</c>: removes a node from a running <c>dev</c> cluster. First the cluster
-/// removes it. Then it is deleted from the plan, and the supervisor ends its process and deletes
-/// its folder.
+/// <c>raftmq dev remove</c>: removes a node from a running <c>dev</c> cluster. First the cluster removes the member. Then the
+/// node is deleted from the plan, and the supervisor ends its process and deletes its folder.
 /// </summary>
 internal static class DevRemoveCommand
 {
-    /// <summary>
-    /// How long to wait for the end of the process. The supervisor kills it after seven seconds.
-    /// </summary>
+    /// <summary>How long to wait for the end of the process. The supervisor kills the process after seven seconds.</summary>
     private const int MaxProcessEndSeconds = 15;
     private const int MinProcessEndSeconds = 1;
 

@@ -5,10 +5,7 @@ using RaftMQ.Server;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>
-/// The output of <c>raftmq dev</c>: first a table, then a line for each event. On a terminal it has
-/// colours.
-/// </summary>
+/// <summary>The output of <c>raftmq dev</c>: first a table, then a line for each event. A terminal gets colours.</summary>
 internal sealed class DevScreen
 {
     private readonly TextWriter _out;
@@ -52,11 +49,8 @@ internal sealed class DevScreen
         _out.Write(text.ToString());
     }
 
-    /// <summary>Tells if a node uses another port than the usual one.</summary>
-    /// <param name="node">The node.</param>
+    /// <summary>Reports that a node does not use its usual port.</summary>
     /// <param name="purpose">What the port is for.</param>
-    /// <param name="port">The port.</param>
-    /// <param name="usual">The usual port.</param>
     public void Port(DevNode node, string purpose, int port, int usual)
     {
         if (port != usual)
@@ -76,13 +70,11 @@ internal sealed class DevScreen
         Event($"node {node}", $"started, to join the others: clients at http://{clients}");
 
     /// <summary>A node was removed, and its process has ended.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="problem">Why its folder still exists, or null.</param>
+    /// <param name="problem">Why the node's folder still exists, or null.</param>
     public void Removed(int node, string? problem) => Event(
         $"node {node}", problem is null ? "has left; its folder is removed"
         : Yellow($"has left; its folder cannot be removed: {problem}"));
 
-    /// <summary>The plan is invalid.</summary>
     public void InvalidPlan(string why) => Event("cluster", Yellow(why));
 
     public void Ended(int node, int exitCode, string why, TimeSpan? restartIn) => Event(

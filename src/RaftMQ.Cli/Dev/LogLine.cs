@@ -2,19 +2,17 @@ using RaftMQ.Node;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>
-/// A log line of a node as text: time, level, message (<see cref="Server.Logging.TextLineFormatter"/>).
-/// </summary>
+/// <summary>A log line of a node as text: time, level, message (<see cref="Server.Logging.TextLineFormatter"/>).</summary>
 internal static class LogLine
 {
     private const int LevelAt = 9;
     private const int MessageColumn = LevelAt + 6;
 
-    /// <summary>Whether it is a warning, an error, or not a log line.</summary>
+    /// <summary>Whether the line is a warning, an error, or not a log line.</summary>
     public static bool IsNoteworthy(string line) =>
         !HasTime(line) || !(HasLevel(line, "info") || HasLevel(line, "debug") || HasLevel(line, "trace"));
 
-    /// <summary>Whether it shows the progress of a start.</summary>
+    /// <summary>Whether the line shows the progress of a start.</summary>
     public static bool IsProgress(string line) => HasTime(line) && line.Length > MessageColumn
         && (line.AsSpan(MessageColumn).StartsWith(StartProgress.Reading, StringComparison.Ordinal)
             || line.AsSpan(MessageColumn).StartsWith(StartProgress.Replaying, StringComparison.Ordinal));

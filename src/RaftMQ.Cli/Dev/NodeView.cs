@@ -5,7 +5,7 @@ namespace RaftMQ.Cli.Dev;
 /// <summary>The state of a node, by its own report.</summary>
 internal sealed record NodeView(int Node, string Role, ulong Term)
 {
-    /// <summary>The role of a node that does not answer.</summary>
+    /// <summary>The role of a node that does not respond.</summary>
     public const string NotRunning = "not up";
 
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(1) };

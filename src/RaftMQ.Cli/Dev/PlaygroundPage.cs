@@ -4,12 +4,11 @@ using Microsoft.AspNetCore.StaticFiles;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// Serves the files of the playground on the nodes of <c>raftmq dev</c>. They come from an archive
-/// inside the program. The playground runs in the browser, and sends no request to the node.
+/// Serves the files of the playground on the nodes of <c>raftmq dev</c>, from an archive inside the program. The playground runs
+/// in the browser, and sends no request to the node.
 /// </summary>
 internal static class PlaygroundPage
 {
-    /// <summary>The path of the page.</summary>
     public const string Path = "/playground";
 
     private const string Resource = "playground.zip";
@@ -17,7 +16,7 @@ internal static class PlaygroundPage
     /// <summary>Whether the program was built with the playground (docs/decisions/0027).</summary>
     public static bool IsIncluded => typeof(PlaygroundPage).Assembly.GetManifestResourceInfo(Resource) is not null;
 
-    /// <summary>Answers requests for the playground. All others go on.</summary>
+    /// <summary>Serves the requests for the playground, and passes all other requests on.</summary>
     public static void Use(IApplicationBuilder app) =>
         Use(app, () => typeof(PlaygroundPage).Assembly.GetManifestResourceStream(Resource));
 

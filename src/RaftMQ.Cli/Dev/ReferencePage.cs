@@ -3,18 +3,16 @@ using Scalar.AspNetCore;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// Shows the HTTP API in a browser, on the nodes of <c>raftmq dev</c>. Everything comes from the
-/// node, so it works without the internet.
+/// Shows the HTTP API in a browser, on the nodes of <c>raftmq dev</c>. All files come from the node, so the page works offline.
 /// </summary>
 internal static class ReferencePage
 {
-    /// <summary>The hidden option of <c>raftmq serve</c> that switches it on.</summary>
+    /// <summary>The hidden option of <c>raftmq serve</c> that enables this page and the playground.</summary>
     public const string Option = "--reference-page";
 
-    /// <summary>The path of the page.</summary>
     public const string Path = "/reference";
 
-    /// <summary>Answers requests for the page. All others go on.</summary>
+    /// <summary>Serves the requests for the page, and passes all other requests on.</summary>
     public static void Use(IApplicationBuilder app)
     {
         // It has routes of its own, because those of the API are exact.
@@ -27,7 +25,7 @@ internal static class ReferencePage
             options.DefaultFonts = false;
             options.Telemetry = false;
 
-            // These lead to services on the internet.
+            // These features use services on the internet.
             options.ShowDeveloperTools = DeveloperToolsVisibility.Never;
             options.DisableAgent();
             options.DisableMcp();

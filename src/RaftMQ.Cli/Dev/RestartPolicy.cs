@@ -3,8 +3,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// Decides when to restart a node: after a second; then after 2, 4, … up to 30 seconds if it fails
-/// again; never if its exit code says that the user must act, or if applying the log has failed in two runs in a row.
+/// Decides when to restart a node: after a second, then with exponential backoff (2, 4, … up to 30 seconds). A node is never
+/// restarted if its exit code says that the user must act, or if two of its processes in a row have failed to apply the log.
 /// </summary>
 internal sealed class RestartPolicy
 {
@@ -16,8 +16,6 @@ internal sealed class RestartPolicy
     private bool _hasEntryFailed;
 
     /// <summary>How long to wait before the next start, or null for never.</summary>
-    /// <param name="exitCode">Its exit code.</param>
-    /// <param name="ranFor">How long it ran.</param>
     public TimeSpan? After(int exitCode, TimeSpan ranFor)
     {
         bool failsAgain = exitCode == ExitCode.EntryFailed.Value && _hasEntryFailed && ranFor < StableAfter;

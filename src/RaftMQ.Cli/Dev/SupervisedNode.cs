@@ -2,9 +2,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>
-/// One node of a <c>dev</c> cluster. It is restarted until it must stop or the user must act.
-/// </summary>
+/// <summary>One node of a <c>dev</c> cluster. The node is restarted until it must stop or the user must act.</summary>
 internal sealed class SupervisedNode
 {
     private readonly DevFolder _folder;
@@ -15,9 +13,6 @@ internal sealed class SupervisedNode
     private ChildProcess? _running;
 
     /// <summary>Starts a node.</summary>
-    /// <param name="number">Its number.</param>
-    /// <param name="folder">The folder of the cluster.</param>
-    /// <param name="screen">The output.</param>
     /// <param name="showsWarnings">Whether warnings are shown now, and not only errors.</param>
     public SupervisedNode(int number, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
     {
@@ -30,13 +25,13 @@ internal sealed class SupervisedNode
 
     public int Number { get; }
 
-    /// <summary>The last exit code, when it is not restarted any more.</summary>
+    /// <summary>The last exit code, once the node is no longer restarted.</summary>
     public Task<int> Ended { get; }
 
-    /// <summary>Whether it has a process.</summary>
+    /// <summary>Whether the node has a process.</summary>
     public bool IsRunning => Volatile.Read(ref _running) is not null;
 
-    /// <summary>Asks it to stop, and does not restart it.</summary>
+    /// <summary>Asks the node to stop, and does not restart the node.</summary>
     public void Stop()
     {
         lock (_gate)
@@ -46,8 +41,8 @@ internal sealed class SupervisedNode
         }
     }
 
-    /// <summary>Kills its process.</summary>
-    /// <returns>Whether it was running.</returns>
+    /// <summary>Kills the node's process.</summary>
+    /// <returns>Whether the node was running.</returns>
     public bool Kill()
     {
         lock (_gate)

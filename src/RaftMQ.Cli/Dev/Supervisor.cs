@@ -3,13 +3,12 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// Runs the nodes in the plan of a <c>dev</c> cluster, shows events, and stops all nodes on
-/// request. It reads the plan regularly, because <c>raftmq dev add</c> and <c>remove</c> change it
-/// from another terminal.
+/// Runs the nodes in the plan of a <c>dev</c> cluster, shows events, and stops all nodes on request. The supervisor polls the
+/// plan, because <c>raftmq dev add</c> and <c>remove</c> change the plan from another terminal.
 /// </summary>
 internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen screen)
 {
-    /// <summary>While all nodes run and one leads, they are asked only this often.</summary>
+    /// <summary>The polling interval while all nodes run and the cluster has a leader.</summary>
     private const int SettledIntervalMs = 2_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -26,9 +25,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private volatile bool _tableIsShown;
     private int _killed;
 
-    /// <summary>
-    /// Runs the cluster until it is asked to stop, or no node can continue without the user.
-    /// </summary>
+    /// <summary>Runs the cluster until it is asked to stop, or no node can continue without the user.</summary>
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(SupervisorStop stop)
     {
@@ -71,7 +68,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         }
     }
 
-    /// <summary>Starts nodes that were added to the plan, and stops removed ones.</summary>
+    /// <summary>Starts the nodes that were added to the plan, and stops the removed nodes.</summary>
     private void FollowPlan(CancellationToken killRequested)
     {
         try
@@ -128,9 +125,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         await node.Ended;
     }
 
-    /// <summary>
-    /// Shows the table when there is a leader, and later every change of the leader.
-    /// </summary>
+    /// <summary>Shows the table when there is a leader, and later every change of the leader.</summary>
     private async Task LookAsync()
     {
         NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));

@@ -5,9 +5,9 @@ using RaftMQ.Server.Hosting;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// Ctrl-C or SIGTERM to the supervisor. The first signal asks for an orderly stop. Another one,
-/// more than a second later, asks to end the nodes at once. Signals that arrive together are one
-/// request: GNU <c>timeout</c> signals the process, and then its whole group.
+/// Ctrl-C or SIGTERM to the supervisor. The first signal asks for an orderly stop. Another signal, more than a second later, asks
+/// to kill the nodes. Signals that arrive together are one request: GNU <c>timeout</c> signals the process, and then its whole
+/// group.
 /// </summary>
 internal sealed class SupervisorStop
 {

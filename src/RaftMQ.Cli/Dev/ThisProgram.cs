@@ -2,9 +2,7 @@ using System.Buffers;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>
-/// How to start this program again, for the supervisor and for commands that the user can paste.
-/// </summary>
+/// <summary>How to start this program again, for the supervisor and for commands that the user can paste.</summary>
 internal static class ThisProgram
 {
     private const string Name = "raftmq";
@@ -12,15 +10,11 @@ internal static class ThisProgram
     private static readonly SearchValues<char> PlainInShell =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./\\:@%+=,");
 
-    /// <summary>
-    /// The file to start and its first arguments: <c>dotnet raftmq.dll</c> if the program runs that
-    /// way.
-    /// </summary>
+    /// <summary>The file to start and its first arguments: <c>dotnet raftmq.dll</c> if the program runs that way.</summary>
     public static string[] Command { get; } = CommandOf(Environment.ProcessPath!);
 
     /// <summary>
-    /// The command for a shell in the current folder. It is <c>raftmq</c> if the shell finds this
-    /// program by that name.
+    /// The command for a shell in the current folder: <c>raftmq</c> if the shell finds this program by that name.
     /// </summary>
     public static string InShell { get; } = IsOnPath() ? Name
         : string.Join(' ', [ProgramInShell(Command[0]), .. Command[1..].Select(PathInShell)]);
@@ -37,8 +31,7 @@ internal static class ThisProgram
     }
 
     /// <summary>
-    /// A program for a shell in the current folder. Without a slash the shell would search the path
-    /// for it.
+    /// A program for a shell in the current folder. Without a slash, the shell would search PATH for the program.
     /// </summary>
     public static string ProgramInShell(string path)
     {

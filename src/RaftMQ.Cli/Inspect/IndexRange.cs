@@ -4,11 +4,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>The entries to list: <c>5</c>, <c>5..9</c>, <c>5..</c> or <c>..9</c>.</summary>
-/// <param name="First">The first entry.</param>
-/// <param name="Last">The last entry.</param>
 internal readonly record struct IndexRange(ulong First, ulong Last)
 {
-    /// <summary>All entries.</summary>
     public static readonly IndexRange All = new(1, ulong.MaxValue);
 
     public bool Holds(LogIndex index) => index.Value >= First && index.Value <= Last;

@@ -10,8 +10,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>
-/// <c>raftmq inspect</c>: shows the data folder of a stopped node, with all damage. It changes
-/// nothing.
+/// <c>raftmq inspect</c>: shows the data folder of a stopped node, with all damage. The command changes nothing.
 /// </summary>
 internal static class InspectCommand
 {
@@ -95,7 +94,7 @@ internal static class InspectCommand
         document?.End(InspectionReport.Of(fullPath, folder));
         if (json || range is not null)
         {
-            // This ends the document, or separates the listing from the report.
+            // Ends the document, or separates the listing from the report.
             text.WriteLine();
         }
 

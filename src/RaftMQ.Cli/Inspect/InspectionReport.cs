@@ -10,8 +10,8 @@ using RaftMQ.Storage.Inspection;
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>
-/// The result of an inspection as JSON (<c>docs/reference/inspect.md</c>). Numbers that may exceed
-/// 2^53 are strings of hexadecimal digits. Times are milliseconds since 1970.
+/// The result of an inspection as JSON (<c>docs/reference/inspect.md</c>). Numbers that may exceed 2^53 are strings of
+/// hexadecimal digits. Times are milliseconds since 1970.
 /// </summary>
 internal sealed record InspectionReport(
     string Folder,
@@ -94,7 +94,7 @@ internal sealed record PositionReport(ulong Index, ulong Term)
 /// <summary>The server that got the vote.</summary>
 internal sealed record VoteReport(uint Node, string Incarnation);
 
-/// <summary>The number of entries of each kind, with those that were removed later.</summary>
+/// <summary>The number of entries of each kind, including entries that were removed later.</summary>
 internal sealed record WrittenReport(long Bootstraps, long NoOps, long Commands, long Memberships, long PayloadBytes);
 
 /// <summary>A segment. The id is missing if the header is damaged.</summary>
@@ -112,7 +112,7 @@ internal sealed record SegmentReport(
         segment.LastIndex?.Value);
 }
 
-/// <summary>A snapshot. The last entry is missing if it is damaged.</summary>
+/// <summary>A snapshot. The last entry is missing if the snapshot is damaged.</summary>
 internal sealed record SnapshotReport(string File, long Bytes, PositionReport? Last, string? StateHash)
 {
     public static SnapshotReport Of(InspectedSnapshot snapshot) => new(
@@ -121,9 +121,8 @@ internal sealed record SnapshotReport(string File, long Bytes, PositionReport? L
 }
 
 /// <summary>
-/// A file with message bodies for the log entries from <c>First</c> to <c>Last</c>: a
-/// <c>segment</c>, a <c>copy</c>, or null if its header is damaged. <c>Within</c> is the file that
-/// contains the same entries, too.
+/// A file with message bodies for the log entries from <c>First</c> to <c>Last</c>: a <c>segment</c>, a <c>copy</c>, or null if
+/// its header is damaged. <c>Within</c> is the file that contains the same entries, too.
 /// </summary>
 internal sealed record BodyFileReport(
     string File, long Bytes, ulong First, ulong Last, string? Kind, long Entries, bool Sound, string? Within)
@@ -147,8 +146,8 @@ internal sealed record OtherFileReport(string File, long Bytes, string Use)
 }
 
 /// <summary>
-/// A problem: <c>damage</c>; a <c>torn-tail</c>, which is harmless; or <c>ignored-damage</c>,
-/// which the node does not need to start.
+/// A problem: <c>damage</c>; a <c>torn-tail</c>, which is harmless; or <c>ignored-damage</c>, which the node does not need to
+/// start.
 /// </summary>
 internal sealed record FindingReport(string Kind, string File, long Offset, string What)
 {
@@ -176,13 +175,10 @@ internal sealed record ListedReport
 
     public int? PayloadBytes { get; init; }
 
-    /// <summary>
-    /// The run that sent the entry, and the number of the entry in it. Missing if a leader proposed
-    /// it.
-    /// </summary>
+    /// <summary>The run that sent the entry, and the number of the entry in it. Missing if a leader proposed it.</summary>
     public BatchReport? Batch { get; init; }
 
-    /// <summary>The requests of the entry. Missing if the program does not know them.</summary>
+    /// <summary>The requests of the entry. Missing if this program cannot decode the requests.</summary>
     public IReadOnlyList<RequestReport>? Requests { get; init; }
 
     public ulong? TruncatedFrom { get; init; }
@@ -209,7 +205,9 @@ internal sealed record ListedReport
 /// <summary>An entry among those of its run.</summary>
 internal sealed record BatchReport(uint Run, ulong Number);
 
-/// <summary>A request. The queue is missing if it names none, and the user if a node itself sent it.</summary>
+/// <summary>
+/// A request. The queue is missing if the request names no queue. The user is missing if a node itself sent the request.
+/// </summary>
 internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempotencyKey, string? User)
 {
     public static IReadOnlyList<RequestReport> AllOf(Batch batch) =>

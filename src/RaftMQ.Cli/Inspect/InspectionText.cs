@@ -10,8 +10,6 @@ namespace RaftMQ.Cli.Inspect;
 internal sealed class InspectionText(TextWriter output)
 {
     /// <summary>Writes the report.</summary>
-    /// <param name="path">The folder.</param>
-    /// <param name="folder">Its content.</param>
     public void Write(string path, FolderInspection folder)
     {
         output.WriteLine(path);
@@ -203,9 +201,7 @@ internal sealed class InspectionText(TextWriter output)
     private static string Number<T>(T value)
         where T : IFormattable => value.ToString("N0", CultureInfo.InvariantCulture);
 
-    /// <summary>
-    /// Writes a section with aligned columns. A section without rows is left out.
-    /// </summary>
+    /// <summary>Writes a section with aligned columns. A section without rows is left out.</summary>
     private void Write(string title, IEnumerable<string[]> section)
     {
         string[][] rows = [.. section];

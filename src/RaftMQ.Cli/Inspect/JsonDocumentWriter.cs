@@ -7,8 +7,8 @@ using RaftMQ.Storage.Inspection;
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>
-/// Writes an inspection as one JSON document. The entries come first and are written while the log
-/// is read, so that a long log needs little memory.
+/// Writes an inspection as one JSON document. The entries come first and are written while the log is read, so that a long log
+/// needs little memory.
 /// </summary>
 internal sealed class JsonDocumentWriter : IJournalVisitor
 {
@@ -22,7 +22,6 @@ internal sealed class JsonDocumentWriter : IJournalVisitor
     private readonly Utf8JsonWriter _writer;
     private readonly IndexRange? _range;
 
-    /// <param name="output">The output.</param>
     /// <param name="range">The entries to list; null for none.</param>
     public JsonDocumentWriter(Stream output, IndexRange? range)
     {

@@ -6,10 +6,9 @@ using RaftMQ.Storage.Inspection;
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>
-/// Lists entries, one in each line, in the order in which they were written. Truncations and damage
-/// are listed between them.
+/// Lists entries, one in each line, in the order in which they were written. Truncations and damage are listed between the
+/// entries.
 /// </summary>
-/// <param name="output">The output.</param>
 /// <param name="range">The entries to list.</param>
 internal sealed class TextListing(TextWriter output, IndexRange range) : IJournalVisitor
 {

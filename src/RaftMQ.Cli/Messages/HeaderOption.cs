@@ -7,8 +7,8 @@ using RaftMQ.Client;
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>
-/// <c>--header NAME=VALUE</c>. Numbers, true and false keep their type, because bindings compare
-/// it. A number in quotes is a text.
+/// <c>--header NAME=VALUE</c>. Numbers, true and false keep their type, because bindings compare types. A number in quotes is a
+/// text.
 /// </summary>
 internal static class HeaderOption
 {

@@ -15,12 +15,10 @@ internal sealed class LinePublisher(ApiClient api, Destination destination, Json
     public long Lines { get; private set; }
 
     /// <summary>Publishes all lines.</summary>
-    /// <param name="lines">The lines.</param>
     /// <param name="onProgress">Called after each request.</param>
-    /// <param name="stop">Ends it after the request that is under way.</param>
-    /// <exception cref="CommandFailedException">A line was not stored, or that is
-    /// unknown.</exception>
-    /// <exception cref="OperationCanceledException">It was stopped.</exception>
+    /// <param name="stop">Stops after the request that is in flight.</param>
+    /// <exception cref="CommandFailedException">A line was not stored, or its outcome is unknown.</exception>
+    /// <exception cref="OperationCanceledException">The token has stopped the publisher.</exception>
     public async Task PublishAsync(LineReader lines, Action onProgress, CancellationToken stop)
     {
         while (await lines.NextAsync(stop) is { Count: > 0 } bodies)

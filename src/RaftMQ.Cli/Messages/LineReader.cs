@@ -3,8 +3,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>
-/// Reads lines in groups, as they arrive. So a slow writer does not wait for a full group, and a
-/// long file needs little memory.
+/// Reads lines in groups, as they arrive. So a slow writer does not wait for a full group, and a long file needs little memory.
 /// </summary>
 /// <param name="input">The lines, each ended by a line feed.</param>
 internal sealed class LineReader(Stream input)
@@ -24,8 +23,7 @@ internal sealed class LineReader(Stream input)
     /// <summary>The bytes read so far.</summary>
     public long BytesRead { get; private set; }
 
-    /// <summary>Returns the next lines; none at the end. They are valid until the next
-    /// call.</summary>
+    /// <summary>Returns the next lines; empty at the end. The memory of the lines is valid until the next call.</summary>
     /// <exception cref="CommandFailedException">A line is too long for a message.</exception>
     public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> NextAsync(CancellationToken cancellation)
     {
@@ -34,7 +32,7 @@ internal sealed class LineReader(Stream input)
         {
             MakeRoom();
 
-            // A terminal does not end a read that has begun.
+            // A read from a terminal cannot be cancelled once it has begun.
             int count = await input.ReadAsync(_buffer.AsMemory(_end), cancellation).AsTask().WaitAsync(cancellation);
             (_end, BytesRead, _isAtEnd) = (_end + count, BytesRead + count, count == 0);
             lines = Split();

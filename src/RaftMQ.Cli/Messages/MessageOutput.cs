@@ -13,9 +13,9 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
 {
     /// <summary>The output of this process.</summary>
     /// <remarks>
-    /// The console's stream ignores that a pipe was closed, and messages would be lost. A file
-    /// stream reports it. But in a file it does not move the position for the next program of a
-    /// script, which would then overwrite the messages.
+    /// The console's stream ignores a closed pipe, so messages would be lost. A file stream reports a closed pipe. But in a
+    /// regular file, a file stream does not advance the position for the next program of a script, which would then overwrite the
+    /// messages.
     /// </remarks>
     public static MessageOutput OfProcess(bool isJson)
     {

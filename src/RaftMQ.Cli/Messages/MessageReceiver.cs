@@ -5,18 +5,15 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>
-/// Receives messages and writes them. A message is accepted only after it was written. So a message
-/// may be written twice after a failure, but none is lost.
+/// Receives messages and writes them. A message is accepted only after it was written. So a message may be written twice after a
+/// failure, but none is lost.
 /// </summary>
 internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput output)
 {
     /// <summary>The most messages of one request.</summary>
     private const int MaxAtATime = 100;
 
-    /// <summary>
-    /// A request cannot be stopped without the risk that its answer is lost. So each waits for a
-    /// short time only.
-    /// </summary>
+    /// <summary>Cancelling a request could lose its response with the messages. So each long poll is short.</summary>
     private const int WaitMs = 1_000;
 
     private readonly List<string> _kept = [];
@@ -24,7 +21,7 @@ internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput
     /// <summary>Whether messages return to the queue at the end.</summary>
     public bool Keeps { get; init; }
 
-    /// <summary>Whether it waits for more messages when the queue is empty.</summary>
+    /// <summary>Whether the receiver waits for more messages when the queue is empty.</summary>
     public bool Waits { get; init; }
 
     /// <summary>How many messages were written, and accepted too late.</summary>
@@ -32,7 +29,7 @@ internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput
 
     /// <summary>Receives messages.</summary>
     /// <param name="max">The maximum number.</param>
-    /// <param name="stop">Ends it. Messages that were not written return to the queue.</param>
+    /// <param name="stop">Stops the receiver. Messages that were not written return to the queue.</param>
     /// <exception cref="IOException">A message could not be written.</exception>
     public async Task ReceiveAsync(long max, CancellationToken stop)
     {

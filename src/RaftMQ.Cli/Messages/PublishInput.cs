@@ -20,10 +20,8 @@ internal sealed class PublishInput
     public bool HasLines(ParseResult arguments) => arguments.GetValue(_lines);
 
     /// <summary>Opens the input.</summary>
-    /// <param name="arguments">The command line.</param>
     /// <param name="body">The argument for the body, if there is one.</param>
-    /// <exception cref="CommandFailedException">There is no input, there are two, or the file
-    /// cannot be read.</exception>
+    /// <exception cref="CommandFailedException">There is no input, there are two inputs, or the file cannot be read.</exception>
     public Stream Open(ParseResult arguments, string? body)
     {
         string? file = arguments.GetValue(_file);

@@ -5,9 +5,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
 
-/// <summary>
-/// Where a message goes: <c>QUEUE [BODY]</c>, or <c>--exchange NAME --routing-key KEY [BODY]</c>.
-/// </summary>
+/// <summary>Where a message goes: <c>QUEUE [BODY]</c>, or <c>--exchange NAME --routing-key KEY [BODY]</c>.</summary>
 internal sealed class PublishTarget
 {
     private readonly Argument<string?> _queue = new("QUEUE")
@@ -43,7 +41,6 @@ internal sealed class PublishTarget
     }
 
     /// <summary>Reads the command line.</summary>
-    /// <param name="arguments">The command line.</param>
     /// <param name="properties">Gets the routing key.</param>
     /// <returns>The queue or the exchange, and the body if it is given.</returns>
     public (Destination Destination, string? Body) Read(ParseResult arguments, JsonObject properties)

@@ -7,8 +7,8 @@ using System.Text.Json.Nodes;
 namespace RaftMQ.Cli.Queues;
 
 /// <summary>
-/// A field of a request that has an option of the same name: <c>maxFailures</c> is set with
-/// <c>--max-failures</c>. The cluster checks the values.
+/// A field of a request that has an option of the same name: <c>maxFailures</c> is set with <c>--max-failures</c>. The cluster
+/// checks the values.
 /// </summary>
 internal sealed class Field
 {
@@ -25,9 +25,7 @@ internal sealed class Field
     public Option Option { get; }
 
     /// <summary>A field with a whole number.</summary>
-    /// <param name="name">The name in the API.</param>
-    /// <param name="description">What it means.</param>
-    /// <param name="mayBeNone">Whether it can be <c>null</c>.</param>
+    /// <param name="mayBeNone">Whether the value can be <c>null</c>.</param>
     public static Field Number(string name, string description, bool mayBeNone = false)
     {
         var field = new Field(name, OptionOf(name, description, "N", mayBeNone), given => NumberOf(TextOf(given)));
@@ -42,17 +40,13 @@ internal sealed class Field
     }
 
     /// <summary>A field with a text.</summary>
-    /// <param name="name">The name in the API.</param>
-    /// <param name="description">What it means.</param>
-    /// <param name="value">The name of its value, or the possible values.</param>
-    /// <param name="mayBeNone">Whether it can be <c>null</c>.</param>
+    /// <param name="value">The name of the value in the help, or the possible values.</param>
+    /// <param name="mayBeNone">Whether the value can be <c>null</c>.</param>
     public static Field Text(string name, string description, string value, bool mayBeNone = false) => new(
         name, OptionOf(name, description, value, mayBeNone),
         given => TextOf(given) is var text && mayBeNone && text == None ? null : text);
 
     /// <summary>A field that is true or false.</summary>
-    /// <param name="name">The name in the API.</param>
-    /// <param name="description">What it means.</param>
     public static Field Flag(string name, string description) =>
         new(name, new Option<bool>(OptionNameOf(name)) { Description = description }, given => given.GetValueOrDefault<bool>());
 

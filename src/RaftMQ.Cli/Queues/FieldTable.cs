@@ -5,12 +5,12 @@ using RaftMQ.Queues;
 namespace RaftMQ.Cli.Queues;
 
 /// <summary>
-/// The fields of each kind of request. For a new field, one line here is enough. The texts are
-/// short; <c>docs/reference</c> has the details.
+/// The fields of each kind of request. A new field needs only one line here. The help texts are short; <c>docs/reference</c> has
+/// the details.
 /// </summary>
 internal static class FieldTable
 {
-    /// <summary>The settings of a queue. Policies have the same.</summary>
+    /// <summary>The settings of a queue or a policy.</summary>
     public static Field[] QueueSettings() =>
     [
         .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row =>

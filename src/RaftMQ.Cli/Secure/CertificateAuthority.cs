@@ -6,8 +6,8 @@ using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Cli.Secure;
 
-/// <summary>The authority of a cluster. It signs certificates with keys of ECDSA P-256.</summary>
-/// <param name="Signer">Its certificate, with its key.</param>
+/// <summary>The authority of a cluster, which signs certificates with ECDSA P-256 keys.</summary>
+/// <param name="Signer">The certificate of the authority, with its key.</param>
 /// <param name="Trusted">All authorities of the cluster. During a change there are two.</param>
 internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyList<X509Certificate2> Trusted)
 {
@@ -16,13 +16,13 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
 
     private const int SerialBytes = 16;
 
-    /// <summary>Certificates begin earlier, because the clocks of machines differ.</summary>
+    /// <summary>A certificate is valid from slightly before its creation, because the clocks of machines differ.</summary>
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromHours(1);
 
     private static readonly string[] LoopbackNames = ["localhost", "127.0.0.1", "::1"];
 
     /// <summary>Creates an authority.</summary>
-    /// <param name="earlier">Authorities that stay trusted beside it.</param>
+    /// <param name="earlier">Authorities that stay trusted beside the new authority.</param>
     public static CertificateAuthority Create(IEnumerable<X509Certificate2> earlier)
     {
         // Each authority has its own name, because some clients look up the issuer by name only.
@@ -49,8 +49,8 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
     }
 
     /// <summary>Returns a node certificate with its key.</summary>
-    /// <param name="hosts">Its host names and addresses. Those of loopback are added.</param>
-    /// <param name="days">How long it is valid, at most as long as the authority.</param>
+    /// <param name="hosts">The host names and addresses of the node. The loopback names and addresses are added.</param>
+    /// <param name="days">How long the certificate is valid; at most as long as the authority.</param>
     public X509Certificate2 IssueNode(IEnumerable<string> hosts, int days)
     {
         var names = new SubjectAlternativeNameBuilder();

@@ -8,8 +8,8 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>
-/// <c>raftmq secure init</c>: creates an authority, the certificates of the nodes, and the password
-/// of the first administrator. The folder gets its name only when it is complete.
+/// <c>raftmq secure init</c>: creates an authority, the certificates of the nodes, and the password of the first administrator.
+/// The folder gets its name only when it is complete.
 /// </summary>
 internal static class InitCommand
 {
@@ -106,7 +106,7 @@ internal static class InitCommand
         }
     }
 
-    /// <summary>The file may be in the new folder. Without it the folder is useless.</summary>
+    /// <summary>The password file may be inside the new folder. Without the password, the folder is useless.</summary>
     private static void WritePassword(string file, string password, string newFolder)
     {
         try

@@ -6,9 +6,7 @@ using RaftMQ.Server.Security;
 
 namespace RaftMQ.Cli.Secure;
 
-/// <summary>
-/// <c>raftmq secure node</c> and <c>raftmq secure client</c>: create or renew one certificate.
-/// </summary>
+/// <summary><c>raftmq secure node</c> and <c>raftmq secure client</c>: create or renew one certificate.</summary>
 internal static class IssueCommands
 {
     /// <summary>The limit of a common name (RFC 5280, appendix A).</summary>

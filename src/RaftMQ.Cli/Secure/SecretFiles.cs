@@ -23,9 +23,7 @@ internal static class SecretFiles
         }
     }
 
-    /// <summary>
-    /// Creates or replaces files. They get their names, in this order, when all are on the disk.
-    /// </summary>
+    /// <summary>Creates or replaces files. The files get their names, in this order, when all of them are on the disk.</summary>
     public static void Write(string folder, params (string Name, string Text)[] files)
     {
         CreateFolder(folder);

@@ -4,10 +4,8 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>
-/// The folder of <c>raftmq secure</c>: the authority, a TLS folder for each node, and one for each
-/// user with a certificate.
+/// The folder of <c>raftmq secure</c>: the authority, a TLS folder for each node, and one for each user with a certificate.
 /// </summary>
-/// <param name="path">The folder.</param>
 internal sealed class SecretsFolder(string path)
 {
     public const string Authority = "authority";
@@ -23,7 +21,7 @@ internal sealed class SecretsFolder(string path)
             .Where(folder => File.Exists(Path.Combine(folder, TlsFiles.CertificateFile))).Order(StringComparer.Ordinal);
 
     /// <summary>The certificate in a folder; null if there is none.</summary>
-    /// <exception cref="TlsFolderException">It cannot be read.</exception>
+    /// <exception cref="TlsFolderException">The authority cannot be read.</exception>
     public static X509Certificate2? CertificateIn(string folder) =>
         TlsFiles.ReadFile(folder, TlsFiles.CertificateFile) is { } text
             ? Pem.Certificates(text, Path.Combine(folder, TlsFiles.CertificateFile))[0] : null;
@@ -41,8 +39,8 @@ internal sealed class SecretsFolder(string path)
 
     public string ClientFolder(string user) => Path.Combine(path, Clients, user);
 
-    /// <summary>Reads the authority. The certificate that fits the key signs.</summary>
-    /// <exception cref="TlsFolderException">It cannot be read.</exception>
+    /// <summary>Reads the authority. The certificate that matches the key is the signer.</summary>
+    /// <exception cref="TlsFolderException">The authority cannot be read.</exception>
     public CertificateAuthority ReadAuthority()
     {
         string key = TlsFiles.ReadFile(AuthorityFolder, AuthorityKeyFile) ?? throw new TlsFolderException(
@@ -57,8 +55,8 @@ internal sealed class SecretsFolder(string path)
     }
 
     /// <summary>
-    /// Writes the authority, and its <c>ca.crt</c> into all folders. The key is last: after an
-    /// interruption the old key still signs, and all folders still trust it.
+    /// Writes the authority, and its <c>ca.crt</c> into all folders. The key is last: after an interruption the old key still
+    /// signs, and all folders still trust the old key.
     /// </summary>
     public void WriteAuthority(CertificateAuthority authority)
     {

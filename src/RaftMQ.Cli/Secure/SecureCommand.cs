@@ -36,7 +36,7 @@ internal static class SecureCommand
         "--days", $"How many days a certificate is valid. [default: {DefaultDays}]", "N", CertificateAuthority.ValidDays);
 
     /// <summary>Reads an argument that names a node.</summary>
-    /// <exception cref="CommandFailedException">It is invalid.</exception>
+    /// <exception cref="CommandFailedException">The argument is invalid.</exception>
     public static string[] HostsOf(string node)
     {
         string[] hosts = node.ToLowerInvariant().Split(',');

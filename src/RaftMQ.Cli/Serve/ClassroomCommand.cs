@@ -14,9 +14,8 @@ using RaftMQ.Transport;
 namespace RaftMQ.Cli.Serve;
 
 /// <summary>
-/// <c>raftmq classroom</c>: runs one node by the rules of the course assignment
-/// (<c>docs/course.md</c>). Followers refuse requests instead of forwarding them. An orderly stop
-/// deletes the data. A majority without data creates a new cluster.
+/// <c>raftmq classroom</c>: runs one node by the rules of the course assignment (<c>docs/course.md</c>). Followers refuse
+/// requests instead of forwarding them. An orderly stop deletes the data. A majority without data creates a new cluster.
 /// </summary>
 internal static class ClassroomCommand
 {
@@ -107,7 +106,7 @@ internal static class ClassroomCommand
                     Forward = false,
                     Bootstrap = BootstrapPolicy.Majority,
 
-                    // The tests of the course expect a new leader without sending a request to it.
+                    // The tests of the course expect a new leader before they send any request.
                     IdleAfterMilliseconds = null,
                 },
             },

@@ -4,9 +4,9 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>
-/// Asks before something is lost. A script cannot answer, so it has to say <c>--yes</c>.
+/// Asks for confirmation before data is lost. A script cannot confirm interactively, so a script must pass <c>--yes</c>.
 /// </summary>
-/// <param name="terminal">Where a person answers; null if there is none.</param>
+/// <param name="terminal">The input of the terminal; null if there is no terminal.</param>
 /// <param name="output">Where the question goes.</param>
 internal sealed class Confirmation(TextReader? terminal, TextWriter output)
 {
@@ -17,9 +17,8 @@ internal sealed class Confirmation(TextReader? terminal, TextWriter output)
     public static Option<bool> Yes() => new("--yes") { Description = "Do not ask. Required if there is no terminal." };
 
     /// <summary>Continues only if a person agrees.</summary>
-    /// <param name="loss">What would be lost, for example <c>jobs and its 3 messages will be
-    /// deleted</c>.</param>
-    /// <exception cref="CommandFailedException">Nobody agrees.</exception>
+    /// <param name="loss">What would be lost, for example <c>jobs and its 3 messages will be deleted</c>.</param>
+    /// <exception cref="CommandFailedException">The user has not confirmed.</exception>
     public void Require(string loss)
     {
         if (terminal is null)

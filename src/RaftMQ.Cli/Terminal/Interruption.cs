@@ -2,9 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftMQ.Cli.Terminal;
 
-/// <summary>
-/// Lets a command finish its step after Ctrl-C or SIGTERM. A second signal ends it at once.
-/// </summary>
+/// <summary>Lets a command finish its step after Ctrl-C or SIGTERM. A second signal ends the process at once.</summary>
 internal sealed class Interruption : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();

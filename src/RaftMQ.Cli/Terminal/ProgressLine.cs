@@ -4,11 +4,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>
-/// Shows the progress and the speed of a long read in one line of a terminal. Shows nothing during
-/// the first second.
+/// Shows the progress and the speed of a long read in one line of a terminal. Shows nothing during the first second.
 /// </summary>
-/// <param name="terminal">The terminal.</param>
-/// <param name="time">The clock.</param>
 internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDisposable
 {
     private const string EraseLine = "\r\u001b[K";

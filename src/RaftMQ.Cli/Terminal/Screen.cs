@@ -3,8 +3,8 @@ using System.Text;
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>
-/// Shows a text in place of the previous one, on the alternate screen of a terminal. At the end
-/// the terminal shows again what it showed before.
+/// Shows a text in place of the previous text, on the alternate screen of a terminal. At the end the terminal gets its old screen
+/// back.
 /// </summary>
 internal sealed class Screen : IDisposable
 {
@@ -19,9 +19,8 @@ internal sealed class Screen : IDisposable
     public Screen(TextWriter terminal) => (_terminal = terminal).Write(Enter);
 
     /// <summary>Breaks long lines, and leaves out the lines that would scroll.</summary>
-    /// <param name="text">The text.</param>
     /// <param name="width">The columns of the terminal; 0 if unknown.</param>
-    /// <param name="height">Its rows; 0 if unknown.</param>
+    /// <param name="height">The rows of the terminal; 0 if unknown.</param>
     public void Show(string text, int width, int height)
     {
         // A terminal wraps a line that reaches its last column.

@@ -4,11 +4,10 @@ using System.Text.Json;
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>
-/// Lines with columns, below their titles. On a terminal they are aligned. Otherwise one tab is
-/// between two columns, and nothing is cut.
+/// Lines with columns, below their titles. On a terminal the columns are aligned. Otherwise a tab separates the columns, and
+/// nothing is cut.
 /// </summary>
-/// <param name="titles">The titles of the columns; empty if the first column says
-/// everything.</param>
+/// <param name="titles">The titles of the columns; empty if the first column says everything.</param>
 internal sealed class Table(params string[] titles)
 {
     private const int MaxCharacters = 60;
@@ -18,11 +17,10 @@ internal sealed class Table(params string[] titles)
 
     public bool IsEmpty => _rows.Count == 0;
 
-    /// <summary>Adds a line.</summary>
     public void Add(params IEnumerable<string> cells) => _rows.Add([.. cells.Select(Printable)]);
 
     /// <summary>The lines, without a line break at the end.</summary>
-    /// <param name="isTerminal">Whether a person reads them.</param>
+    /// <param name="isTerminal">Whether the output is a terminal.</param>
     public string Text(bool isTerminal)
     {
         IEnumerable<string[]> rows = titles.Length > 0 ? _rows.Prepend(titles) : _rows;
@@ -39,8 +37,7 @@ internal sealed class Table(params string[] titles)
     }
 
     /// <summary>
-    /// A message or a name may have anything in it. Control characters would end the line, or
-    /// change the terminal.
+    /// Escapes a cell. A message or a name may have control characters, which would end the line or change the terminal.
     /// </summary>
     public static string Printable(string cell) =>
         cell.Any(char.IsControl) ? JsonEncodedText.Encode(cell, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value : cell;

@@ -12,7 +12,7 @@ internal sealed class PasswordOptions
     private const int MinCharacters = UserRules.MinPasswordLength;
     private const int MaxCharacters = UserRules.MaxPasswordLength;
 
-    /// <summary>With this alphabet, that is 142 bits. No character needs quoting.</summary>
+    /// <summary>With this alphabet, a password has 142 bits. No character needs quoting.</summary>
     private const int GeneratedCharacters = 24;
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
@@ -29,8 +29,7 @@ internal sealed class PasswordOptions
     };
 
     /// <summary>Adds the options to a command.</summary>
-    /// <param name="command">The command.</param>
-    /// <param name="generatesByDefault">Whether it generates a password without an option.</param>
+    /// <param name="generatesByDefault">Whether the command generates a password if no option is given.</param>
     public PasswordOptions(Command command, bool generatesByDefault)
     {
         if (!generatesByDefault)
@@ -44,8 +43,9 @@ internal sealed class PasswordOptions
     }
 
     /// <summary>Reads or generates the password.</summary>
-    /// <returns>The password, which is empty for none and null if it does not change; and the
-    /// password again if it was generated.</returns>
+    /// <returns>
+    /// Password: empty for no password, null for no change. Generated: the same password if it was generated, otherwise null.
+    /// </returns>
     /// <exception cref="CommandFailedException">The options or the password are wrong.</exception>
     public (string? Password, string? Generated) Read(ApiCall call)
     {

@@ -36,12 +36,10 @@ internal sealed class PermissionOptions
         command.Add(_all);
     }
 
-    /// <summary>The virtual host.</summary>
     public string HostOf(ApiCall call) => call.Get(_host) ?? DefaultHost;
 
     /// <summary>Reads and checks the patterns that are named; null if there is none.</summary>
-    /// <param name="call">The command.</param>
-    /// <param name="revokes">Whether it removes the permissions.</param>
+    /// <param name="revokes">Whether the command removes the permissions.</param>
     /// <exception cref="CommandFailedException">The options or a pattern are wrong.</exception>
     public JsonObject? Read(ApiCall call, bool revokes = false)
     {
@@ -81,7 +79,7 @@ internal sealed class PermissionOptions
     }
 
     /// <summary>Requires that the virtual host exists.</summary>
-    /// <exception cref="CommandFailedException">It does not.</exception>
+    /// <exception cref="CommandFailedException">The virtual host does not exist.</exception>
     public async Task RequireHostAsync(ApiCall call)
     {
         string host = HostOf(call);

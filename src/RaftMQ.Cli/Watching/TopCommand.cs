@@ -52,7 +52,7 @@ internal static class TopCommand
         return await api.GetOverviewAsync(cancellation);
     }
 
-    /// <summary>Shows a new overview in place of the last one, until it is cancelled.</summary>
+    /// <summary>Shows each new overview in place of the previous overview, until the token is cancelled.</summary>
     internal static async Task FollowAsync(Overview overview, ApiClient api, TextWriter terminal, CancellationToken stop)
     {
         using var screen = new Screen(terminal);

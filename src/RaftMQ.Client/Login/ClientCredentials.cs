@@ -6,9 +6,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Client.Login;
 
-/// <summary>
-/// How a command logs in, and which nodes it trusts. It creates the HTTP client of every command.
-/// </summary>
+/// <summary>How a command logs in, and which nodes the command trusts.</summary>
 public sealed class ClientCredentials
 {
     /// <summary>No login. The authorities of the system are trusted.</summary>
@@ -30,11 +28,11 @@ public sealed class ClientCredentials
     public static AuthenticationHeaderValue Basic(string user, string password) =>
         new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}")));
 
-    /// <summary>The maximum time for a connection. It includes the TLS handshake.</summary>
+    /// <summary>The connect timeout, which includes the TLS handshake.</summary>
     public static TimeSpan ConnectTimeoutOf(Uri url) => TimeSpan.FromSeconds(url.Scheme == Uri.UriSchemeHttps ? 4 : 2);
 
     /// <summary>Requires that a password or a token may be sent to an address.</summary>
-    /// <exception cref="CommandFailedException">Other machines could read it.</exception>
+    /// <exception cref="CommandFailedException">Other machines could read the secret.</exception>
     public void RequirePrivate(Uri url)
     {
         if (url.Scheme != Uri.UriSchemeHttps && !url.IsLoopback && !AllowsInsecure)
@@ -47,8 +45,8 @@ public sealed class ClientCredentials
     }
 
     /// <summary>
-    /// Creates a client without a timeout for answers. It follows no redirect. If the login or the
-    /// certificate of a node is refused, a request throws a <see cref="CommandFailedException"/>.
+    /// Creates a client without a response timeout, which follows no redirect. If the login or the certificate of a node is
+    /// refused, a request throws a <see cref="CommandFailedException"/>.
     /// </summary>
     /// <param name="url">The first node. All other nodes must have the same scheme.</param>
     public HttpClient CreateClient(Uri url)

@@ -8,7 +8,7 @@ namespace RaftMQ.Client.Login;
 /// <summary>Reads the certificates of a client from PEM files.</summary>
 public static class ClientFiles
 {
-    /// <summary>All public authorities together need a quarter of this.</summary>
+    /// <summary>The certificates of all public authorities together need a quarter of this size.</summary>
     private const int MaxCharacters = 1024 * 1024;
 
     /// <summary>Reads <c>tls.crt</c> and <c>tls.key</c>.</summary>

@@ -9,7 +9,7 @@ public static class ClientVariables
     /// <summary>The name of the user who logs in.</summary>
     public const string User = "RAFTMQ_USER";
 
-    /// <summary>The password of that user.</summary>
+    /// <summary>The password for the login.</summary>
     public const string Password = "RAFTMQ_PASSWORD";
 
     /// <summary>A token, instead of a user and a password.</summary>

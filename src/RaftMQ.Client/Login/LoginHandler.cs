@@ -5,13 +5,10 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client.Login;
 
 /// <summary>
-/// Adds the password or the token to each request. A refused login or certificate becomes a
-/// <see cref="CommandFailedException"/>. Then the request had no effect, and must not be repeated:
-/// a node blocks a client after a few failed logins.
+/// Adds the password or the token to each request. A refused login or certificate becomes a <see cref="CommandFailedException"/>.
+/// Then the request had no effect, and must not be retried: a node blocks a client after a few failed logins.
 /// </summary>
-/// <param name="credentials">The login.</param>
 /// <param name="scheme">The scheme of all requests.</param>
-/// <param name="inner">Sends the requests.</param>
 internal sealed class LoginHandler(ClientCredentials credentials, string scheme, HttpMessageHandler inner)
     : DelegatingHandler(inner)
 {
@@ -57,7 +54,7 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         return response;
     }
 
-    /// <summary>A port with TLS answers a request in clear text with one line of advice.</summary>
+    /// <summary>A port with TLS responds to a request in clear text with one line of advice.</summary>
     private async Task<bool> AsksForTlsAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
         if (scheme != Uri.UriSchemeHttp || response.StatusCode != HttpStatusCode.BadRequest

@@ -4,7 +4,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Client.Login;
 
-/// <summary>Which certificates of nodes a command accepts, and why it refuses one.</summary>
+/// <summary>Decides which certificates of nodes a command accepts, and explains a refusal.</summary>
 internal static class NodeTrust
 {
     private const int MaxNamesShown = 8;
@@ -24,8 +24,9 @@ internal static class NodeTrust
     }
 
     /// <summary>Returns true if the framework has found no error.</summary>
-    /// <exception cref="CommandFailedException">It has found one. A result of false could not say
-    /// which.</exception>
+    /// <exception cref="CommandFailedException">
+    /// The framework has found an error. A result of false could not say which error.
+    /// </exception>
     public static bool Require(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         errors == SslPolicyErrors.None
             ? true

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftMQ.Client.Login;
 
-/// <summary>Asks for a password on the terminal, and does not show it.</summary>
+/// <summary>Asks for a password on the terminal, without echo.</summary>
 public static class PasswordPrompt
 {
     private const int MaxCharacters = 1_024;
@@ -17,7 +17,7 @@ public static class PasswordPrompt
             return null;
         }
 
-        // The first use of the keyboard turns the echo off. That must happen before the question.
+        // The first use of the keyboard turns the echo off. The echo must be off before the prompt appears.
         _ = Console.KeyAvailable;
         Console.Error.Write(question);
         var typed = new StringBuilder();

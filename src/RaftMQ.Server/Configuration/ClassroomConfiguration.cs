@@ -8,22 +8,18 @@ using RaftMQ.Http.Pipeline;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// The configuration file of the assignment:
-/// <c>{"addresses":[{"ip":"127.0.0.1","port":8567,"internal_port":8568},…]}</c>. Unknown keys are
-/// ignored, because such files often contain more.
+/// The configuration file of the assignment: <c>{"addresses":[{"ip":"127.0.0.1","port":8567,"internal_port":8568},…]}</c>.
+/// Unknown keys are ignored, because the files of students often have more keys.
 /// </summary>
-/// <param name="Addresses">All nodes, in the order of their numbers.</param>
-/// <param name="StateName">A name for the data of this cluster, derived from the path and the
-/// content of the file.</param>
+/// <param name="Addresses">All nodes, in the order of their ids.</param>
+/// <param name="StateName">A name for the data of this cluster, derived from the path and the content of the file.</param>
 internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Addresses, string StateName)
 {
     private const int MaxFileBytes = 1024 * 1024;
     private const int MaxNodes = 9;
     private const string Example = """{"addresses":[{"ip":"127.0.0.1","port":8567,"internal_port":8568}]}""";
 
-    /// <summary>Reads a file.</summary>
-    /// <exception cref="ConfigurationException">It is invalid. The message is one line and names
-    /// the file.</exception>
+    /// <exception cref="ConfigurationException">The file is invalid. The message is one line and names the file.</exception>
     public static ClassroomConfiguration Load(string path)
     {
         try
@@ -110,8 +106,7 @@ internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Ad
         return new ClassroomAddress(host, ReadPort(element, place, "port")!.Value, ReadPort(element, place, "internal_port"));
     }
 
-    // With or without http://, with or without a slash at the end: solutions of the assignment use
-    // all of these.
+    // With or without http://, with or without a slash at the end: solutions of the assignment use all four forms.
     private static string ReadHost(string text, string place)
     {
         string host = text.StartsWith("http://", StringComparison.OrdinalIgnoreCase) ? text["http://".Length..] : text;
@@ -176,8 +171,7 @@ internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Ad
 /// <summary>The address of a node in the assignment.</summary>
 /// <param name="Host">A name or an IP address.</param>
 /// <param name="Port">The port for clients.</param>
-/// <param name="InternalPort">The port for the other nodes; null if they also use
-/// <paramref name="Port"/>.</param>
+/// <param name="InternalPort">The port for the other nodes; null if they also use <paramref name="Port"/>.</param>
 internal sealed record ClassroomAddress(string Host, int Port, int? InternalPort)
 {
     /// <summary>The address for clients.</summary>

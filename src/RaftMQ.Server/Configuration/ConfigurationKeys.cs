@@ -2,14 +2,11 @@ using System.Text.Json;
 
 namespace RaftMQ.Server.Configuration;
 
-/// <summary>
-/// Finds unknown keys. Without this check, a limit with a typing error would silently have its
-/// default value.
-/// </summary>
+/// <summary>Finds unknown keys. Without this check, a limit with a typing error would silently have its default value.</summary>
 internal static class ConfigurationKeys
 {
     /// <summary>Requires that an object has only known keys, and each only once.</summary>
-    /// <exception cref="ConfigurationException">It does not.</exception>
+    /// <exception cref="ConfigurationException">A key is unknown or repeated.</exception>
     public static void Check(JsonElement element, string place, IReadOnlyCollection<string> known)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -29,14 +26,11 @@ internal static class ConfigurationKeys
         }
     }
 
-    /// <summary>
-    /// The candidate with the smallest number of typing errors compared with
-    /// <paramref name="name"/>.
-    /// </summary>
+    /// <summary>The candidate with the smallest number of typing errors compared with <paramref name="name"/>.</summary>
     public static string Nearest(string name, IEnumerable<string> candidates) =>
         candidates.MinBy(candidate => Distance(name.ToUpperInvariant(), candidate.ToUpperInvariant()))!;
 
-    /// <summary>Whether a name may be a typing error: at most a third of it differs.</summary>
+    /// <summary>Whether a name may be a typing error: at most a third of its characters differ.</summary>
     public static bool IsNear(string name, string known) =>
         3 * Distance(name.ToUpperInvariant(), known.ToUpperInvariant()) <= Math.Max(name.Length, known.Length);
 

@@ -3,9 +3,7 @@ using RaftMQ.Client.Login;
 
 namespace RaftMQ.Server.Configuration;
 
-/// <summary>
-/// Environment variables that start with <c>RAFTMQ_</c> and override keys of the file.
-/// </summary>
+/// <summary>Environment variables that start with <c>RAFTMQ_</c> and override keys of the file.</summary>
 internal static class EnvironmentOverrides
 {
     /// <summary>The environment of this process.</summary>
@@ -15,11 +13,11 @@ internal static class EnvironmentOverrides
 
     /// <summary>Applies the variables.</summary>
     /// <param name="configuration">The configuration of the file.</param>
-    /// <param name="environment">All variables.</param>
-    /// <param name="warnings">Unknown variables with the same prefix. They are not errors, because
-    /// container platforms create such names for services called raftmq.</param>
-    /// <exception cref="ConfigurationException">A value is invalid. The message starts with the
-    /// name of the variable.</exception>
+    /// <param name="warnings">
+    /// Unknown variables with the same prefix. These variables are not errors, because container platforms create them for a
+    /// service called raftmq.
+    /// </param>
+    /// <exception cref="ConfigurationException">A value is invalid. The message starts with the name of the variable.</exception>
     public static ServeConfiguration Apply(
         ServeConfiguration configuration, IReadOnlyDictionary<string, string> environment, out IReadOnlyList<string> warnings)
     {

@@ -8,8 +8,8 @@ internal enum Protocol
 }
 
 /// <summary>
-/// A key of the configuration that opens a port for clients. The settings, their rules, the lookup of addresses and the log
-/// all follow <see cref="Optional"/>.
+/// A key of the configuration that opens a port for clients. The settings, their rules and the lookup of addresses all iterate
+/// over <see cref="Optional"/>.
 /// </summary>
 /// <param name="ExamplePort">The port in the advice for an invalid address.</param>
 /// <param name="IsPlain">Whether the port uses clear text although the node has certificates.</param>

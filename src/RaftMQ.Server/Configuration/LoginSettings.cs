@@ -31,7 +31,7 @@ internal static class LoginSettings
         _ => throw new FormatException($"\"{text}\" is not loopback, off or anywhere"),
     };
 
-    /// <summary>Whoever can change the keys of the provider on their way can log in.</summary>
+    /// <summary>An attacker who can change the provider's keys in transit can log in.</summary>
     private static string IssuerOf(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.Scheme == "https" || (url.Scheme == "http" && url.IsLoopback))
             ? text

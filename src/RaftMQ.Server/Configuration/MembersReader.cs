@@ -5,16 +5,13 @@ using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Configuration;
 
-/// <summary>
-/// Reads the members: <c>[{"node": 1, "client": "host:port", "peer": "host:port"}, …]</c>.
-/// </summary>
+/// <summary>Reads the members: <c>[{"node": 1, "client": "host:port", "peer": "host:port"}, …]</c>.</summary>
 internal static class MembersReader
 {
     /// <summary>The keys of a member, all required.</summary>
     public static readonly IReadOnlyList<string> Keys = ["node", "client", "peer"];
 
-    /// <exception cref="ConfigurationException">The list is invalid. The message names the
-    /// place.</exception>
+    /// <exception cref="ConfigurationException">The list is invalid. The message names the place.</exception>
     public static IReadOnlyList<MemberAddresses> Read(JsonElement list)
     {
         if (list.ValueKind != JsonValueKind.Array)

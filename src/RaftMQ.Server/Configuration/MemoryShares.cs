@@ -8,9 +8,8 @@ using RaftMQ.Replica.Capacity;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// The defaults of all limits that concern memory. Together they fit into the memory of the machine
-/// or the container. With 2 GiB or more they have their full values
-/// (<c>docs/reference/limits.md</c>, "Memory").
+/// The defaults of all memory limits. Together they fit into the memory of the machine or the container. With 2 GiB or more, the
+/// limits have their full values (<c>docs/reference/limits.md</c>, "Memory").
 /// </summary>
 internal static class MemoryShares
 {
@@ -21,23 +20,21 @@ internal static class MemoryShares
 
     private const int HighestMaxConnections = 4_096;
 
-    /// <summary>
-    /// The memory of a connection: the header of a request, or waiting data in both directions.
-    /// </summary>
+    /// <summary>The memory of a connection: the header of a request, or waiting data in both directions.</summary>
     private const int MinConnectionBytes = 20 * 1024;
 
     /// <summary>
-    /// The memory that the process may use. In a container this is the limit of the .NET heap,
-    /// three quarters of the container's memory.
+    /// The memory that the process may use. In a container this is the limit of the .NET heap, three quarters of the container's
+    /// memory.
     /// </summary>
     public static long AvailableBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>The same memory, and how large a state fits into it.</summary>
+    /// <summary>The available memory, and how large a state fits into that memory.</summary>
     public static Heap Heap { get; } = new(AvailableBytes);
 
     /// <summary>
-    /// Commands of this node's clients. The same amount is for commands that other nodes forward,
-    /// and again for uncommitted entries.
+    /// The share for requests of this node's clients. Requests that other nodes forward get the same amount, and so do
+    /// uncommitted entries.
     /// </summary>
     public static long RequestBytes { get; } = RequestBytesOf(AvailableBytes);
 
@@ -81,40 +78,37 @@ internal static class MemoryShares
     public static long QueuedBytes { get; } = RequestBytesOf(AvailableBytes);
 
     /// <summary>
-    /// As many as fill an eighth of the memory with <see cref="MinConnectionBytes"/> each, but at
-    /// most 4,096.
+    /// As many connections as fill an eighth of the memory with <see cref="MinConnectionBytes"/> each, but at most 4,096.
     /// </summary>
     public static int ConnectionsOf(long available) =>
         (int)Math.Clamp(available / 8 / MinConnectionBytes, 64, HighestMaxConnections);
 
-    /// <summary>
-    /// The buffers of 4,096 connections, in both directions, fill an eighth of the memory.
-    /// </summary>
+    /// <summary>The buffers of 4,096 connections, in both directions, fill an eighth of the memory.</summary>
     public static int BufferBytesOf(long available) =>
         (int)Math.Clamp(available / 8 / HighestMaxConnections / 2, MinConnectionBytes / 2, HttpLimits.MaxBufferBytes);
 
-    /// <summary>A thirty-second, but at most a useful amount.</summary>
+    /// <summary>A thirty-second of the memory, with an upper bound.</summary>
     public static long RequestBytesOf(long available) => Math.Clamp(available / 32, MinShareBytes, 64 * Megabyte);
 
     /// <summary>
-    /// A leader may need ten times the memory of a message, for its client, the log and the other
-    /// nodes. Each protocol may have several under way. So it is a 64th, but at most what a message may have.
+    /// A leader may need ten times the size of a message, for its client, the log and the other nodes. Each protocol may have
+    /// several messages in flight. So the share is a 64th of the memory, but at most the maximum size of a message.
     /// </summary>
     public static int MessageBytesOf(long available) =>
         (int)Math.Clamp(available / 64, Megabyte, MessageContent.MaxBodyBytes);
 
-    /// <summary>A sixteenth, but at most a useful amount.</summary>
+    /// <summary>A sixteenth of the memory, with an upper bound.</summary>
     public static long BodyBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 128 * Megabyte);
 
     /// <summary>
-    /// An eighth, so that eight of the largest messages fit. AMQP cannot refuse a single message
-    /// that does not fit: its connection is closed.
+    /// An eighth of the memory, so that eight of the largest messages fit. AMQP cannot refuse a single message that does not fit:
+    /// the connection is closed.
     /// </summary>
     public static long AmqpBytesOf(long available) => Math.Clamp(available / 8, MinShareBytes, 512 * Megabyte);
 
     /// <summary>
-    /// A sixteenth. If it is used up, requests to receive messages are refused. So there is no
-    /// upper limit.
+    /// A sixteenth of the memory. If this share is used up, requests to receive messages are refused. So the share has no upper
+    /// bound.
     /// </summary>
     public static long PoppedBytesOf(long available) => Math.Max(available / 16, MinShareBytes);
 }

@@ -9,31 +9,27 @@ using RaftMQ.Replica;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// The configuration of <c>raftmq serve</c>: the file and the environment variables. Every key is
-/// in <see cref="Settings"/> and in <c>docs/reference/configuration.md</c>.
+/// The configuration of <c>raftmq serve</c>: the file and the environment variables. Every key is in <see cref="Settings"/> and
+/// in <c>docs/reference/configuration.md</c>.
 /// </summary>
 internal sealed record ServeConfiguration
 {
     /// <summary>The default of <see cref="MaxConnectionsPerAddress"/>.</summary>
     public const int DefaultConnectionsPerAddress = 1_024;
 
-    /// <summary>
-    /// The number of this node, which is one of <see cref="Members"/>; 0 if it is not given.
-    /// </summary>
+    /// <summary>The id of this node among <see cref="Members"/>; 0 if the key is missing.</summary>
     public long NodeId { get; init; }
 
     /// <summary>
-    /// The address of a running cluster that this node joins while it has no data; null if
-    /// <see cref="Members"/> create a new cluster.
+    /// The address of a running cluster that this node joins while it has no data; null if <see cref="Members"/> create a new
+    /// cluster.
     /// </summary>
     public Uri? Join { get; init; }
 
-    /// <summary>
-    /// All members, with this node. To join a cluster, this node alone is enough.
-    /// </summary>
+    /// <summary>All members, with this node. To join a cluster, this node alone is enough.</summary>
     public IReadOnlyList<MemberAddresses> Members { get; init; } = [];
 
-    /// <summary>The data folder. No other node may use it.</summary>
+    /// <summary>The data folder. No other node may use the same folder.</summary>
     public string DataFolder { get; init; } = "";
 
     /// <summary>The configured addresses to listen on for clients.</summary>
@@ -45,9 +41,7 @@ internal sealed record ServeConfiguration
     /// <summary>The number of different protocols on the ports for clients.</summary>
     public int ProtocolCount => Listeners.Keys.Select(kind => kind.Protocol).Append(Protocol.Http).Distinct().Count();
 
-    /// <summary>
-    /// The address to listen on for the other nodes, if it is not the member's peer address.
-    /// </summary>
+    /// <summary>The address to listen on for the other nodes; null for the member's peer address.</summary>
     public HostPort? PeerListen { get; init; }
 
     /// <summary>The folder with the node certificate; null if all ports use clear text.</summary>
@@ -59,9 +53,7 @@ internal sealed record ServeConfiguration
     /// <summary>The most connections of clients from one remote address.</summary>
     public int MaxConnectionsPerAddress { get; init; } = DefaultConnectionsPerAddress;
 
-    /// <summary>
-    /// Whether the node may listen without encryption on an address that other machines can reach.
-    /// </summary>
+    /// <summary>Whether the node may listen without encryption on an address that other machines can reach.</summary>
     public bool AllowInsecure { get; init; }
 
     /// <summary>From where the guest may log in; null for the default.</summary>
@@ -108,7 +100,7 @@ internal sealed record ServeConfiguration
 }
 
 /// <summary>A node and its addresses.</summary>
-/// <param name="Id">The number of the node, 1 or more.</param>
+/// <param name="Id">The id of the node, 1 or more.</param>
 /// <param name="Client">The address for clients.</param>
 /// <param name="Peer">The address for the other nodes.</param>
 internal sealed record MemberAddresses(long Id, HostPort Client, HostPort Peer);
@@ -123,8 +115,7 @@ internal sealed record Budgets
     public long DiskBytes { get; init; }
 
     /// <summary>
-    /// The memory budget in force: the configured one, or a share of the memory of the machine or
-    /// the container.
+    /// The memory budget in force: the configured budget, or a share of the memory of the machine or the container.
     /// </summary>
     public long MemoryBytesHere => MemoryBytes > 0 ? MemoryBytes : MemoryShares.Heap.DefaultBudgetBytes;
 }
@@ -139,9 +130,7 @@ internal sealed record Timeouts
 
     public int ElectionMs { get; init; } = Raft.ElectionTimeoutTicks * Raft.TickMilliseconds;
 
-    /// <summary>
-    /// The default leaves space to adapt. If the shortest timeout is longer, the timeout is fixed.
-    /// </summary>
+    /// <summary>The default leaves space to adapt. If the shortest timeout is longer, the timeout is fixed.</summary>
     public int MaxElectionMs
     {
         get => field > 0 ? field : Math.Max(Raft.MaxElectionTimeoutTicks * Raft.TickMilliseconds, ElectionMs);

@@ -4,14 +4,10 @@ using RaftMQ.Http.Pipeline;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>A valid configuration and its warnings.</summary>
-/// <param name="Configuration">The configuration.</param>
 /// <param name="Warnings">One line for each warning.</param>
 internal sealed record LoadedConfiguration(ServeConfiguration Configuration, IReadOnlyList<string> Warnings);
 
-/// <summary>
-/// Reads the configuration file of <c>raftmq serve</c> and the environment variables, and checks
-/// the result.
-/// </summary>
+/// <summary>Reads the configuration file of <c>raftmq serve</c> and the environment variables, and checks the result.</summary>
 internal static class ServeConfigurationLoader
 {
     private const int MaxFileBytes = 1024 * 1024;
@@ -25,12 +21,12 @@ internal static class ServeConfigurationLoader
 
     /// <summary>Reads and checks a configuration.</summary>
     /// <param name="path">The file.</param>
-    /// <param name="environment">The environment variables. Only those that start with
-    /// <c>RAFTMQ_</c> count.</param>
-    /// <param name="join">The value of <c>join</c> on the command line. It overrides both.</param>
-    /// <param name="tlsFolder">The value of <c>tls.folder</c> on the command line, too.</param>
-    /// <exception cref="ConfigurationException">The configuration is invalid. The message is one
-    /// line and names the file or the variable.</exception>
+    /// <param name="environment">The environment variables. Only those that start with <c>RAFTMQ_</c> count.</param>
+    /// <param name="join">The value of <c>join</c> on the command line, which overrides the file and the environment.</param>
+    /// <param name="tlsFolder">The value of <c>tls.folder</c> on the command line, which also overrides both.</param>
+    /// <exception cref="ConfigurationException">
+    /// The configuration is invalid. The message is one line and names the file or the variable.
+    /// </exception>
     public static LoadedConfiguration Load(
         string path, IReadOnlyDictionary<string, string> environment, string? join = null, string? tlsFolder = null)
     {

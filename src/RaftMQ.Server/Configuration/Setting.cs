@@ -12,18 +12,15 @@ internal abstract record Setting(string Key)
     /// <summary>The prefix of all environment variables of RaftMQ.</summary>
     public const string VariablePrefix = "RAFTMQ_";
 
-    /// <summary>
-    /// The environment variable for this key: <c>RAFTMQ_LIMITS_MAX_QUEUES</c> for
-    /// <c>limits.maxQueues</c>.
-    /// </summary>
+    /// <summary>The environment variable for this key: <c>RAFTMQ_LIMITS_MAX_QUEUES</c> for <c>limits.maxQueues</c>.</summary>
     public string Variable { get; } = VariableOf(Key);
 
     /// <summary>Sets the value from the file.</summary>
-    /// <exception cref="FormatException">It has the wrong type or is out of range.</exception>
+    /// <exception cref="FormatException">The value has the wrong type or is out of range.</exception>
     public abstract ServeConfiguration Set(ServeConfiguration configuration, JsonElement value);
 
     /// <summary>Sets the value from an environment variable.</summary>
-    /// <exception cref="FormatException">It has the wrong type or is out of range.</exception>
+    /// <exception cref="FormatException">The value has the wrong type or is out of range.</exception>
     public abstract ServeConfiguration Set(ServeConfiguration configuration, string text);
 
     private static string VariableOf(string key)
@@ -44,9 +41,6 @@ internal abstract record Setting(string Key)
 }
 
 /// <summary>A whole number.</summary>
-/// <param name="Key">The path in the file.</param>
-/// <param name="Min">The minimum.</param>
-/// <param name="Max">The maximum.</param>
 /// <param name="Get">Reads the value or its default.</param>
 /// <param name="Put">Stores the value.</param>
 internal sealed record NumberSetting(
@@ -77,9 +71,7 @@ internal sealed record NumberSetting(
 }
 
 /// <summary>A text.</summary>
-/// <param name="Key">The path in the file.</param>
-/// <param name="Put">Parses and stores the text. It throws <see cref="FormatException"/> if the
-/// text is invalid.</param>
+/// <param name="Put">Parses and stores the text, or throws <see cref="FormatException"/>.</param>
 internal sealed record TextSetting(string Key, Func<ServeConfiguration, string, ServeConfiguration> Put) : Setting(Key)
 {
     public override ServeConfiguration Set(ServeConfiguration configuration, JsonElement value) =>
@@ -91,7 +83,6 @@ internal sealed record TextSetting(string Key, Func<ServeConfiguration, string, 
 }
 
 /// <summary>True or false.</summary>
-/// <param name="Key">The path in the file.</param>
 /// <param name="Put">Stores the value.</param>
 internal sealed record SwitchSetting(string Key, Func<ServeConfiguration, bool, ServeConfiguration> Put) : Setting(Key)
 {

@@ -8,9 +8,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// All keys of the configuration that have a single value. The file, the environment variables and
-/// the test of <c>docs/reference/configuration.md</c> use this list. Only <c>members</c> is a list;
-/// <see cref="MembersReader"/> reads it.
+/// All keys of the configuration that have a single value. The file, the environment variables and the test of
+/// <c>docs/reference/configuration.md</c> use this list. Only <c>members</c> is a list; <see cref="MembersReader"/> reads it.
 /// </summary>
 internal static class Settings
 {

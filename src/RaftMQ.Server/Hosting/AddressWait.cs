@@ -4,20 +4,16 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Repeats the start of a node while an address to listen on is not available. When a machine
-/// boots, the name service and the network may come later than the node. Another process may use
-/// the port for a while.
+/// Retries the start of a node while a listen address is not available. When a machine boots, the name service and the network
+/// may start later than the node. Another process may use the port for a while.
 /// </summary>
 internal static partial class AddressWait
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(10);
 
-    /// <summary>
-    /// Starts and runs the node. If an address is not available, it waits and tries again.
-    /// </summary>
+    /// <summary>Starts and runs the node. If an address is not available, waits and retries.</summary>
     /// <param name="run">Starts and runs the node. Each attempt looks up names again.</param>
-    /// <param name="logger">The log.</param>
     /// <param name="stop">Ends the wait.</param>
     public static async Task RunAsync(Func<Task> run, ILogger logger, StopSignal stop)
     {

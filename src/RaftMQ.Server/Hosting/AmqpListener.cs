@@ -49,8 +49,8 @@ internal sealed class AmqpListener : IAsyncDisposable
     }
 
     /// <summary>
-    /// Accepts no more clients, and tells the others to connect to another node. Closes the
-    /// remaining connections after <paramref name="timeout"/>.
+    /// Accepts no more clients, and tells the connected clients to use another node. Closes the remaining connections after
+    /// <paramref name="timeout"/>.
     /// </summary>
     public async Task StopAsync(TimeSpan timeout)
     {
@@ -67,11 +67,11 @@ internal sealed class AmqpListener : IAsyncDisposable
 }
 
 /// <summary>
-/// The output of an AMQP connection with TLS. A flush reports whether the socket has ended, so that
-/// no more messages are taken for that client. The writer of TLS alone never reports that.
+/// The output of an AMQP connection with TLS. A flush reports whether the socket is closed, so that the client gets no more
+/// deliveries. The TLS writer alone never reports a closed socket.
 /// </summary>
 /// <param name="tls">The output above TLS.</param>
-/// <param name="socket">The output below it.</param>
+/// <param name="socket">The output below TLS.</param>
 internal sealed class AmqpsOutput(PipeWriter tls, PipeWriter socket) : PipeWriter
 {
     /// <summary>Adds TLS to a port for AMQP.</summary>

@@ -6,11 +6,10 @@ using Microsoft.AspNetCore.Http.Features;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Accepts a connection only while fewer than a maximum are open. Further ones wait in the kernel's
-/// queue, where they take no file descriptor of this process. Kestrel's own limit comes after the
-/// accept, so that a burst of connections could take every descriptor.
+/// Accepts a connection only while fewer than a maximum are open. Further connections wait in the kernel's queue, where they use
+/// no file descriptor of this process. Kestrel applies its own limit after the accept, so a burst of connections could use up all
+/// descriptors.
 /// </summary>
-/// <param name="transport">The transport that accepts.</param>
 /// <param name="maxOpen">The most connections open at a time, at all addresses together.</param>
 internal sealed class BoundedTransport(IConnectionListenerFactory transport, int maxOpen) : IConnectionListenerFactory
 {
@@ -43,9 +42,7 @@ internal sealed class BoundedTransport(IConnectionListenerFactory transport, int
         public ValueTask DisposeAsync() => listener.DisposeAsync();
     }
 
-    /// <summary>
-    /// The accepted connection. Its place is free again when its socket is closed.
-    /// </summary>
+    /// <summary>An accepted connection. It counts against the limit until its socket is closed.</summary>
     private sealed class Connection(ConnectionContext connection, SemaphoreSlim places) : ConnectionContext
     {
         private int _isDisposed;

@@ -10,10 +10,7 @@ using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Server.Hosting;
 
-/// <summary>
-/// The HTTP listener for clients: Kestrel with all limits set, and without unused parts of the
-/// framework.
-/// </summary>
+/// <summary>The HTTP listener for clients: Kestrel with all limits set, and without unused parts of the framework.</summary>
 internal sealed class ClientListener : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -74,8 +71,8 @@ internal sealed class ClientListener : IAsyncDisposable
     }
 
     /// <summary>
-    /// Accepts no more requests, waits for the current ones, and closes the remaining connections
-    /// after <paramref name="timeout"/>.
+    /// Accepts no more requests, drains the current requests, and closes the remaining connections after
+    /// <paramref name="timeout"/>.
     /// </summary>
     public async Task StopAsync(TimeSpan timeout)
     {
@@ -97,8 +94,7 @@ internal sealed class ClientListener : IAsyncDisposable
         limits.MaxRequestHeadersTotalSize = options.MaxHeaderBytes;
         limits.MaxRequestHeaderCount = HttpLimits.MaxHeaderCount;
 
-        // RequestReader limits bodies. Kestrel would close the connection before the client has
-        // read the refusal.
+        // RequestReader limits bodies. Kestrel would close the connection before the client has read the refusal.
         limits.MaxRequestBodySize = null;
         limits.KeepAliveTimeout = TimeSpan.FromMilliseconds(options.KeepAliveMs);
         limits.RequestHeadersTimeout = TimeSpan.FromMilliseconds(options.HeadersTimeoutMs);

@@ -3,8 +3,7 @@ using System.IO.Pipelines;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Both directions of a connection as one stream. Disposing it does nothing, because the listener
-/// closes the connection.
+/// Both directions of a connection as one stream. Disposing the stream does nothing, because the listener closes the connection.
 /// </summary>
 internal sealed class ConnectionStream(IDuplexPipe connection) : Stream
 {

@@ -1,13 +1,10 @@
 namespace RaftMQ.Server.Hosting;
 
-/// <summary>
-/// Remembers which folders of a path were missing, to delete them again if a command fails.
-/// </summary>
+/// <summary>Remembers which folders of a path were missing, to delete them again if a command fails.</summary>
 internal sealed class CreatedFolders
 {
     private readonly List<string> _paths = [];
 
-    /// <summary>Records the missing folders.</summary>
     public CreatedFolders(string path)
     {
         for (string? folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)); folder is not null
@@ -17,7 +14,7 @@ internal sealed class CreatedFolders
         }
     }
 
-    /// <summary>Deletes those that are empty, the deepest first.</summary>
+    /// <summary>Deletes the created folders that are empty, the deepest first.</summary>
     public void Remove()
     {
         try
@@ -26,7 +23,7 @@ internal sealed class CreatedFolders
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // Another program has put a file into it, so it must stay.
+            // Another program has put a file into the folder, so the folder must stay.
         }
     }
 }

@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The input of a connection. It reports its end only after the reader has seen all bytes: Kestrel
-/// refuses a body whose last bytes come together with the end of the input.
+/// The input of a connection. The end of the input is reported only after the reader has seen all bytes: Kestrel refuses a body
+/// whose last bytes arrive together with the end of the input.
 /// </summary>
 /// <param name="input">The input of the transport.</param>
 /// <param name="output">Is notified when the reader has processed its bytes.</param>
@@ -50,8 +50,8 @@ internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) :
     private async ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> reading) => WithoutEarlyEnd(await reading);
 
     /// <summary>
-    /// If the input ends within a body, Kestrel does not finish its read, and then reads again. It
-    /// would log that as a failure. The part of the body is dropped.
+    /// If the input ends within a body, Kestrel does not finish its read, reads again, and would log a failure. The incomplete
+    /// body is dropped.
     /// </summary>
     private void FinishAbandonedRead()
     {

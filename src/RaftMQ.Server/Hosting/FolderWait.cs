@@ -4,15 +4,15 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Waits while another process uses the data folder. That may be <c>raftmq inspect</c>, or a node
-/// that has been killed while its disk did not answer.
+/// Waits while another process uses the data folder: <c>raftmq inspect</c>, or a node that was killed while its disk did not
+/// respond.
 /// </summary>
 internal static partial class FolderWait
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Ends when the folder is free, or the node is asked to stop.</summary>
-    /// <param name="files">The data folder. It is not kept locked.</param>
+    /// <param name="files">The data folder. This method does not keep the folder locked.</param>
     /// <param name="logger">Gets one line about the wait.</param>
     /// <param name="stop">Ends the wait.</param>
     public static async Task UntilFreeAsync(IFileSystem files, ILogger logger, StopSignal stop)

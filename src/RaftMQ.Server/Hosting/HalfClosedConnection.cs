@@ -4,15 +4,14 @@ using Microsoft.AspNetCore.Connections;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Answers clients that close their sending side after the request. Kestrel takes the end of the
-/// input for the end of the connection: it cancels the request and drops the answer. A client that
-/// has closed the whole connection looks the same until something is sent to it (RFC 9293, section
-/// 3.6). So that nothing is popped for a client that is gone, the first bytes of the answer are
-/// sent early, one by one, while the request waits.
+/// Serves clients that close their sending side after the request. Kestrel treats the end of the input as the end of the
+/// connection: it cancels the request and drops the response. A client that has closed the whole connection looks the same until
+/// the node sends something (RFC 9293, section 3.6). A disconnected client must not receive messages. So while the request waits,
+/// the first bytes of the response are sent early, one by one.
 /// </summary>
 internal sealed class HalfClosedConnection : IDuplexPipe
 {
-    // Most requests are answered by then. The pauses double: nine bytes last for 50 seconds.
+    // Most requests have their response before the first probe. The pauses double: nine bytes last for 50 seconds.
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
     private readonly ProbingWriter _output;
@@ -28,7 +27,7 @@ internal sealed class HalfClosedConnection : IDuplexPipe
 
     public PipeWriter Output => _output;
 
-    /// <summary>To be put directly before HTTP.</summary>
+    /// <summary>The connection middleware. It must come directly before HTTP.</summary>
     public static ConnectionDelegate Serve(ConnectionDelegate http) => async connection =>
     {
         IDuplexPipe transport = connection.Transport;

@@ -11,10 +11,9 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The steps of a connection before HTTPS. It is counted before its handshake. One that is over the
-/// limit gets its refusal after the handshake, because only then can the client read it.
-/// <see cref="HalfClosedConnection"/> is not used: behind TLS, a write does not show whether the
-/// client is gone.
+/// The connection middleware before HTTPS. A connection is counted before its handshake. A connection over the limit is refused
+/// after the handshake, because only then can the client read the refusal. <see cref="HalfClosedConnection"/> is not used: behind
+/// TLS, a write does not show whether the client has disconnected.
 /// </summary>
 internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
 {
@@ -35,7 +34,7 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
             connection.Features.Get<OverLimit>() is null ? next(connection) : connections.RefuseAsync(connection));
     }
 
-    /// <summary>A method of HTTP begins with a letter, and a record of TLS does not.</summary>
+    /// <summary>An HTTP method begins with a letter, and a TLS record does not.</summary>
     private static ConnectionDelegate AnswerClearText(ConnectionDelegate next) => async connection =>
     {
         try

@@ -11,26 +11,25 @@ using RaftMQ.Transport;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Starts a node that joins a running cluster, or joined it before. A node without data asks the
-/// cluster for its id and its members, and waits until a member answers. A node with data knows
-/// them from its log. It asks in case the log is damaged, and continues without an answer after a
-/// short time. A folder of another cluster is refused.
+/// Starts a node that joins a running cluster, or has joined before. A node without data asks the cluster for its id and its
+/// members, and waits until a member responds. A node with data has both in its log. That node still asks, in case its log is
+/// damaged, and continues without a response after a short timeout. A folder of another cluster is refused.
 /// </summary>
 internal static partial class JoiningNode
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a node with data waits for an answer.</summary>
+    /// <summary>How long a node with data waits for a response.</summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Asks the cluster.</summary>
-    /// <param name="plan">The plan of the node.</param>
+    /// <summary>Asks the cluster for its members.</summary>
     /// <param name="url">The client address of a member.</param>
-    /// <param name="logger">The log.</param>
     /// <param name="stop">Ends the wait.</param>
     /// <exception cref="CommandFailedException">The folder belongs to another cluster.</exception>
-    /// <returns>The plan with the members of the cluster. It is unchanged if the node has data and
-    /// the cluster does not answer. Null if the node was asked to stop.</returns>
+    /// <returns>
+    /// The plan with the members of the cluster. The plan is unchanged if the node has data and the cluster does not respond.
+    /// Null if the node was asked to stop.
+    /// </returns>
     public static async Task<NodePlan?> AskAsync(NodePlan plan, Uri url, ILogger logger, StopSignal stop)
     {
         ServerIdentity? identity;
@@ -90,9 +89,7 @@ internal static partial class JoiningNode
             Advice = "name another node of the cluster with --join if it does not come",
         };
 
-    /// <summary>
-    /// The login at a member: the node certificate, or without TLS the user or the token in the environment.
-    /// </summary>
+    /// <summary>The login at a member: the node certificate, or without TLS the user or the token in the environment.</summary>
     /// <exception cref="CommandFailedException">The environment is invalid.</exception>
     private static ClientCredentials CredentialsOf(NodePlan plan, Uri url)
     {
@@ -153,7 +150,7 @@ internal static partial class JoiningNode
         }
         catch (CommandFailedException failure) when (failure.ExitCode != ExitCode.AccessRefused)
         {
-            // A refused login is not repeated, because the cluster would block this address.
+            // A refused login is not retried, because the cluster would block this address.
             return (null, failure.Message);
         }
         catch (Exception odd) when (odd is FormatException or OverflowException or ArgumentException)

@@ -23,12 +23,12 @@ internal static class KestrelHost
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.Configure<SocketTransportOptions>(transport =>
         {
-            // These two limit the memory of a connection. Kestrel's own options for that purpose do not.
+            // These two sizes limit the memory of a connection. Kestrel's own options for that purpose do not.
             transport.MaxReadBufferSize = MemoryShares.BufferBytes;
             transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
 
-            // Saves two thread switches for each request. Inline scheduling is safe, because sockets still complete on the
-            // thread pool, and the replica's thread never writes to a client.
+            // Saves two thread switches for each request. Inline scheduling is safe, because sockets still complete on the thread
+            // pool, and the replica's thread never writes to a client.
             transport.UnsafePreferInlineScheduling = true;
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(

@@ -8,14 +8,11 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Looks up the addresses of a name, as <see cref="Dns.GetHostAddressesAsync(string,
-/// CancellationToken)"/> does.
+/// Looks up the addresses of a name, as <see cref="Dns.GetHostAddressesAsync(string, CancellationToken)"/> does.
 /// </summary>
 internal delegate Task<IPAddress[]> NameLookup(string name, CancellationToken cancellation);
 
-/// <summary>
-/// Addresses to listen on: looked up, checked, and the message when one cannot be used.
-/// </summary>
+/// <summary>Resolves and checks listen addresses, and explains why an address cannot be used.</summary>
 internal static class ListenAddress
 {
     /// <summary>What to do if <c>raftmq serve</c> may not listen in clear text.</summary>
@@ -28,18 +25,17 @@ internal static class ListenAddress
     private static IPAddress Every => Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
 
     /// <summary>
-    /// The end point of an address of this machine. Debian gives the name of a machine the address
-    /// 127.0.1.1 on that machine alone. So if other machines may reach this one, such a name stands
-    /// for every address.
+    /// Resolves an address of this machine. Debian resolves a machine's own name to 127.0.1.1. So if the port may be public, a
+    /// name with only loopback addresses stands for every address.
     /// </summary>
     /// <param name="address">As configured.</param>
-    /// <param name="place">Its key in the configuration.</param>
-    /// <param name="mayBePublic">Whether other machines may reach it.</param>
-    /// <param name="lookup">Looks up names; the system's name service unless a test says
-    /// otherwise.</param>
-    /// <param name="advice">What to do if they may not; by default, to allow clear text.</param>
-    /// <exception cref="CommandFailedException">The name is unknown, or other machines could reach
-    /// it and nobody has allowed that.</exception>
+    /// <param name="place">The key of the address in the configuration.</param>
+    /// <param name="mayBePublic">Whether other machines may reach the address.</param>
+    /// <param name="lookup">Replaces the system's name service in tests.</param>
+    /// <param name="advice">What to do if the address must not be public; by default, to allow clear text.</param>
+    /// <exception cref="CommandFailedException">
+    /// The name is unknown, or the address is public although that is not allowed.
+    /// </exception>
     public static async Task<IPEndPoint> ResolveAsync(
         HostPort address, string place, bool mayBePublic, NameLookup? lookup = null, string? advice = null)
     {
@@ -66,8 +62,7 @@ internal static class ListenAddress
         !IPAddress.TryParse(host, out _) && !host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Whether a host is a loopback address. An unknown name counts as another machine, because
-    /// local names always resolve.
+    /// Whether a host is a loopback address. An unknown name counts as another machine, because local names always resolve.
     /// </summary>
     public static async Task<bool> IsLoopbackAsync(string host, NameLookup? lookup)
     {
@@ -76,8 +71,8 @@ internal static class ListenAddress
     }
 
     /// <summary>
-    /// The same port at ::1 for an end point at 127.0.0.1, since some clients look for "localhost"
-    /// at ::1 alone. Null if it cannot be listened on.
+    /// For an end point at 127.0.0.1, the same port at ::1, because some clients resolve "localhost" to ::1 alone. Null if that
+    /// port is not available.
     /// </summary>
     public static IPEndPoint? OtherLoopback(IPEndPoint endPoint)
     {
@@ -109,11 +104,11 @@ internal static class ListenAddress
         }
     }
 
-    /// <summary>What to say when Kestrel cannot listen on one of some addresses.</summary>
+    /// <summary>The error when Kestrel cannot listen on one of several addresses.</summary>
     public static CommandFailedException CannotListen(IPEndPoint[] addresses, Exception failure) => CannotListen(
         Array.Find(addresses, each => failure.Message.Contains($"{each}:", StringComparison.Ordinal)) ?? addresses[0], failure);
 
-    /// <summary>What to say when an address cannot be listened on.</summary>
+    /// <summary>The error when the node cannot listen on an address.</summary>
     public static CommandFailedException CannotListen(IPEndPoint endPoint, Exception failure)
     {
         SocketError? error = (failure as SocketException ?? failure.InnerException as SocketException)?.SocketErrorCode;
@@ -137,13 +132,12 @@ internal static class ListenAddress
         return new CommandFailedException(ExitCode.Configuration, $"{endPoint} cannot be listened on: {why}");
     }
 
-    /// <returns>The addresses of a host; none if its name is not known here.</returns>
+    /// <returns>The addresses of a host; empty if the name is unknown.</returns>
     private static async Task<IPAddress[]> FindAsync(string host, NameLookup? lookup)
     {
         if (!IsName(host))
         {
-            // localhost is not looked up: some resolvers answer with ::1 first, and peers would
-            // dial 127.0.0.1.
+            // localhost is not looked up: some resolvers return ::1 first, and peers would dial 127.0.0.1.
             IPAddress ip = IPAddress.TryParse(host, out IPAddress? literal) ? literal : IPAddress.Loopback;
             return [ip.Equals(IPAddress.IPv6Any) ? Every : ip];
         }

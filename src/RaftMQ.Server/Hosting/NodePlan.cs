@@ -12,7 +12,6 @@ namespace RaftMQ.Server.Hosting;
 /// <summary>Everything that is needed to run a node in this process.</summary>
 internal sealed record NodePlan
 {
-    /// <summary>The options of the node.</summary>
     public required NodeOptions Node { get; init; }
 
     /// <summary>The limits for clients.</summary>
@@ -30,7 +29,7 @@ internal sealed record NodePlan
     /// <summary>Who may log in beside the stored users, and the limits of logins.</summary>
     public AccessOptions Access { get; init; } = new();
 
-    /// <summary>The provider of JWTs, if it has an issuer.</summary>
+    /// <summary>The provider of JWTs. Without an issuer there is no provider.</summary>
     public OpenIdSettings OpenId { get; init; } = new();
 
     /// <summary>Whether clear text may cross the network.</summary>
@@ -45,9 +44,7 @@ internal sealed record NodePlan
     /// <summary>The scheme of the client addresses of all members.</summary>
     public string Scheme => Certificates is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps;
 
-    /// <summary>
-    /// The address that clients use: the configured one, if the node listens on all addresses.
-    /// </summary>
+    /// <summary>The address that clients use. If the node listens on all addresses, this is the configured address.</summary>
     public string ClientUrl =>
         Clients.Address.Equals(IPAddress.Any) || Clients.Address.Equals(IPAddress.IPv6Any)
             ? Node.Members.First(member => member.Node == Node.Node).ClientAddress
@@ -57,15 +54,13 @@ internal sealed record NodePlan
     public string? ListenWarning { get; init; }
 
     /// <summary>
-    /// The connections to the other nodes. If there is no address to listen on, the other nodes use
-    /// <see cref="Clients"/>.
+    /// The connections to the other nodes. If there is no address to listen on, the other nodes use <see cref="Clients"/>.
     /// </summary>
     public required PeerNetworkOptions Peers { get; init; }
 
-    /// <summary>The data folder. It is created if it is missing.</summary>
+    /// <summary>The data folder. The node creates the folder if it is missing.</summary>
     public required string DataFolder { get; init; }
 
-    /// <summary>Whether the node records metrics.</summary>
     public bool MetricsEnabled { get; init; } = true;
 
     /// <summary>What the node sends to a collector; null for nothing.</summary>
@@ -74,16 +69,14 @@ internal sealed record NodePlan
     /// <summary>Adds pages for browsers in front of the HTTP API, such as the playground; null for none.</summary>
     public Action<IApplicationBuilder>? UsePages { get; init; }
 
-    /// <summary>
-    /// Whether an orderly stop deletes the data folder. This is a rule of the assignment.
-    /// </summary>
+    /// <summary>Whether an orderly stop deletes the data folder. This is a rule of the assignment.</summary>
     public bool RemoveDataAtStop { get; init; }
 
     /// <summary>Returns this plan with TLS for clients and peers; null changes nothing.</summary>
     public NodePlan SecuredBy(NodeCertificates? certificates) => certificates is null ? this
         : this with { Certificates = certificates, Peers = Peers with { Certificates = certificates.ForPeers } };
 
-    /// <summary>Returns this plan with the listen addresses of a newer one.</summary>
+    /// <summary>Returns this plan with the listen addresses of a newer plan.</summary>
     public NodePlan ListeningAs(NodePlan newer) => this with
     {
         Listeners = newer.Listeners,

@@ -17,35 +17,28 @@ using RaftMQ.Transport;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Runs a node in this process. It opens the ports first, so that a used port is reported before
-/// the folder changes. Then it starts the HTTP listener and the node. An orderly stop drains the
-/// clients first: each answer says that it is the last one on its connection, then no new
-/// connection is accepted, and the node continues until all clients have left. So a client that
-/// goes to another node loses no request.
+/// Runs a node in this process. The ports are opened first, so that a port in use is reported before the folder changes. An
+/// orderly stop drains the clients: first each response closes its connection, then no new connection is accepted, and the node
+/// continues until all clients have left. So a client that moves to another node loses no request.
 /// </summary>
 internal static partial class NodeProcess
 {
-    // The node stops within about three seconds. One more second is for the last answers, and the
-    // rest for the remaining work.
+    // The node stops within about three seconds. One more second is for the last responses, and the rest for the remaining work.
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ListenerStopTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long the node only tells clients that each answer is the last one on their connection.
-    /// Active clients send a request in this time and then leave.
+    /// How long the node still accepts connections while each response closes its connection. Active clients send a request in
+    /// this time and then leave.
     /// </summary>
     private static readonly TimeSpan DrainDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How long the node then waits for the remaining clients. Their requests take milliseconds if
-    /// there is a leader.
+    /// How long the node then waits for the remaining clients. Their requests take milliseconds if there is a leader.
     /// </summary>
     private static readonly TimeSpan LastRequests = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>
-    /// After this time the remaining connections are closed. The node has answered all that it can
-    /// well before.
-    /// </summary>
+    /// <summary>After this time the remaining connections are closed. The node has sent all its responses well before.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Runs the node until it ends or is asked to stop.</summary>
@@ -145,16 +138,15 @@ internal static partial class NodeProcess
         VerifyOpenId = plan.OpenId.Issuer is null ? null : OpenIdProvider.VerifierOf(plan.OpenId, logger),
     };
 
-    /// <summary>Asks the clients to leave while the node still answers them.</summary>
-    /// <returns>A task that ends with the last client connection; it is limited in time.</returns>
+    /// <summary>Asks the clients to leave while the node still serves them.</summary>
+    /// <returns>A task that ends with the last client connection, or at a timeout.</returns>
     private static async Task<Task> DrainClientsAsync(ClientConnections connections, ClientListener listener, bool isShared)
     {
         connections.BeginDraining();
         await Task.Delay(DrainDelay);
         if (isShared)
         {
-            // The other nodes use the same listener, and the node needs these connections to hand
-            // over leadership.
+            // The other nodes use the same listener, and the node needs these connections to hand over leadership.
             return Task.CompletedTask;
         }
 
@@ -170,7 +162,7 @@ internal static partial class NodeProcess
         await Task.WhenAny(stopping, Task.Delay(StopLimit));
         if (!stopping.IsCompleted)
         {
-            // Not an exception: disposing would wait for the same thing.
+            // Not an exception: disposing the node would hang in the same way.
             await Console.Error.WriteLineAsync(
                 $"raftmq: the node did not stop within {StopLimit.TotalSeconds} s and was killed; all acknowledged data is on "
                 + "disk");
@@ -179,8 +171,8 @@ internal static partial class NodeProcess
 
         await stopping;
 
-        // First the node, which answers waiting requests. Then the connections to other nodes,
-        // which may belong to the listener. The listener is last, so that all answers are sent.
+        // First the node, which responds to waiting requests. Then the connections to other nodes, which may belong to the
+        // listener. The listener is last, so that all responses are sent.
         async Task StopAllAsync()
         {
             await node.StopAsync(handOver);
@@ -219,8 +211,7 @@ internal static partial class NodeProcess
         }
         catch (IOException failure)
         {
-            // A full or unmounted disk may be available at the next start. A file in the place of
-            // the folder stays there.
+            // A full or unmounted disk may be available at the next start. A file in the place of the folder stays there.
             ExitCode code = File.Exists(plan.DataFolder) ? ExitCode.DataRefused : ExitCode.DiskFailed;
             throw new CommandFailedException(code, $"the data folder {plan.DataFolder} cannot be used: {failure.Message}");
         }

@@ -5,15 +5,14 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The number of files that the process may have open (RLIMIT_NOFILE), sockets included. Clients
-/// get what the node itself does not need: a node without a descriptor for its log cannot go on.
+/// The number of files that the process may have open (RLIMIT_NOFILE), sockets included. Clients get the descriptors that the
+/// node does not need: a node without a descriptor for its log cannot continue.
 /// </summary>
 internal static partial class OpenFileLimit
 {
     /// <summary>
-    /// What the node needs without clients: up to 220 for the program's libraries, which .NET opens
-    /// twice each, 100 for peers (64 that have not introduced themselves, two for each of 18
-    /// members), and some for the log, bodies and snapshots.
+    /// What the node needs without clients: up to 220 for the program's libraries, which .NET opens twice each, 100 for peers (64
+    /// that have not introduced themselves, two for each of 18 members), and some for the log, bodies and snapshots.
     /// </summary>
     public const int ReservedForNode = 352;
 
@@ -22,10 +21,7 @@ internal static partial class OpenFileLimit
 
     private const string Advice = "LimitNOFILE= in the systemd unit, or ulimit -n";
 
-    /// <summary>
-    /// The limit of this process, or null if the system does not tell. .NET has raised it to the
-    /// hard limit already.
-    /// </summary>
+    /// <summary>The limit of this process; null if unknown. .NET has already raised the limit to the hard limit.</summary>
     public static int? OfProcess()
     {
         const string Limits = "/proc/self/limits";
@@ -41,14 +37,9 @@ internal static partial class OpenFileLimit
         return int.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out int limit) ? limit : null;
     }
 
-    /// <summary>
-    /// Lowers the number of client connections to what the limit has room for, and logs that.
-    /// </summary>
-    /// <param name="options">The configured number.</param>
+    /// <summary>Lowers the maximum of client connections to what the limit allows, and logs the change.</summary>
     /// <param name="limit">The limit of the process; null for none.</param>
-    /// <param name="logger">The log.</param>
-    /// <param name="ports">How many ports for clients the node has. Each gets the same
-    /// number.</param>
+    /// <param name="ports">How many protocols the node serves. Each protocol gets the same number of connections.</param>
     /// <exception cref="CommandFailedException">The limit is too low for a node.</exception>
     public static HttpOptions LimitConnections(HttpOptions options, int? limit, ILogger logger, int ports = 1)
     {

@@ -3,14 +3,14 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Every file that this program writes may hold messages: data, backups, logs. Only the owner can
-/// read them, whatever the mode of the folder.
+/// Every file that this program writes may hold messages: data, backups, logs. Only the owner can read these files, whatever the
+/// mode of the folder.
 /// </summary>
 internal static partial class OwnerOnly
 {
     private const uint GroupAndOtherBits = 0x3F;
 
-    /// <summary>Call it before the first file is created. Child processes inherit it.</summary>
+    /// <summary>Sets the umask. Call this method before the first file is created. Child processes inherit the umask.</summary>
     public static void Apply()
     {
         if (!OperatingSystem.IsWindows())
@@ -20,8 +20,8 @@ internal static partial class OwnerOnly
     }
 
     /// <summary>
-    /// Warns if other users have access to a data folder that somebody else has created. The mode
-    /// is not changed: the folder may be a mount point, or shared with a group on purpose.
+    /// Warns if other users have access to a data folder that somebody else has created. The mode is not changed: the folder may
+    /// be a mount point, or shared with a group on purpose.
     /// </summary>
     public static void WarnIfShared(string folder, ILogger logger)
     {

@@ -15,7 +15,7 @@ internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
     /// <summary>Null if all ports use clear text.</summary>
     public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
 
-    /// <summary>Closes a connection at once if its address has too many.</summary>
+    /// <summary>Closes a connection at once if its remote address has too many connections.</summary>
     public ConnectionDelegate LimitPerAddress(ConnectionDelegate next) => async connection =>
     {
         EndPoint? remote = connection.RemoteEndPoint;

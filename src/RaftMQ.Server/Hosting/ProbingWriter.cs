@@ -4,9 +4,8 @@ using System.IO.Pipelines;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The output of a connection. While a request waits for its answer, it can send the first bytes of
-/// that answer early: they are the same for every answer, and a client that has closed the
-/// connection rejects them.
+/// The output of a connection. While a request waits, this writer can send the first bytes of the response early. These bytes are
+/// the same in every response, and a client that has closed the connection rejects them.
 /// </summary>
 /// <param name="output">The output of the transport.</param>
 internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
@@ -17,26 +16,25 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
     private int _sentEarly;
     private ArrayBufferWriter<byte>? _answer;
 
-    // Kestrel begins every answer with the version that it speaks itself, also to HTTP/1.0 clients
-    // (RFC 9110, section 2.5).
+    // Kestrel begins every response with its own HTTP version, also for HTTP/1.0 clients (RFC 9110, section 2.5).
     private static ReadOnlySpan<byte> Beginning => "HTTP/1.1 "u8;
 
     public override bool CanGetUnflushedBytes => output.CanGetUnflushedBytes;
 
     public override long UnflushedBytes => output.UnflushedBytes + (_answer?.WrittenCount ?? 0);
 
-    /// <summary>The next bytes that are written begin an answer.</summary>
+    /// <summary>The next bytes that are written begin a response.</summary>
     public void ExpectAnswer() => _isAnswering = false;
 
-    /// <summary>Sends one more byte of the answer if it has not begun.</summary>
-    /// <returns>False if the client has rejected an earlier one.</returns>
+    /// <summary>Sends one more byte of the response, unless the real response has begun.</summary>
+    /// <returns>False if the client has rejected an earlier byte.</returns>
     public bool TryProbe()
     {
         lock (_gate)
         {
             if (_isAnswering || _isCompleted || UnflushedBytes > 0)
             {
-                // Kestrel finds out by itself.
+                // Kestrel notices the failure by itself.
                 return true;
             }
 
@@ -108,7 +106,7 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
         }
     }
 
-    // The bytes that were sent early are left out. So the answer is kept apart until it is flushed.
+    // The bytes that were sent early must be left out. So the response is buffered until the flush.
     private void WriteRest()
     {
         if (_answer is { WrittenCount: > 0 })

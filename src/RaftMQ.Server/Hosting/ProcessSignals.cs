@@ -3,17 +3,14 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Handles signals until the process has ended. A signal that comes during its last steps must not
-/// change its exit code.
+/// Handles signals until the process has ended. A signal during the last steps of the process must not change the exit code.
 /// </summary>
 internal static class ProcessSignals
 {
-    /// <summary>A registration that nobody refers to is removed by the garbage collector.</summary>
+    /// <summary>Keeps the registrations alive. The garbage collector would remove a registration without a reference.</summary>
     private static readonly List<PosixSignalRegistration> Registrations = [];
 
-    /// <summary>
-    /// Replaces the default action of a signal. The handler runs on another thread.
-    /// </summary>
+    /// <summary>Replaces the default action of a signal. The handler runs on another thread.</summary>
     public static void Handle(PosixSignal signal, Action handler) =>
         Registrations.Add(PosixSignalRegistration.Create(signal, context =>
         {

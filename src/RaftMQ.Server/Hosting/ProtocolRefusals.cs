@@ -8,9 +8,8 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Kestrel refuses invalid HTTP, and requests over a limit of the first line or the header, without
-/// a body. It announces each such request before it sends the answer. At that time this class adds
-/// the reason and the limit to the header.
+/// Kestrel refuses invalid HTTP, and an oversized request line or header, with a response that has no body. Kestrel raises an
+/// event before it sends that response. This class then adds the reason and the limit to the headers.
 /// </summary>
 internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>>
 {
@@ -47,8 +46,8 @@ internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>
             response.Headers.RetryAfter = reason.RetryAfterSeconds.ToString(CultureInfo.InvariantCulture);
         }
 
-        // Kestrel would remove the header before it sends the answer, so the answer is sent now. It
-        // is so short that it never waits for the client.
+        // Kestrel would remove the header before it sends the response, so the response is sent now. The response is so short
+        // that it never waits for the client.
         response.Headers.Connection = "close";
         _ = features.Get<IHttpResponseBodyFeature>()?.StartAsync();
     }

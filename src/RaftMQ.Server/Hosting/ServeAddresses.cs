@@ -12,11 +12,10 @@ namespace RaftMQ.Server.Hosting;
 internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPoint Peers, string? Warning)
 {
     /// <summary>Finds the addresses that a configuration names.</summary>
-    /// <param name="configuration">The configuration of this node.</param>
-    /// <param name="lookup">Looks up names; the system's name service unless a test says
-    /// otherwise.</param>
-    /// <exception cref="CommandFailedException">One cannot be listened on, or no other member could
-    /// reach it.</exception>
+    /// <param name="lookup">Replaces the system's name service in tests.</param>
+    /// <exception cref="CommandFailedException">
+    /// An address is not available, or no other member could reach the peer address.
+    /// </exception>
     public static async Task<ServeAddresses> FindAsync(ServeConfiguration configuration, NameLookup? lookup = null)
     {
         HostPort clientListen = configuration.ClientListen;

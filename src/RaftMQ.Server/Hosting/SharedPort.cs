@@ -8,20 +8,17 @@ using RaftMQ.Transport;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// One port for clients and other nodes, as the assignment allows. The first bytes of a connection
-/// show which of them it is. A silent connection does not delay others and is closed after a while.
-/// Silent connections count as clients.
+/// One port for clients and other nodes, as the assignment allows. The first bytes of a connection show whether a client or a
+/// node has connected. A silent connection counts as a client, delays no other connection, and is closed after a timeout.
 /// </summary>
 /// <param name="clients">Counts the connections of clients.</param>
-/// <param name="accept">Handles a connection of another node from its first byte. It ends when the
-/// connection ends.</param>
-/// <param name="logger">The log.</param>
+/// <param name="accept">Serves a connection of another node, from its first byte to its end.</param>
 internal sealed partial class SharedPort(
     ClientConnections clients, Func<Stream, EndPoint?, CancellationToken, Task> accept, ILogger logger)
 {
     /// <summary>
-    /// Connections of peers: 64 that have not introduced themselves, and one of each of 18 members.
-    /// They are among those that <see cref="OpenFileLimit.ReservedForNode"/> counts.
+    /// The most connections of peers: 64 that have not introduced themselves, and one for each of 18 members.
+    /// <see cref="OpenFileLimit.ReservedForNode"/> includes these connections.
     /// </summary>
     public const int MaxPeers = 82;
 
@@ -36,7 +33,7 @@ internal sealed partial class SharedPort(
         Gone,
     }
 
-    /// <summary>The step to put before HTTP.</summary>
+    /// <summary>The connection middleware. It must come before HTTP.</summary>
     public ConnectionDelegate Route(ConnectionDelegate http) => async connection =>
     {
         Kind kind = await WaitForFirstBytesAsync(connection);
@@ -62,8 +59,7 @@ internal sealed partial class SharedPort(
     {
         PipeReader input = connection.Transport.Input;
 
-        // ConnectionClosed is not used: it is also set when a client has only closed its sending
-        // side.
+        // ConnectionClosed is not used: that token is also cancelled when a client has only closed its sending side.
         using var limit = new CancellationTokenSource(HttpLimits.SniffTimeout);
         try
         {

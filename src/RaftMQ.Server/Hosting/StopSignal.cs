@@ -7,18 +7,15 @@ namespace RaftMQ.Server.Hosting;
 /// <param name="HandsOver">Whether clients and leadership move to other nodes first.</param>
 internal sealed record StopRequest(string Reason, bool HandsOver);
 
-/// <summary>
-/// Turns signals and the end of standard input into a request to stop. Only the first one counts.
-/// </summary>
+/// <summary>Turns signals and the end of standard input into a request to stop. Only the first request counts.</summary>
 /// <remarks>
-/// A signal that is ignored when the process starts stays ignored: SIGINT in the background of a
-/// script, SIGHUP under <c>nohup</c>.
+/// A signal that is ignored when the process starts stays ignored: SIGINT in the background of a script, SIGHUP under
+/// <c>nohup</c>.
 /// </remarks>
 internal sealed partial class StopSignal
 {
     /// <summary>
-    /// Signals that end a process unless it handles them, with their numbers on Linux (signal(7)).
-    /// .NET has no names for them.
+    /// Signals that end a process by default, with their numbers on Linux (signal(7)). .NET has no names for these signals.
     /// </summary>
     private static readonly (string Name, int Number)[] OtherLinuxSignals =
     [
@@ -32,9 +29,10 @@ internal sealed partial class StopSignal
     public Task<StopRequest> Requested => _requested.Task;
 
     /// <summary>Listens to the signals of this process.</summary>
-    /// <param name="supervised">Whether Ctrl-C and the terminal belong to the supervisor, and
-    /// standard input tells of its end.</param>
-    /// <param name="logger">Told of a signal that is ignored.</param>
+    /// <param name="supervised">
+    /// Whether the supervisor handles Ctrl-C and the terminal. Then the end of standard input stops the node.
+    /// </param>
+    /// <param name="logger">Gets a line for each ignored signal.</param>
     public static StopSignal OfProcess(bool supervised, ILogger logger)
     {
         var signal = new StopSignal();
@@ -59,15 +57,14 @@ internal sealed partial class StopSignal
         return signal;
     }
 
-    /// <summary>Asks for the stop.</summary>
     public void Request(StopRequest request) => _requested.TrySetResult(request);
 
     private void StopOn(string name, PosixSignal signal) =>
         ProcessSignals.Handle(signal, () => Request(new StopRequest(name, HandsOver: true)));
 
     /// <summary>
-    /// SIGHUP asks a service to read its configuration again, which a node cannot. It also comes
-    /// when a terminal is closed: a node that was started there stops.
+    /// SIGHUP asks a service to reload its configuration, which a node cannot do. SIGHUP also comes when a terminal is closed: a
+    /// node that was started in that terminal stops.
     /// </summary>
     private void ListenForHangup(ILogger logger)
     {
@@ -85,9 +82,7 @@ internal sealed partial class StopSignal
         });
     }
 
-    /// <summary>
-    /// Whether this process has a controlling terminal: only then can this file be opened (tty(4)).
-    /// </summary>
+    /// <summary>Whether this process has a controlling terminal. Only then can /dev/tty be opened (tty(4)).</summary>
     private static bool HasTerminal()
     {
         try

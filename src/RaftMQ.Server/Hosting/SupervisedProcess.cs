@@ -3,24 +3,20 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// A node that a supervisor runs (<c>raftmq dev</c>). Ctrl-C and the end of a terminal reach the
-/// whole process group. Such a node ignores them, because the supervisor handles them. The
-/// supervisor holds the other end of the node's standard input. When that is closed, also because
-/// the supervisor has ended, the node stops. SIGTERM stops only this node, which then hands over
-/// its leadership.
+/// A node under the supervisor of <c>raftmq dev</c>. Ctrl-C and the end of a terminal reach the whole process group. The node
+/// ignores both, because the supervisor handles them. The supervisor holds the other end of the node's standard input. The node
+/// stops when that pipe is closed, also if the supervisor has died. SIGTERM stops only this node, which then hands over its
+/// leadership.
 /// </summary>
 internal static class SupervisedProcess
 {
-    /// <summary>The option that marks such a node.</summary>
+    /// <summary>The option that marks a supervised node.</summary>
     public const string Option = "--supervised";
 
-    // Kept until the end of the process. A collected registration would no longer ignore the
-    // signals.
+    // Kept until the end of the process. A collected registration would no longer ignore the signals.
     private static PosixSignalRegistration[] _ignored = [];
 
-    /// <summary>
-    /// Call it first: from here on, signals of the terminal do not end this process.
-    /// </summary>
+    /// <summary>Call this method first: afterwards, signals of the terminal do not end this process.</summary>
     public static void IgnoreTerminalIfSupervised(string[] args)
     {
         if (args.Contains(Option))
@@ -29,9 +25,7 @@ internal static class SupervisedProcess
         }
     }
 
-    /// <summary>
-    /// Calls back when standard input has ended, because the supervisor has ended.
-    /// </summary>
+    /// <summary>Calls back when standard input has ended, because the supervisor has ended.</summary>
     public static void OnSupervisorGone(Action gone)
     {
         var watch = new Thread(() =>
@@ -46,7 +40,7 @@ internal static class SupervisedProcess
             }
             catch (IOException)
             {
-                // A closed or broken pipe means the same.
+                // A closed or broken pipe also means that the supervisor has ended.
             }
 
             gone();

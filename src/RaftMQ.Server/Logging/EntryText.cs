@@ -9,10 +9,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Server.Logging;
 
-/// <summary>
-/// Describes log entries. Text from a log is escaped before it is written to a terminal, because
-/// nobody has checked it.
-/// </summary>
+/// <summary>Describes log entries. Text from a log is untrusted, so it is escaped before it reaches a terminal.</summary>
 internal static class EntryText
 {
     private const int LongestText = 80;
@@ -63,7 +60,7 @@ internal static class EntryText
                 .ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
             : time.ToString();
 
-    /// <summary>The content of an entry in a few words; empty for a no-op.</summary>
+    /// <summary>Describes an entry in a few words; empty for a no-op.</summary>
     public static string ContentOf(in LogEntry entry)
     {
         try

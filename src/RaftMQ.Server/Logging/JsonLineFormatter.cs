@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging.Console;
 namespace RaftMQ.Server.Logging;
 
 /// <summary>
-/// Log lines as JSON, one object in each line:
-/// <c>{"time":"2026-01-31T12:00:01.250Z","level":"info","event":"BecameLeader", …}</c>.
+/// Log lines as JSON, one object in each line: <c>{"time":"2026-01-31T12:00:01.250Z","level":"info","event":"BecameLeader",
+/// …}</c>.
 /// </summary>
 internal sealed class JsonLineFormatter() : ConsoleFormatter(FormatterName)
 {

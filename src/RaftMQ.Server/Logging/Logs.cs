@@ -3,15 +3,11 @@ using Microsoft.Extensions.Logging.Console;
 
 namespace RaftMQ.Server.Logging;
 
-/// <summary>
-/// The logs of the program. They go to standard error, because standard output is for the result of
-/// a command.
-/// </summary>
+/// <summary>The logs of the program. They go to standard error, because standard output is for the result of a command.</summary>
 internal static class Logs
 {
     /// <summary>
-    /// Creates the loggers of this process. From then on nothing in it waits for the reader of
-    /// standard error.
+    /// Creates the loggers of this process. From then on, the process never waits for the reader of standard error.
     /// </summary>
     public static ILoggerFactory Create(LogFormat format)
     {

@@ -4,9 +4,9 @@ using System.Threading.Channels;
 namespace RaftMQ.Server.Logging;
 
 /// <summary>
-/// Text on its way to a terminal, a pipe or a file. Writers never wait, also when nobody reads the
-/// output (Ctrl-S on a terminal, a full pipe): one thread writes the lines. When too many wait, the
-/// oldest are dropped. Their number is written in their place.
+/// Buffers text for a terminal, a pipe or a file. Writers never wait, even when nobody reads the output (Ctrl-S on a terminal, a
+/// full pipe): a separate thread writes the lines. When too many lines wait, the oldest lines are dropped, and their count is
+/// written instead.
 /// </summary>
 internal sealed class OutputQueue : TextWriter
 {
@@ -23,7 +23,7 @@ internal sealed class OutputQueue : TextWriter
 
     /// <summary>Starts the thread that writes.</summary>
     /// <param name="output">Where the lines go.</param>
-    /// <param name="formatLoss">Makes a line of the sentence that counts the lost lines.</param>
+    /// <param name="formatLoss">Formats the sentence that counts the lost lines as a line of this output.</param>
     public OutputQueue(TextWriter output, Func<string, string> formatLoss)
     {
         (_output, _formatLoss) = (output, formatLoss);
@@ -36,16 +36,14 @@ internal sealed class OutputQueue : TextWriter
     public override Encoding Encoding => _output.Encoding;
 
     /// <summary>
-    /// Puts a queue before standard error. The end of the process waits for the last lines, for a
-    /// second at most.
+    /// Puts a queue before standard error. The end of the process waits for the last lines, for a second at most.
     /// </summary>
     public static void ReplaceStandardError(Func<string, string> formatLoss) =>
         Console.SetError(FlushedAtExit(new OutputQueue(Console.Error, formatLoss)));
 
     /// <summary>
-    /// A queue for standard output that ends in the same way. It does not replace
-    /// <see cref="Console.Out"/>: .NET locks that object while it writes, so that everybody who
-    /// used it would wait, too.
+    /// A queue for standard output, which is flushed in the same way at the end. The queue does not replace
+    /// <see cref="Console.Out"/>: .NET locks that object while it writes, so every user of that object would wait, too.
     /// </summary>
     public static OutputQueue ToStandardOutput(Func<string, string> formatLoss) =>
         FlushedAtExit(new OutputQueue(Console.Out, formatLoss));
@@ -94,7 +92,7 @@ internal sealed class OutputQueue : TextWriter
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                // A full disk, or a terminal that is gone.
+                // A full disk, or a closed terminal.
                 Interlocked.Add(ref _lost, lost + 1);
             }
         }

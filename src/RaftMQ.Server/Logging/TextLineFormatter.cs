@@ -4,10 +4,7 @@ using Microsoft.Extensions.Logging.Console;
 
 namespace RaftMQ.Server.Logging;
 
-/// <summary>
-/// Log lines as text: <c>12:00:01 info  became leader of term 3</c>. On a terminal the level has a
-/// colour.
-/// </summary>
+/// <summary>Log lines as text: <c>12:00:01 info  became leader of term 3</c>. On a terminal the level has a colour.</summary>
 internal sealed class TextLineFormatter() : ConsoleFormatter(FormatterName)
 {
     public const string FormatterName = "raftmq-text";

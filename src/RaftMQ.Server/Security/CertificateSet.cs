@@ -8,18 +8,18 @@ namespace RaftMQ.Server.Security;
 
 /// <summary>The checked contents of a TLS folder.</summary>
 /// <param name="Own">The certificate with its key and its chain.</param>
-/// <param name="Authorities">Those in <c>ca.crt</c>. A public folder may have none.</param>
-/// <param name="ExpiresAt">When the certificate or one of its authorities ends.</param>
+/// <param name="Authorities">The certificates in <c>ca.crt</c>. A public folder may have none.</param>
+/// <param name="ExpiresAt">When the certificate or one of its authorities expires.</param>
 internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAuthorities Authorities, DateTimeOffset ExpiresAt)
 {
     private const string Renew = "create one with `raftmq secure node`";
 
     /// <summary>Checks the files of a folder.</summary>
-    /// <param name="files">The files.</param>
-    /// <param name="isNode">Whether they must hold a node certificate. Otherwise it is only shown
-    /// to clients, and may have any name and any authority.</param>
-    /// <param name="now">The time.</param>
-    /// <exception cref="TlsFolderException">They cannot be used.</exception>
+    /// <param name="isNode">
+    /// Whether the files must hold a node certificate. Any other certificate is only shown to clients, and may have any name and
+    /// any authority.
+    /// </param>
+    /// <exception cref="TlsFolderException">The files cannot be used.</exception>
     public static CertificateSet Of(TlsFiles files, bool isNode, DateTimeOffset now)
     {
         X509Certificate2Collection chain = Pem.Certificates(files.Certificate, TlsFiles.CertificateFile);
@@ -60,7 +60,7 @@ internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAu
         }
     }
 
-    /// <returns>When the first certificate of the chain ends.</returns>
+    /// <returns>The earliest expiry in the chain.</returns>
     private static DateTimeOffset CheckNode(
         X509Certificate2 own, X509Certificate2Collection intermediates, TrustedAuthorities authorities, DateTimeOffset now)
     {

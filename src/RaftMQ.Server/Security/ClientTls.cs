@@ -11,8 +11,8 @@ using RaftMQ.Transport.Tls;
 namespace RaftMQ.Server.Security;
 
 /// <summary>
-/// TLS on the ports for clients. A client needs no certificate. If it shows one, that must be
-/// valid, and the connection gets the feature <see cref="CertificateLogin"/>.
+/// TLS on the ports for clients. A client needs no certificate. If a client shows a certificate, the certificate must be valid,
+/// and the connection gets the feature <see cref="CertificateLogin"/>.
 /// </summary>
 internal sealed partial class ClientTls(NodeCertificates certificates, ILogger logger)
 {
@@ -22,8 +22,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
     private readonly LogLimiter _limiter = new();
 
     /// <summary>Adds TLS to a port.</summary>
-    /// <param name="listen">The port.</param>
-    /// <param name="protocol">Its name in ALPN (RFC 7301), for clients that offer names.</param>
+    /// <param name="protocol">The name of the protocol in ALPN (RFC 7301), for clients that offer names.</param>
     public void Use(ListenOptions listen, SslApplicationProtocol protocol)
     {
         listen.Use(CloseUnreadableHello);
@@ -39,7 +38,9 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
         });
     }
 
-    /// <summary>Kestrel would log an error for each of these connections.</summary>
+    /// <summary>
+    /// Closes a connection with an unreadable ClientHello. Kestrel would log an error for each such connection.
+    /// </summary>
     private static ConnectionDelegate CloseUnreadableHello(ConnectionDelegate next) => async connection =>
     {
         try
@@ -67,7 +68,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
             // A resumed session has lost the intermediate certificates of its client.
             AllowTlsResume = false,
 
-            // This only asks for a certificate. The callback decides.
+            // This option only asks for a certificate. The callback decides.
             ClientCertificateRequired = true,
             CertificateChainPolicy = policy,
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>

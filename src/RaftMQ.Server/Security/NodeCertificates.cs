@@ -5,7 +5,7 @@ using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Server.Security;
 
-/// <summary>The TLS folders of a running node. They are read again until it is disposed.</summary>
+/// <summary>The TLS folders of a running node. The folders are reloaded regularly until this object is disposed.</summary>
 internal sealed class NodeCertificates : IAsyncDisposable
 {
     /// <summary>The name of the gauge of <see cref="DaysLeft"/>.</summary>
@@ -22,7 +22,6 @@ internal sealed class NodeCertificates : IAsyncDisposable
     /// <summary>Loads the folders.</summary>
     /// <param name="folder">The setting <c>tls.folder</c>.</param>
     /// <param name="publicFolder">The setting <c>tls.publicFolder</c>, or null.</param>
-    /// <param name="logger">The log.</param>
     /// <exception cref="CommandFailedException">A folder cannot be used.</exception>
     public NodeCertificates(string folder, string? publicFolder, ILogger logger)
     {
@@ -37,7 +36,7 @@ internal sealed class NodeCertificates : IAsyncDisposable
     /// <summary>The node certificate in force.</summary>
     public CertificateSet Node => _node.Current;
 
-    /// <summary>The certificate in force for the client ports, if they have their own.</summary>
+    /// <summary>The separate certificate of the client ports; null if these ports use the node certificate.</summary>
     public CertificateSet? Public => _public?.Current;
 
     /// <summary>The text of <c>admin.hash</c> at the start; null if the file is missing.</summary>

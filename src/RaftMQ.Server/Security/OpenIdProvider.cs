@@ -11,8 +11,8 @@ using RaftMQ.Server.Configuration;
 namespace RaftMQ.Server.Security;
 
 /// <summary>
-/// Verifies the tokens of an OpenID Connect provider with ASP.NET's own handler. It fetches the
-/// keys of the provider and renews them. AMQP has no HTTP request, so each token gets one.
+/// Verifies the tokens of an OpenID Connect provider with ASP.NET's own handler, which fetches and renews the provider's keys.
+/// The handler needs an HTTP request and AMQP has none, so each token gets an artificial request.
 /// </summary>
 internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
 {
@@ -24,7 +24,7 @@ internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
     private readonly ILogger _logger;
     private readonly LogLimiter _limiter = new();
 
-    /// <param name="settings">They have an issuer and an audience.</param>
+    /// <param name="settings">Must have an issuer and an audience.</param>
     /// <param name="logger">Gets the reasons why tokens are refused.</param>
     public OpenIdProvider(OpenIdSettings settings, ILogger logger)
     {
@@ -46,14 +46,12 @@ internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
 
     public IDisposable? OnChange(Action<JwtBearerOptions, string?> listener) => null;
 
-    /// <summary>
-    /// A method of its own, so that only a node with a provider loads the library.
-    /// </summary>
+    /// <summary>A separate method, so that only a node with a provider loads the library.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public static Func<string, Task<OpenIdLogin?>> VerifierOf(OpenIdSettings settings, ILogger logger) =>
         new OpenIdProvider(settings, logger).VerifyAsync;
 
-    /// <summary>What a token says; null if it is not valid.</summary>
+    /// <summary>The claims of a token; null if the token is not valid.</summary>
     public async Task<OpenIdLogin?> VerifyAsync(string token)
     {
         var request = new DefaultHttpContext();

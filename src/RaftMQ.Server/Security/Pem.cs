@@ -6,8 +6,8 @@ namespace RaftMQ.Server.Security;
 /// <summary>Reads and writes certificates and keys as text (RFC 7468).</summary>
 internal static class Pem
 {
-    /// <summary>Reads all certificates of a file; there is at least one.</summary>
-    /// <exception cref="TlsFolderException">It is missing, incomplete or invalid.</exception>
+    /// <summary>Reads all certificates of a file. The result is never empty.</summary>
+    /// <exception cref="TlsFolderException">The file is missing, incomplete or invalid.</exception>
     public static X509Certificate2Collection Certificates(string? text, string file)
     {
         var certificates = new X509Certificate2Collection();
@@ -25,7 +25,7 @@ internal static class Pem
             : throw new TlsFolderException($"{file} does not hold complete certificates in PEM format; copy it again");
     }
 
-    /// <summary>Returns a certificate with its key; null if the text is not its key.</summary>
+    /// <summary>Returns a certificate with its key; null if the text is not the key of this certificate.</summary>
     public static X509Certificate2? WithKey(X509Certificate2 certificate, string key)
     {
         try

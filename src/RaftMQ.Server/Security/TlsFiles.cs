@@ -4,7 +4,7 @@ namespace RaftMQ.Server.Security;
 
 /// <summary>The texts in a TLS folder. The names are those of a Kubernetes TLS secret.</summary>
 /// <param name="Certificate">The certificate and its chain; null if the file is missing.</param>
-/// <param name="Key">Its private key; null if the file is missing.</param>
+/// <param name="Key">The private key; null if the file is missing.</param>
 /// <param name="Authorities">The trusted authorities; null if the file is missing.</param>
 internal sealed record TlsFiles(string? Certificate, string? Key, string? Authorities)
 {
@@ -16,12 +16,12 @@ internal sealed record TlsFiles(string? Certificate, string? Key, string? Author
     private const int MaxFileBytes = 1024 * 1024;
 
     /// <summary>Reads the three files.</summary>
-    /// <exception cref="TlsFolderException">One cannot be read.</exception>
+    /// <exception cref="TlsFolderException">A file cannot be read.</exception>
     public static TlsFiles Read(string folder) =>
         new(ReadFile(folder, CertificateFile), ReadFile(folder, KeyFile), ReadFile(folder, AuthoritiesFile));
 
-    /// <summary>Reads one file; null if it is missing.</summary>
-    /// <exception cref="TlsFolderException">It cannot be read.</exception>
+    /// <summary>Reads one file; null if the file is missing.</summary>
+    /// <exception cref="TlsFolderException">The file cannot be read.</exception>
     public static string? ReadFile(string folder, string name)
     {
         try

@@ -4,8 +4,8 @@ using RaftMQ.Broker;
 namespace RaftMQ.Server.Security;
 
 /// <summary>
-/// A folder with certificates that may be replaced while the node runs. The contents of the files
-/// are compared, because a file watcher misses the symbolic link that Kubernetes swaps.
+/// A folder with certificates that may be replaced while the node runs. The contents of the files are compared, because a file
+/// watcher misses the symbolic link that Kubernetes swaps.
 /// </summary>
 internal sealed partial class TlsFolder
 {
@@ -27,11 +27,8 @@ internal sealed partial class TlsFolder
     private DateTimeOffset? _warnedAt;
 
     /// <summary>Loads a folder.</summary>
-    /// <param name="path">The folder.</param>
     /// <param name="isNode">See <see cref="CertificateSet.Of"/>.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="logger">The log.</param>
-    /// <exception cref="TlsFolderException">Its files cannot be used.</exception>
+    /// <exception cref="TlsFolderException">The files of the folder cannot be used.</exception>
     public TlsFolder(string path, bool isNode, TimeProvider time, ILogger logger)
     {
         (_path, _isNode, _time, _logger) = (path, isNode, time, logger);
@@ -41,15 +38,15 @@ internal sealed partial class TlsFolder
         WarnOfExpiry();
     }
 
-    /// <summary>The certificates for new connections. Any thread may read it.</summary>
+    /// <summary>The certificates for new connections. Thread-safe.</summary>
     public CertificateSet Current => _current;
 
-    /// <summary>The days until they expire; negative afterwards.</summary>
+    /// <summary>The days until the certificates expire; negative afterwards.</summary>
     public double DaysLeft => (_current.ExpiresAt - _time.GetUtcNow()).TotalDays;
 
     /// <summary>
-    /// Reads the files again. New ones are checked when two calls in a row have found the same, so
-    /// that a copy in progress causes no warning. Only one thread may call it at a time.
+    /// Reads the files again. Changed files are checked only when two calls in a row have read the same text, so that a copy in
+    /// progress causes no warning. Not thread-safe.
     /// </summary>
     public void Poll()
     {

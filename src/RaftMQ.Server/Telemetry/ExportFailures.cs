@@ -3,7 +3,7 @@ using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Server.Telemetry;
 
-/// <summary>Logs that an export has failed. The SDK reports that only as an event.</summary>
+/// <summary>Logs a failed export. The SDK reports the failure only as an event.</summary>
 internal sealed partial class ExportFailures(ILogger logger) : EventListener
 {
     private readonly LogLimiter _limiter = new(1, TimeSpan.FromMinutes(10), TimeProvider.System);

@@ -9,8 +9,7 @@ using RaftMQ.Node.Telemetry;
 namespace RaftMQ.Server.Telemetry;
 
 /// <summary>
-/// Sends metrics and spans to a collector until it is disposed. The SDK of OpenTelemetry reads its
-/// own variables, and sends from threads of its own.
+/// Sends metrics and spans to a collector. The SDK of OpenTelemetry reads its own variables, and sends from its own threads.
 /// </summary>
 internal sealed partial class OtlpExport : IDisposable
 {
@@ -42,7 +41,7 @@ internal sealed partial class OtlpExport : IDisposable
 
     public void Dispose()
     {
-        // Disposing alone would wait for seconds if the collector does not answer.
+        // Disposing alone would wait for seconds if the collector does not respond.
         _sdk.TracerProvider.Shutdown(LastExportMs);
         _sdk.MeterProvider.Shutdown(LastExportMs);
         _sdk.Dispose();

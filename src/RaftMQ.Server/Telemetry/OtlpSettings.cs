@@ -3,17 +3,16 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Server.Telemetry;
 
 /// <summary>
-/// What the standard variables of OpenTelemetry ask a node to export. It uses no type of the SDK,
-/// so that a node without an endpoint never loads it.
+/// What the standard variables of OpenTelemetry ask a node to export. This record uses no type of the SDK, so that a node without
+/// an endpoint never loads the SDK.
 /// </summary>
 /// <param name="Metrics">Whether metrics are exported.</param>
 /// <param name="Traces">Whether spans are exported.</param>
 internal sealed record OtlpSettings(bool Metrics, bool Traces)
 {
     /// <summary>Reads the variables; null if nothing is exported.</summary>
-    /// <param name="environment">All variables.</param>
     /// <param name="hasMetrics">The setting <c>metrics.enabled</c>.</param>
-    /// <exception cref="CommandFailedException">An endpoint is no address.</exception>
+    /// <exception cref="CommandFailedException">An endpoint is not a valid address.</exception>
     public static OtlpSettings? Read(IReadOnlyDictionary<string, string> environment, bool hasMetrics)
     {
         if (Is("OTEL_SDK_DISABLED", "true"))
