@@ -11,11 +11,9 @@ using RaftMQ.Http.Reports;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// Counts and limits the connections of clients. A connection over the limit gets an error as the
-/// answer to its first request, and is closed. Only a few of these connections wait for a request
-/// at a time.
+/// Counts and limits the connections of clients. A connection over the limit gets an error response to its first request, and is
+/// closed. Only a few such connections wait for a request at a time.
 /// </summary>
-/// <param name="options">How many there may be, and what else clients may take.</param>
 public sealed class ClientConnections(HttpOptions options)
 {
     private readonly CancellationTokenSource _draining = new();
@@ -26,17 +24,15 @@ public sealed class ClientConnections(HttpOptions options)
     public HttpOptions Options => options;
 
     /// <summary>
-    /// Whether the node is about to stop. Each answer then says that it is the last on its
-    /// connection, so that the client goes on elsewhere and loses no request.
+    /// Whether the node is about to stop. Each response then closes its connection, so that the client moves to another node and
+    /// loses no request.
     /// </summary>
     public bool IsDraining => _draining.IsCancellationRequested;
 
-    /// <summary>
-    /// Cancelled when the node is about to stop. Requests that wait for messages end then.
-    /// </summary>
+    /// <summary>Cancelled when the node is about to stop. Long polls end then.</summary>
     public CancellationToken Draining => _draining.Token;
 
-    /// <summary>Connections at the moment.</summary>
+    /// <summary>The number of open connections.</summary>
     public int Count => Volatile.Read(ref _count);
 
     internal UserConnections Users { get; } = new(options.MaxConnections);
@@ -44,7 +40,7 @@ public sealed class ClientConnections(HttpOptions options)
     /// <summary>The node is about to stop.</summary>
     public void BeginDraining() => _draining.Cancel();
 
-    /// <summary>To be put before everything else.</summary>
+    /// <summary>Connection middleware that enforces the limit. It must run before HTTP.</summary>
     public ConnectionDelegate Bound(ConnectionDelegate next) => Bound(next, RefuseAsync);
 
     /// <summary>Passes a connection over the limit to <paramref name="refuse"/>.</summary>
@@ -67,15 +63,14 @@ public sealed class ClientConnections(HttpOptions options)
         await refuse(connection);
     };
 
-    /// <summary>Answers the first request of a connection over the limit.</summary>
+    /// <summary>Responds to the first request of a connection over the limit.</summary>
     public async Task RefuseAsync(ConnectionContext connection)
     {
         using var patience = new CancellationTokenSource(HttpLimits.RefusalPatience);
         using CancellationTokenRegistration end = patience.Token.Register(() => connection.Abort());
         try
         {
-            // Reads the beginning of the first request before it closes the connection. Closing
-            // with unread bytes resets the connection, and the answer may be lost.
+            // Closing with unread bytes resets the connection, and the response may be lost. So read first.
             ReadResult read = await _silent.ReadAsync(connection, patience.Token);
             byte[] answer = Health.IsLivenessProbe(read.Buffer) ? Health.Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);

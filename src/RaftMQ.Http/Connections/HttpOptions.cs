@@ -1,40 +1,32 @@
 namespace RaftMQ.Http.Connections;
 
-/// <summary>
-/// What clients may take of a node, as the configuration has it (keys <c>http.…</c>). Listed in
-/// <c>docs/reference/limits.md</c>.
-/// </summary>
+/// <summary>The configurable limits for clients: the keys <c>http.…</c> in <c>docs/reference/limits.md</c>.</summary>
 public sealed record HttpOptions
 {
-    /// <summary>Connections at a time; a further one is refused with 429 and closed.</summary>
+    /// <summary>The most open connections. A further connection is refused with 429 and closed.</summary>
     public int MaxConnections { get; init; } = 4_096;
 
-    /// <summary>All header fields of a request in bytes.</summary>
+    /// <summary>The most bytes of all header fields of a request.</summary>
     public int MaxHeaderBytes { get; init; } = 16 * 1024;
 
-    /// <summary>How long the header fields of a request may take, in milliseconds.</summary>
+    /// <summary>The timeout for receiving the header fields of a request, in milliseconds.</summary>
     public int HeadersTimeoutMs { get; init; } = 15_000;
 
-    /// <summary>
-    /// How long a connection may do nothing between two requests, in milliseconds.
-    /// </summary>
+    /// <summary>How long a connection may be idle between two requests, in milliseconds.</summary>
     public int KeepAliveMs { get; init; } = 130_000;
 
-    /// <summary>
-    /// The least rate of a body in either direction, once <see cref="HttpLimits.DataRateGrace"/> is
-    /// over.
-    /// </summary>
+    /// <summary>The lowest rate of a body in either direction, after <see cref="HttpLimits.DataRateGrace"/>.</summary>
     public int MinDataBytesPerSecond { get; init; } = 240;
 
     /// <summary>
-    /// Bytes of bodies over <see cref="HttpLimits.SmallBodyBytes"/> being received at a time, over
-    /// all connections; beyond it a request is refused with 429.
+    /// The memory for all bodies over <see cref="HttpLimits.SmallBodyBytes"/> together. A request that exceeds this limit is
+    /// refused with 429.
     /// </summary>
     public long MaxLargeBodyBytes { get; init; } = 128 * 1024 * 1024;
 
     /// <summary>
-    /// Lists and other large responses that are in memory at a time, at least 2. One user gets half of them, rounded up.
-    /// Further requests wait.
+    /// The most lists and other large responses in memory; at least 2. One user gets half of this number, rounded up. Further
+    /// requests wait.
     /// </summary>
     public int MaxLists { get; init; } = 16;
 

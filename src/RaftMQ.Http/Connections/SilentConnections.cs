@@ -5,18 +5,17 @@ using RaftMQ.Node.Connections;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// Connections that have sent nothing yet. When there are too many, the oldest is closed. So silent
-/// clients cannot block other clients.
+/// Connections that have sent nothing yet. The oldest is evicted when there are too many, so that silent clients cannot block
+/// other clients.
 /// </summary>
-/// <param name="max">The most at a time, as of now.</param>
+/// <param name="max">Returns the current limit.</param>
 public sealed class SilentConnections(Func<int> max)
 {
     private readonly UnfinishedHandshakes _silent = new(max);
 
     /// <summary>Waits for bytes.</summary>
-    /// <exception cref="OperationCanceledException">None came in time.</exception>
-    /// <exception cref="IOException">The connection has ended, or was closed for a newer
-    /// one.</exception>
+    /// <exception cref="OperationCanceledException">No bytes arrived in time.</exception>
+    /// <exception cref="IOException">The connection has ended, or was evicted.</exception>
     public async ValueTask<ReadResult> ReadAsync(ConnectionContext connection, CancellationToken patience)
     {
         PipeReader input = connection.Transport.Input;

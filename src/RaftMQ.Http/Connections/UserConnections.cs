@@ -7,10 +7,10 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// Keeps one user from taking all connections of the port, for example with long polls. A connection counts for the first user
-/// that logs in on it, until it is closed.
+/// Keeps one user from occupying all connections of the port, for example with long polls. Until a connection is closed, it
+/// counts for the first user that has logged in on it.
 /// </summary>
-/// <param name="maxConnections">The connections of the port.</param>
+/// <param name="maxConnections">The limit of the whole port.</param>
 internal sealed class UserConnections(int maxConnections)
 {
     private readonly Dictionary<string, int> _ofUsers = [];
@@ -18,7 +18,7 @@ internal sealed class UserConnections(int maxConnections)
     private int _count;
 
     /// <summary>Counts the connection of a request, unless it is counted already.</summary>
-    /// <exception cref="ProblemException">The user has its share. The connection is closed after the response.</exception>
+    /// <exception cref="ProblemException">The user has reached its limit. The connection is closed after the response.</exception>
     public void Count(HttpContext context, string user)
     {
         if (context.Features.Get<IConnectionItemsFeature>()?.Items is not { } items || items.ContainsKey(this))

@@ -6,7 +6,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Course;
 
-/// <summary>The answers of the course API, to the byte.</summary>
+/// <summary>Writes the responses of the course API, exactly as the assignment defines them.</summary>
 internal static class CourseAnswer
 {
     private const int TopicsInAPiece = 32;
@@ -30,7 +30,6 @@ internal static class CourseAnswer
     }
 
     /// <summary><c>{"success":true,"message":M}</c></summary>
-    /// <returns>Ends when the answer is sent.</returns>
     public static async Task MessageAsync(HttpContext context, ReadOnlyMemory<byte> message)
     {
         PipeWriter body = context.Response.BodyWriter;
@@ -43,7 +42,6 @@ internal static class CourseAnswer
     }
 
     /// <summary><c>{"success":true,"topics":[…]}</c></summary>
-    /// <returns>Ends when the client has taken all but the last pieces.</returns>
     public static async Task TopicsAsync(HttpContext context, IReadOnlyList<QueueName> topics)
     {
         PipeWriter body = context.Response.BodyWriter;
@@ -65,7 +63,7 @@ internal static class CourseAnswer
         body.Write(TopicsEnd);
         if (context.Response.HasStarted)
         {
-            // The web server sends an answer at its end only if nothing of it was sent before.
+            // Kestrel flushes at the end of a request only if the response has not started.
             await body.FlushAsync(context.RequestAborted);
         }
     }

@@ -14,8 +14,8 @@ internal static class CourseBody
 {
     private static readonly JsonReaderOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
-    /// <returns>The topic, whose name is not checked yet, and the message in UTF-8, which is empty in a body without one.</returns>
-    /// <exception cref="ProblemException">The body is not such an object.</exception>
+    /// <returns>The unchecked topic, and the message in UTF-8 or an empty array.</returns>
+    /// <exception cref="ProblemException">The body is not an object with these fields.</exception>
     public static (string Topic, byte[] Message) Read(ReadOnlySpan<byte> body, bool hasMessage)
     {
         string example = hasMessage ? """{"topic": "…", "message": "…"}""" : """{"topic": "…"}""";
@@ -27,12 +27,14 @@ internal static class CourseBody
         if (body.StartsWith("\uFEFF"u8))
         {
             throw Refused(
-                Reason.BadJson, "the body begins with a byte order mark, which JSON does not allow", $"send {example} without it");
+                Reason.BadJson, "the body begins with a byte order mark, which JSON does not allow",
+                $"send {example} without it");
         }
 
         try
         {
-            return Utf8.IsValid(body) ? ReadObject(body, hasMessage, example) : throw Refused(Reason.BadJson, "the body is not UTF-8");
+            return Utf8.IsValid(body) ? ReadObject(body, hasMessage, example)
+                : throw Refused(Reason.BadJson, "the body is not UTF-8");
         }
         catch (JsonException wrong)
         {
@@ -89,7 +91,8 @@ internal static class CourseBody
         }
 
         return reader.TokenType == JsonTokenType.String ? Utf8String.Read(ref reader) : throw Refused(
-            Reason.WrongType, $"the field \"{field}\" is {JsonKind.Describe(reader.TokenType)}", $"it must be a string: {example}");
+            Reason.WrongType, $"the field \"{field}\" is {JsonKind.Describe(reader.TokenType)}",
+            $"it must be a string: {example}");
     }
 
     private static ProblemException Refused(Reason reason, string what, string? advice = null) =>

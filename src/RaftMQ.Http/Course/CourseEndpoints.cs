@@ -17,7 +17,8 @@ internal static class CourseEndpoints
     {
         RouteGroupBuilder api = routes.MapGroup("").WithTags(Tag);
         api.MapPut("/topic", CreateTopicAsync).Requires(Requirement.UsesVirtualHost)
-            .WithMetadata(JsonBody.MetadataOf<CourseTopicRequest>()).Produces<CourseSuccessResponse>(StatusCodes.Status201Created);
+            .WithMetadata(JsonBody.MetadataOf<CourseTopicRequest>())
+            .Produces<CourseSuccessResponse>(StatusCodes.Status201Created);
         api.MapGet("/topic", ListTopicsAsync).AndHead().Requires(Requirement.SeesVirtualHost).Produces<CourseTopicsResponse>();
         api.MapPut("/message", PutMessageAsync).Requires(Requirement.UsesVirtualHost)
             .WithMetadata(JsonBody.MetadataOf<CourseMessageRequest>()).Produces<CourseSuccessResponse>();
@@ -33,7 +34,8 @@ internal static class CourseEndpoints
         PathString path = context.Request.Path;
         foreach (PathString root in _roots)
         {
-            if (path.StartsWithSegments(root) && (path.Value!.EndsWith('/') || !path.StartsWithSegments(root, StringComparison.Ordinal)))
+            if (path.StartsWithSegments(root)
+                && (path.Value!.EndsWith('/') || !path.StartsWithSegments(root, StringComparison.Ordinal)))
             {
                 throw new ProblemException(path.Value == "/message/" ? QueueNames.Check("")! : ErrorMiddleware.NotFound(context));
             }
@@ -43,7 +45,8 @@ internal static class CourseEndpoints
     }
 
     /// <summary>Create a topic.</summary>
-    internal static async Task CreateTopicAsync(HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
+    internal static async Task CreateTopicAsync(
+        HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
     {
         (QueueName topic, _) = await ReadAsync(context.Request, service, hasMessage: false);
         await session.DeclareQueueAsync(topic, QueueDeclaration.Of(QueueSettings.Default), mustBeNew: true, key.Text);
@@ -55,7 +58,8 @@ internal static class CourseEndpoints
         await CourseAnswer.TopicsAsync(context, await session.ListQueueNamesAsync(0));
 
     /// <summary>Publish a message.</summary>
-    internal static async Task PutMessageAsync(HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
+    internal static async Task PutMessageAsync(
+        HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
     {
         (QueueName topic, byte[] payload) = await ReadAsync(context.Request, service, hasMessage: true);
         var message = new NewMessage(MessageContent.For(topic, payload)) { MustRoute = true };

@@ -32,7 +32,8 @@ internal static class BindingEndpoints
     {
         ReadOnlyMemory<byte> part = Utf8Text.Of(search ?? "").Bytes;
         BindingInfo[] found = await session.ListBindingsAsync(
-            session.VirtualHost.Number, binding => HasPart(binding.Exchange) || HasPart(binding.Target) || HasPart(binding.RoutingKey));
+            session.VirtualHost.Number,
+            binding => HasPart(binding.Exchange) || HasPart(binding.Target) || HasPart(binding.RoutingKey));
         BindingInfo[] page = [.. found.OrderBy(binding => binding.Number).Skip(offset).Take(limit)];
         return TypedResults.Ok(new BindingListResponse(page.Select(ResponseOf), found.Length));
 
@@ -133,7 +134,8 @@ internal static class BindingEndpoints
             return response;
         }
 
-        ILookup<bool, Field> isMatch = ((List<Field>)[.. binding.Arguments]).ToLookup(each => each.Name.Span.SequenceEqual("x-match"u8));
+        ILookup<bool, Field> isMatch =
+            ((List<Field>)[.. binding.Arguments]).ToLookup(each => each.Name.Span.SequenceEqual("x-match"u8));
         return response with
         {
             Headers = FieldJson.ToElement(FieldTable.Join([.. isMatch[false]])),

@@ -64,15 +64,18 @@ internal static class ExchangeEndpoints
     /// <summary>Delete an exchange with its bindings.</summary>
     /// <param name="ifUnused">Only if no binding leads from the exchange.</param>
     internal static async Task<Ok<DeleteExchangeResponse>> DeleteExchangeAsync(
-        BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false) =>
-        TypedResults.Ok(new DeleteExchangeResponse(
-            await session.DeleteExchangeAsync(session.VirtualHost.Number, RoutePaths.ExistingName(exchange), ifUnused, key.Text)));
+        BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false)
+    {
+        Utf8Text name = RoutePaths.ExistingName(exchange);
+        long bindings = await session.DeleteExchangeAsync(session.VirtualHost.Number, name, ifUnused, key.Text);
+        return TypedResults.Ok(new DeleteExchangeResponse(bindings));
+    }
 
     private static ExchangeResponse ResponseOf(ExchangeInfo exchange)
     {
         ExchangeSettings settings = exchange.Settings;
         return new ExchangeResponse(
-            $"{exchange.Name}", $"{settings.Type}".ToLowerInvariant(), settings.Alternate.IsEmpty ? null : $"{settings.Alternate}",
-            settings.AutoDelete, settings.IsInternal);
+            $"{exchange.Name}", $"{settings.Type}".ToLowerInvariant(),
+            settings.Alternate.IsEmpty ? null : $"{settings.Alternate}", settings.AutoDelete, settings.IsInternal);
     }
 }

@@ -22,7 +22,8 @@ internal static class HeaderTable
             foreach (JsonProperty header in headers.EnumerateObject())
             {
                 string name = header.Name;
-                if (Encoding.UTF8.GetByteCount(name) > FieldBounds.MaxTextBytes || !values.TryAdd(name, ValueOf(name, header.Value)))
+                if (Encoding.UTF8.GetByteCount(name) > FieldBounds.MaxTextBytes
+                    || !values.TryAdd(name, ValueOf(name, header.Value)))
                 {
                     throw FieldRule.Refused(
                         Field, Reason.BadValue, $"\"{name}\" in \"{Field}\" is there twice or too long",
@@ -43,7 +44,8 @@ internal static class HeaderTable
     public static FieldTable? Read(IHeaderDictionary headers)
     {
         List<KeyValuePair<string, object?>> values = [];
-        foreach (string key in headers.Keys.Where(key => key.StartsWith(HeaderNames.MessageHeader, StringComparison.OrdinalIgnoreCase)))
+        foreach (string key in headers.Keys.Where(key =>
+            key.StartsWith(HeaderNames.MessageHeader, StringComparison.OrdinalIgnoreCase)))
         {
             string name = key[HeaderNames.MessageHeader.Length..];
             int bytes = Encoding.UTF8.GetByteCount(name);

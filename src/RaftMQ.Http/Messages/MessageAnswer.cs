@@ -9,7 +9,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Http.Messages;
 
-/// <summary>Sends messages to a client.</summary>
+/// <summary>Streams messages to a client. Each method ends when its response is flushed.</summary>
 internal static class MessageAnswer
 {
     private const string UnknownType = "application/octet-stream";
@@ -33,7 +33,7 @@ internal static class MessageAnswer
     /// <summary>Sends <c>{"messages":[…]}</c>.</summary>
     public static async Task SendAsync(HttpContext context, IReadOnlyList<MessageJson> messages)
     {
-        // Headers are encoded as a whole, and may take six times the memory that their message counts with.
+        // The headers of a message are encoded in one piece. Escaped, they may need six times their stored size.
         if (messages.Any(message => message.HeadBytes > PieceBytes))
         {
             await ApiRequest.Of(context).ReserveResponseAsync();
@@ -58,9 +58,7 @@ internal static class MessageAnswer
         await body.FlushAsync(context.RequestAborted);
     }
 
-    /// <summary>Sends the body of one message as it is. Without a message the status is
-    /// 204.</summary>
-    /// <returns>Ends when the answer is sent.</returns>
+    /// <summary>Sends the payload of one message as it is. Without a message the status is 204.</summary>
     public static async Task SendRawAsync(HttpContext context, QueueName queue, IReadOnlyList<TakenMessage> received)
     {
         HttpResponse response = context.Response;
@@ -87,7 +85,7 @@ internal static class MessageAnswer
         await JsonAnswer.SendAsync(context, message.Content.Body);
     }
 
-    /// <summary>The headers that HTTP can represent.</summary>
+    /// <summary>The message headers that HTTP can represent.</summary>
     private static IEnumerable<(string Name, string Value)> HeadersOf(MessageProperties properties)
     {
         if (properties.Headers is not { } headers)

@@ -10,12 +10,12 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Http.Messages;
 
 /// <summary>
-/// A message as JSON, in two parts: everything before the body, and the body, which may be large
+/// A <see cref="Contracts.MessageResponse"/> in two parts: the head with all other fields, and the payload, which may be large
 /// and is never copied.
 /// </summary>
 internal sealed class MessageJson
 {
-    /// <summary>A larger head is encoded again when it is sent, so that only one is in memory at a time.</summary>
+    /// <summary>A larger head is encoded again when it is sent, so that only one large head is in memory at a time.</summary>
     private const int MaxKeptHeadBytes = 512;
 
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -26,9 +26,7 @@ internal sealed class MessageJson
     private readonly ReadOnlyMemory<byte> _body;
     private readonly bool _isText;
 
-    /// <summary>Prepares a message.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="body">Its body, or the part of it that is sent.</param>
+    /// <param name="body">The payload, or the part of the payload that is sent.</param>
     /// <param name="writeFirst">Writes the first fields.</param>
     public MessageJson(in TakenMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter> writeFirst)
     {
@@ -39,10 +37,10 @@ internal sealed class MessageJson
 
     private static ReadOnlySpan<byte> End => "\"}"u8;
 
-    /// <summary>The number of bytes before the body.</summary>
+    /// <summary>The number of bytes before the payload.</summary>
     public int HeadBytes { get; }
 
-    /// <summary>The number of bytes.</summary>
+    /// <summary>The number of bytes of the whole JSON object.</summary>
     public int Length => HeadBytes + End.Length
         + (_isText ? JsonText.EscapedLength(_body.Span) : Base64.GetMaxEncodedToUtf8Length(_body.Length));
 

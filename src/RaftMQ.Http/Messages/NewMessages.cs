@@ -43,7 +43,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         return Of(message, payload, message.Headers is { } headers ? HeaderTable.Read(headers, example) : null);
     }
 
-    /// <summary>Reads the other fields from the headers, and from the query, which <see cref="QueryCheck"/> has checked.</summary>
+    /// <summary>Reads the other fields from the headers and the query. <see cref="QueryCheck"/> has checked the query.</summary>
     /// <exception cref="ProblemException">A header is wrong, or the message is too large.</exception>
     public NewMessage FromRaw(byte[] payload)
     {
@@ -87,7 +87,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         byte[] encoded = properties.Encode();
         if (encoded.Length > MessageContent.MaxPropertyBytes)
         {
-            throw Refused("headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
+            throw Refused(
+                "headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
         }
 
         QueueName queue = isExchange ? default : new QueueName(name.Bytes, session.VirtualHost.Number);
@@ -99,7 +100,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         MessageContent content = MessageContent.For(queue, payload) with { Properties = WithTrace(properties) ?? encoded };
         ExchangeMessageRequest? routed = isExchange ? (ExchangeMessageRequest)message : null;
         return new NewMessage(
-            routed is null ? content : content with { Exchange = name.Bytes, RoutingKey = Utf8Text.Of(routed.RoutingKey ?? "").Bytes })
+            routed is null ? content
+                : content with { Exchange = name.Bytes, RoutingKey = Utf8Text.Of(routed.RoutingKey ?? "").Bytes })
         {
             VirtualHost = session.VirtualHost.Number,
             Priority = (byte)(message.Priority ?? 0),
@@ -123,7 +125,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         }
 
         List<Field> own = [.. properties.Headers ?? default];
-        if (own.Exists(header => header.Name.Span.SequenceEqual("traceparent"u8) || header.Name.Span.SequenceEqual("tracestate"u8)))
+        if (own.Exists(header => header.Name.Span.SequenceEqual("traceparent"u8)
+            || header.Name.Span.SequenceEqual("tracestate"u8)))
         {
             return null;
         }

@@ -5,7 +5,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Messages;
 
-/// <summary>Publishes a raw payload, one message in JSON, or a list. The media type decides, so the handlers read the body.</summary>
+/// <summary>Publishes a raw payload, one message in JSON, or a list. The handlers read the body by its media type.</summary>
 internal static class PublishEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)
@@ -55,7 +55,8 @@ internal static class PublishEndpoints
     {
         BrokerSession session = context.Session();
         bool isExchange = typeof(T) == typeof(ExchangePublishRequest);
-        var messages = new NewMessages(context.Request, session, RoutePaths.ExistingName(target), isExchange, JsonBody.ExampleOf<T>());
+        var messages =
+            new NewMessages(context.Request, session, RoutePaths.ExistingName(target), isExchange, JsonBody.ExampleOf<T>());
         if (raw || !MediaType.MayBeJson(context.Request))
         {
             MediaType.RequireNotEncoded(context.Request);
@@ -75,7 +76,8 @@ internal static class PublishEndpoints
             if (field.Name != "messages" && field.Get!(request) is not null)
             {
                 throw FieldRule.Refused(
-                    null, Reason.UnknownField, $"\"{field.Name}\" conflicts with \"messages\"", "give it to each message of the list");
+                    null, Reason.UnknownField, $"\"{field.Name}\" conflicts with \"messages\"",
+                    "give it to each message of the list");
             }
         }
 

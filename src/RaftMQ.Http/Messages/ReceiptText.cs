@@ -6,30 +6,27 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Http.Messages;
 
 /// <summary>
-/// The receipt of a message as text. It names the queue by its number, so that it never fits a new
-/// queue of the same name, and has a checksum of the queue's name, so that a mistake is noticed.
+/// A receipt as text. It has the id of the queue, so that it never matches a new queue of the same name. It also has a checksum
+/// of the name, so that a receipt of another queue is noticed.
 /// </summary>
 internal static class ReceiptText
 {
     private const int PositionAt = 4;
-    private const int HandOutAt = 12;
+    private const int DeliveryAt = 12;
     private const int NameAt = 16;
     private const int Length = 20;
 
-    /// <summary>The receipt of a message from a queue.</summary>
-    public static string Of(QueueName queue, uint number, Receipt receipt)
+    public static string Of(QueueName queue, uint queueId, Receipt receipt)
     {
         Span<byte> bytes = stackalloc byte[Length];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, number);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes, queueId);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[PositionAt..], receipt.Position);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes[HandOutAt..], receipt.HandOut);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[DeliveryAt..], receipt.HandOut);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[NameAt..], queue.GetHashCode());
         return Base64Url.EncodeToString(bytes);
     }
 
-    /// <summary>Reads the receipt of a message from a queue.</summary>
-    /// <returns>The number of the queue and the receipt; null if it is not one of this
-    /// queue.</returns>
+    /// <returns>The id of the queue and the receipt; null if the text is no receipt of this queue.</returns>
     public static (uint Queue, Receipt Receipt)? Read(QueueName queue, ReadOnlySpan<char> text)
     {
         Span<byte> bytes = stackalloc byte[Length];
@@ -42,7 +39,7 @@ internal static class ReceiptText
 
         var receipt = new Receipt(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[PositionAt..]),
-            BinaryPrimitives.ReadInt32LittleEndian(bytes[HandOutAt..]));
+            BinaryPrimitives.ReadInt32LittleEndian(bytes[DeliveryAt..]));
         bool isPossible = receipt.HandOut is > 0 and <= Message.MaxHandOuts;
         return isPossible ? (BinaryPrimitives.ReadUInt32LittleEndian(bytes), receipt) : null;
     }

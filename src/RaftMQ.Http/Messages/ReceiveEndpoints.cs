@@ -10,7 +10,7 @@ namespace RaftMQ.Http.Messages;
 /// <summary>Receives messages, or peeks at them. <see cref="MessageAnswer"/> streams them, so no record is serialized.</summary>
 internal static class ReceiveEndpoints
 {
-    /// <summary>The most bytes of the messages of one peek, even if the response cuts them. A single message may be larger.</summary>
+    /// <summary>The most bytes that one peek loads, even if it cuts the payloads. A single message may be larger.</summary>
     private const int MaxPeekBytes = 1024 * 1024;
 
     public static void Map(IEndpointRouteBuilder routes)

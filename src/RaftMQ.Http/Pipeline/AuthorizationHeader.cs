@@ -13,7 +13,7 @@ internal static class AuthorizationHeader
     private const string Basic = "Basic ";
     private const string Bearer = "Bearer ";
 
-    /// <summary>The credentials of the header, or without one those of the connection.</summary>
+    /// <summary>The credentials of the header. Without the header, the client certificate of the connection.</summary>
     /// <exception cref="ProblemException">The header has another form.</exception>
     public static Credentials Read(HttpContext context)
     {
@@ -37,7 +37,9 @@ internal static class AuthorizationHeader
                     Reason.NotAuthenticated, "the header Authorization must be there once, with the scheme Basic or Bearer"));
     }
 
-    /// <summary>Nobody can register an IP address, a name without a dot, or localhost.</summary>
+    /// <summary>
+    /// Whether an attacker could own the host name. Nobody can register an IP address, a name without a dot, or localhost.
+    /// </summary>
     private static bool IsForeign(HttpRequest request)
     {
         ReadOnlySpan<char> host = request.Headers.Host.ToString();

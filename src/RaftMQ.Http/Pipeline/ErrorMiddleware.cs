@@ -48,7 +48,8 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
             // The request has no result. Without this, Kestrel would send an empty response with the status 200.
             context.Abort();
         }
-        catch (Exception end) when (end is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested)
+        catch (Exception end)
+            when (end is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested)
         {
             // The client has disconnected.
         }

@@ -3,9 +3,8 @@ using System.Buffers;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Strings of JSON out of UTF-8 bytes. Only what RFC 8259 (section 7) demands is escaped, so that a
-/// message comes back as it was sent; the framework's encoders escape more (characters beyond the
-/// basic plane, among others) and do not tell the length beforehand.
+/// Escapes UTF-8 for JSON strings. It escapes only what RFC 8259 (section 7) demands, so that a message comes back as it was
+/// sent. The encoders of .NET escape more, and do not tell the length in advance.
 /// </summary>
 internal static class JsonText
 {
@@ -15,7 +14,7 @@ internal static class JsonText
     private static readonly SearchValues<byte> MustEscape =
         SearchValues.Create([.. Enumerable.Range(0, 0x20).Select(code => (byte)code), (byte)'"', (byte)'\\']);
 
-    /// <summary>How many bytes <paramref name="text"/> takes between the quotes.</summary>
+    /// <summary>The length of the escaped text, without quotes.</summary>
     public static int EscapedLength(ReadOnlySpan<byte> text)
     {
         int length = text.Length;
@@ -29,7 +28,7 @@ internal static class JsonText
         return length;
     }
 
-    /// <summary>Writes what stands between the quotes.</summary>
+    /// <summary>Writes the escaped text, without quotes.</summary>
     public static void WriteEscaped(IBufferWriter<byte> output, ReadOnlySpan<byte> text)
     {
         int next;

@@ -6,9 +6,9 @@ using RaftMQ.Broker;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// The right of a request to keep a large response. The response is written through it, so it knows how long the request
-/// has waited for its client. It closes the connection of a client that reads slowly while another user needs the place, or
-/// that reads nothing while its own user needs the place.
+/// The right of a request to keep a large response in memory. The response is written through this class, which measures how long
+/// the request waits for its client. A client is disconnected if it reads slowly while another user needs the place, or if it
+/// reads nothing while its own user needs the place.
 /// </summary>
 internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
 {
@@ -35,7 +35,7 @@ internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
 
     PipeWriter IHttpResponseBodyFeature.Writer => this;
 
-    /// <summary>Gives a request the place that its user has just got.</summary>
+    /// <summary>Attaches a place that the user has just acquired to a request.</summary>
     public static void Attach(HttpContext context, Turns places, string user, TimeSpan patience)
     {
         var place = new ListPlace(context, places, user, patience);

@@ -4,19 +4,18 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Refuses requests that a page of another web site sends from the browser of a user. The page
-/// cannot read the answers, but it could publish messages, and remove them with a GET.
+/// Refuses cross-site requests from browsers. A page of another site cannot read the responses, but it could publish messages,
+/// and remove messages with a GET.
 /// </summary>
 internal static class OtherSites
 {
-    /// <summary>Passes on all other requests.</summary>
     /// <exception cref="ProblemException">Another site has sent the request.</exception>
     public static Task HandleAsync(HttpContext context, RequestDelegate next) =>
         IsForeign(context.Request.Headers) ? throw new ProblemException(new Problem(Reason.CrossSite)) : next(context);
 
     /// <summary>
-    /// Protects a GET that changes something. Without TLS, a browser does not say which site has
-    /// sent a GET. It may also add a password that it remembers, so a login proves nothing.
+    /// Protects a GET that changes something. Without TLS, a browser does not say which site has sent a GET. The browser may also
+    /// add a password that it remembers, so a login proves nothing.
     /// </summary>
     /// <exception cref="ProblemException">Another site may have sent the request.</exception>
     public static void RequireKnownSender(IHeaderDictionary headers)

@@ -63,7 +63,8 @@ internal static class ProblemAnswer
 
     /// <summary>Adds the virtual host of the request, because the paths in the advice need its name.</summary>
     private static Problem InVirtualHost(HttpContext context, Problem problem) =>
-        ApiRequest.Of(context).Session?.VirtualHost is { Number: > 0 } host ? problem with { VirtualHost = $"{host.Name}" } : problem;
+        ApiRequest.Of(context).Session?.VirtualHost is { Number: > 0 } host
+            ? problem with { VirtualHost = $"{host.Name}" } : problem;
 
     private static bool IsOfTheCourse(PathString path) =>
         !path.StartsWithSegments("/v1") && !path.StartsWithSegments("/healthz") && !path.StartsWithSegments("/metrics");

@@ -5,7 +5,7 @@ internal static class RouteConventions
 {
     private static readonly string[] _getAndHead = [HttpMethods.Get, HttpMethods.Head];
 
-    /// <summary>Begins the routes of a feature of <c>/v1</c>. Their query may have only the parameters of their handler.</summary>
+    /// <summary>Begins the routes of a feature of <c>/v1</c>. A query may have only the parameters of its handler.</summary>
     /// <param name="tag">The heading in the OpenAPI document.</param>
     public static RouteGroupBuilder MapFeature(this IEndpointRouteBuilder routes, string tag)
     {
@@ -15,7 +15,8 @@ internal static class RouteConventions
     }
 
     /// <summary>Lets the query parameter <c>vhost</c> choose the virtual host of the session.</summary>
-    public static RouteGroupBuilder InVirtualHost(this RouteGroupBuilder group) => group.WithMetadata(ExtraParameters.VirtualHost);
+    public static RouteGroupBuilder InVirtualHost(this RouteGroupBuilder group) =>
+        group.WithMetadata(ExtraParameters.VirtualHost);
 
     /// <summary>Says who may use a route. A node with a route that does not say this does not start.</summary>
     public static T Requires<T>(this T route, Requirement requirement)

@@ -52,7 +52,8 @@ internal static class RoutePaths
 
     /// <summary>Checks the name of something that <c>/v1</c> can create. It must not have a slash.</summary>
     /// <exception cref="ProblemException">The name is not allowed.</exception>
-    public static string NewName(string name) => QueueNames.Check(name) is { } problem ? throw new ProblemException(problem) : name;
+    public static string NewName(string name) =>
+        QueueNames.Check(name) is { } problem ? throw new ProblemException(problem) : name;
 
     /// <summary>Checks the name of a queue or exchange that the request does not create. It may have slashes.</summary>
     /// <exception cref="ProblemException">The name is not allowed.</exception>

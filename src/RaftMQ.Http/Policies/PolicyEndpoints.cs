@@ -50,7 +50,8 @@ internal static class PolicyEndpoints
     internal static async Task<Ok<PolicyResponse>> GetPolicyAsync(BrokerSession session, string policy)
     {
         Policy? found = await session.FindPolicyAsync(session.VirtualHost.Number, RoutePaths.NewName(policy));
-        return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(new Problem(Reason.NoSuchPolicy, $"\"{policy}\""))));
+        return TypedResults.Ok(
+            ResponseOf(found ?? throw new ProblemException(new Problem(Reason.NoSuchPolicy, $"\"{policy}\""))));
     }
 
     /// <summary>Delete a policy. The queues get their own settings back.</summary>

@@ -77,8 +77,11 @@ internal static class QueueEndpoints
     }
 
     /// <summary>Show the counts and settings of a queue.</summary>
-    internal static async Task<Ok<QueueResponse>> GetQueueAsync(BrokerSession session, string queue) => TypedResults.Ok(ResponseOf(
-        await session.FindQueueAsync(session.QueueNamed(queue)) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue))));
+    internal static async Task<Ok<QueueResponse>> GetQueueAsync(BrokerSession session, string queue)
+    {
+        QueueInfo? found = await session.FindQueueAsync(session.QueueNamed(queue));
+        return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchQueue(queue))));
+    }
 
     /// <summary>Change the settings that the body names.</summary>
     internal static async Task<Ok<ChangeQueueResponse>> ChangeQueueAsync(

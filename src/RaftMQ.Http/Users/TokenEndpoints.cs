@@ -42,7 +42,8 @@ internal static class TokenEndpoints
         if (Encoding.UTF8.GetByteCount(description) > FieldBounds.MaxTextBytes || description.Any(char.IsControl))
         {
             throw FieldRule.Refused(
-                "description", Reason.BadValue, "the description is not allowed", "use at most 255 bytes without control characters");
+                "description", Reason.BadValue, "the description is not allowed",
+                "use at most 255 bytes without control characters");
         }
 
         (Token token, string secret) =

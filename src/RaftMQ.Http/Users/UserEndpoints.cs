@@ -49,7 +49,8 @@ internal static class UserEndpoints
     }
 
     /// <summary>Change the password or the role of a user.</summary>
-    internal static async Task<Ok<UserResponse>> ChangeUserAsync(BrokerSession session, string user, JsonBody<SetUserRequest> body)
+    internal static async Task<Ok<UserResponse>> ChangeUserAsync(
+        BrokerSession session, string user, JsonBody<SetUserRequest> body)
     {
         await session.SetUserAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfExists);
         return TypedResults.Ok(await ReadAsync(session, user));

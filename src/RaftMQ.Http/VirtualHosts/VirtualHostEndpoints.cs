@@ -20,8 +20,8 @@ internal static class VirtualHostEndpoints
     internal static async Task<Ok<VirtualHostListResponse>> ListVirtualHostsAsync(BrokerSession session)
     {
         (VirtualHostInfo Host, long Queues)[] hosts = await session.ListVirtualHostsAsync();
-        return TypedResults.Ok(
-            new VirtualHostListResponse([.. hosts.Select(each => new VirtualHostResponse($"{each.Host.Name}", (int)each.Queues))]));
+        return TypedResults.Ok(new VirtualHostListResponse(
+            [.. hosts.Select(each => new VirtualHostResponse($"{each.Host.Name}", (int)each.Queues))]));
     }
 
     /// <summary>Create a virtual host.</summary>

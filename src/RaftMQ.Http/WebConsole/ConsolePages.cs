@@ -1,8 +1,7 @@
 namespace RaftMQ.Http.WebConsole;
 
 /// <summary>
-/// Serves the web console (decision 25). Its files are the same for everybody and have no data, so
-/// they need no login, and other sites may link to them.
+/// Serves the web console (decision 25). Its files have no data, so they need no login, and other sites may link to them.
 /// </summary>
 public static class ConsolePages
 {
@@ -11,7 +10,7 @@ public static class ConsolePages
 
     private static readonly Lazy<ConsoleSite> _site = new();
 
-    /// <summary>Answers requests for the files of the console. All others go on.</summary>
+    /// <summary>Serves the files of the console, and passes on all other requests.</summary>
     internal static Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         HttpRequest request = context.Request;

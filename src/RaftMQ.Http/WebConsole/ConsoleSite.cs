@@ -17,7 +17,6 @@ internal sealed class ConsoleSite
 
     private readonly Dictionary<string, SiteFile> _files = [];
 
-    /// <summary>Reads the files.</summary>
     public ConsoleSite()
     {
         Assembly program = typeof(ConsoleSite).Assembly;
@@ -41,9 +40,7 @@ internal sealed class ConsoleSite
         (Page, Policy) = Complete(Encoding.UTF8.GetString(template!.Content));
     }
 
-    /// <summary>
-    /// Where the files are served. It has a hash of all of them, so browsers may keep them forever.
-    /// </summary>
+    /// <summary>The path of the files. It contains a hash of all files, so browsers may cache them forever.</summary>
     public string Folder { get; }
 
     /// <summary>The only HTML page.</summary>
@@ -58,7 +55,7 @@ internal sealed class ConsoleSite
 
     private (SiteFile Page, string Policy) Complete(string template)
     {
-        // The hooks of Preact import it by name. An import map must be inline.
+        // The hooks of Preact import Preact by name. An import map must be inline.
         string imports = $$$"""{"imports": {"preact": "{{{Folder}}}vendor/preact/preact.module.js"}}""";
         string importsHash = Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(imports)));
 

@@ -3,15 +3,14 @@ using System.IO.Compression;
 namespace RaftMQ.Http.WebConsole;
 
 /// <summary>A file of the console. It is compressed once, when a browser first asks.</summary>
-/// <param name="name">Its path in the folder <c>Site</c>.</param>
-/// <param name="content">Its bytes.</param>
+/// <param name="name">The path in the folder <c>Site</c>.</param>
 internal sealed class SiteFile(string name, byte[] content)
 {
     private readonly Lazy<byte[]> _compressed = new(() => Compress(content));
 
     public byte[] Content => content;
 
-    /// <summary>In gzip. Browsers accept Brotli only over TLS and on localhost.</summary>
+    /// <summary>The content in gzip. Browsers accept Brotli only over TLS and on localhost.</summary>
     public byte[] Compressed => _compressed.Value;
 
     public string MediaType { get; } = Path.GetExtension(name) switch

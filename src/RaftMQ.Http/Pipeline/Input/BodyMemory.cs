@@ -34,7 +34,7 @@ internal sealed class BodyMemory(long limit, TimeSpan patience)
             Release(share);
             long kept = _ofUsers.GetValueOrDefault(share.User);
 
-            // Inside the lock, too: after its release the context of a request may serve another one.
+            // Inside the lock, too: after its release the context of a request may be reused for another request.
             _shares.Where(other => _ofUsers[other.User] > kept && Stopwatch.GetElapsedTime(other.Began) >= patience)
                 .MaxBy(other => other.Bytes)?.Context.Abort();
             return false;
@@ -69,7 +69,7 @@ internal sealed class BodyMemory(long limit, TimeSpan patience)
 
         public long Bytes { get; set; }
 
-        /// <summary>Grows to a positive number of bytes. If they do not fit, the whole share is released.</summary>
+        /// <summary>Grows to a positive number of bytes. If the limit does not allow that, the whole share is released.</summary>
         public bool TryRaise(long bytes) => memory.TryRaise(this, bytes);
 
         public void Dispose() => memory.Release(this);

@@ -8,8 +8,7 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the
-/// tokens are counted first.
+/// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the tokens are counted first.
 /// </summary>
 internal static class BoundedJson
 {
@@ -19,9 +18,8 @@ internal static class BoundedJson
     private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
     /// <summary>Parses a body that is small, or whose tokens are counted.</summary>
-    /// <param name="body">The body.</param>
     /// <param name="example">A correct body.</param>
-    /// <exception cref="ProblemException">It is not JSON.</exception>
+    /// <exception cref="ProblemException">The body is not JSON.</exception>
     public static JsonElement Parse(ReadOnlySpan<byte> body, string example)
     {
         try
@@ -34,8 +32,8 @@ internal static class BoundedJson
         }
     }
 
-    /// <summary>Checks all names and strings of a parsed body. The parser does not.</summary>
-    /// <exception cref="ProblemException">One of them is not valid Unicode.</exception>
+    /// <summary>Checks that all names and strings are valid Unicode. The parser does not check this.</summary>
+    /// <exception cref="ProblemException">A name or string is not valid Unicode.</exception>
     public static void RequireUnicode(ReadOnlySpan<byte> body, string example)
     {
         bool isValid = Utf8.IsValid(body);
@@ -62,7 +60,7 @@ internal static class BoundedJson
         new(Problem.Of(Reason.BadJson, "a string is not valid Unicode", $"send {example}"));
 
     /// <summary>A string in UTF-8. Unlike <see cref="JsonElement.GetString"/>, this leaves no large buffer in a pool.</summary>
-    /// <exception cref="InvalidOperationException">It is not valid Unicode.</exception>
+    /// <exception cref="InvalidOperationException">The string is not valid Unicode.</exception>
     public static byte[] Utf8Of(JsonElement text)
     {
         var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(text));
@@ -71,7 +69,7 @@ internal static class BoundedJson
     }
 
     /// <summary>Counts the names, values and brackets of a body.</summary>
-    /// <exception cref="ProblemException">It is not JSON, or has too many tokens.</exception>
+    /// <exception cref="ProblemException">The body is not JSON, or has too many tokens.</exception>
     public static int CountTokens(ReadOnlySpan<byte> body, string example, int maxTokens)
     {
         var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = HttpLimits.MaxJsonDepth });

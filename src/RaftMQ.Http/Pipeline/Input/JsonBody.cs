@@ -33,7 +33,10 @@ internal static class JsonBody
     private static readonly JsonElement _empty = JsonElement.Parse("{}");
     private static readonly JsonSerializerOptions _options = new(HttpJson.Options) { Converters = { new UnpooledStrings() } };
 
-    /// <summary>Names the body's type for OpenAPI. With a media type, the router would refuse other ones without a text.</summary>
+    /// <summary>
+    /// Names the type of the body for OpenAPI. It lists no media type, because the router would then refuse the other media types
+    /// without an error text.
+    /// </summary>
     public static IAcceptsMetadata MetadataOf<T>() => new AcceptsMetadata([], typeof(T));
 
     /// <exception cref="ProblemException">The body breaks a rule, or is too large.</exception>

@@ -3,9 +3,7 @@ using RaftMQ.Broker;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>
-/// Error messages of the JSON parser, without the parts that are for programmers.
-/// </summary>
+/// <summary>Error messages of the JSON parser, without the parts that are for programmers.</summary>
 public static class JsonErrors
 {
     /// <summary>The position of the error. Lines and columns start at 1, as in editors.</summary>
@@ -21,8 +19,7 @@ public static class JsonErrors
             .ReplaceLineEndings(" ");
     }
 
-    /// <summary>Refuses the body of a request.</summary>
-    /// <param name="error">What is wrong with it.</param>
+    /// <summary>The refusal of a request whose body is not JSON.</summary>
     /// <param name="example">A correct body.</param>
     internal static ProblemException Refused(JsonException error, string example) => new(Problem.Of(
         Contracts.Reason.BadJson, $"the body is not JSON: {Reason(error)} ({Place(error)})", $"send {example}"));

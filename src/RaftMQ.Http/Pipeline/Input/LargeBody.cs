@@ -3,29 +3,23 @@ using RaftMQ.Node;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>
-/// A large body while it is received and read, and what it has taken of the budget.
-/// </summary>
-/// <param name="share">Counts its memory.</param>
-/// <param name="contentLength">Its length, or null if the client has not said it.</param>
-/// <param name="maxBytes">The largest that it may be.</param>
+/// <summary>The buffer of a large body, which counts towards <see cref="BodyMemory"/>.</summary>
+/// <param name="contentLength">Null if the client has not announced a length.</param>
 internal sealed class LargeBody(BodyMemory.Share share, long? contentLength, int maxBytes) : IDisposable
 {
     private byte[] _bytes = [];
-    private int _taken;
+    private int _capacity;
     private bool _isShareKept;
 
-    /// <summary>The number of received bytes.</summary>
     public int Length { get; private set; }
 
-    /// <summary>The received bytes.</summary>
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, Length);
 
-    /// <summary>Adds what has come. If the budget is used up, the body is disposed.</summary>
+    /// <summary>Appends received bytes. If the memory is used up, the body is disposed.</summary>
     public bool TryAdd(in ReadOnlySequence<byte> more)
     {
         int length = Length + (int)more.Length;
-        if (length > _taken && !TryGrow(length))
+        if (length > _capacity && !TryGrow(length))
         {
             return false;
         }
@@ -46,7 +40,7 @@ internal sealed class LargeBody(BodyMemory.Share share, long? contentLength, int
     {
         ByteBuffers.Return(_bytes);
         _bytes = [];
-        _taken = 0;
+        _capacity = 0;
         if (!_isShareKept)
         {
             share.Dispose();
@@ -55,7 +49,7 @@ internal sealed class LargeBody(BodyMemory.Share share, long? contentLength, int
 
     private bool TryGrow(int min)
     {
-        // Memory is taken for what has come, not for what the client announces.
+        // The buffer grows with the received bytes, not with the announced length.
         int size = (int)Math.Min(contentLength ?? maxBytes, 2L * min);
         if (!share.TryRaise(size))
         {
@@ -63,7 +57,7 @@ internal sealed class LargeBody(BodyMemory.Share share, long? contentLength, int
             return false;
         }
 
-        _taken = size;
+        _capacity = size;
         byte[] larger = ByteBuffers.Rent(size);
         Bytes.CopyTo(larger);
         ByteBuffers.Return(_bytes);

@@ -5,8 +5,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Checks that a body is declared as JSON in UTF-8, without compression. A request without a
-/// content type is accepted, because some clients of the course send none.
+/// Checks that a body is declared as JSON in UTF-8, without compression. A request without a content type is accepted, because
+/// some clients of the course send none.
 /// </summary>
 public static class MediaType
 {
@@ -14,7 +14,7 @@ public static class MediaType
     public const string Json = "application/json";
 
     /// <summary>Requires that a body is declared as JSON, or not at all.</summary>
-    /// <exception cref="ProblemException">It is declared as something else.</exception>
+    /// <exception cref="ProblemException">The body is declared as something else.</exception>
     internal static void RequireJson(HttpRequest request)
     {
         string? declared = request.ContentType;
@@ -28,7 +28,7 @@ public static class MediaType
     }
 
     /// <summary>Requires that a body is not compressed.</summary>
-    /// <exception cref="ProblemException">It is.</exception>
+    /// <exception cref="ProblemException">The body is compressed.</exception>
     internal static void RequireNotEncoded(HttpRequest request)
     {
         string? coding = request.Headers.ContentEncoding;

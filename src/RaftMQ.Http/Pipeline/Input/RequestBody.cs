@@ -4,8 +4,8 @@ using System.IO.Pipelines;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// A whole body. A small body stays in the buffer of the connection if it is in one piece.
-/// Otherwise it is copied to a rented buffer. Dispose it after the last use of <see cref="Bytes"/>.
+/// A whole body. A small body in one piece stays in the buffer of the connection; all others are copied to a rented buffer.
+/// Dispose this after the last use of <see cref="Bytes"/>.
 /// </summary>
 internal struct RequestBody : IDisposable
 {
@@ -14,10 +14,8 @@ internal struct RequestBody : IDisposable
     private byte[]? _rented;
     private ReadOnlySequence<byte> _buffer;
 
-    /// <summary>A large body.</summary>
     public RequestBody(LargeBody large) => _large = large;
 
-    /// <summary>A small body.</summary>
     public RequestBody(PipeReader reader, ReadOnlySequence<byte> buffer)
     {
         (_reader, _buffer) = (reader, buffer);
@@ -28,7 +26,6 @@ internal struct RequestBody : IDisposable
         }
     }
 
-    /// <summary>The body.</summary>
     public readonly ReadOnlySpan<byte> Bytes =>
         _large is not null ? _large.Bytes
         : _rented is null ? _buffer.FirstSpan

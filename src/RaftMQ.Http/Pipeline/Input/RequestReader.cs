@@ -8,13 +8,12 @@ using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>Receives bodies, bounded one by one and all together.</summary>
-/// <param name="maxLargeBytes">What bodies over <see cref="HttpLimits.SmallBodyBytes"/> may take
-/// together; one that is alone always fits.</param>
+/// <summary>Receives request bodies, with a limit for each body and a limit for all bodies together.</summary>
+/// <param name="maxLargeBytes">For all bodies over <see cref="HttpLimits.SmallBodyBytes"/>. A single body may exceed it.</param>
 /// <param name="patience">How long a slow request keeps memory that another user needs.</param>
 internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
 {
-    /// <summary>A token takes 12 bytes in the parsed document, and more as an object.</summary>
+    /// <summary>A token needs 12 bytes in the parsed document, and more as an object.</summary>
     private const int TokenBytes = 32;
 
     /// <summary>Parsed JSON up to this size is not counted. The number of connections limits it.</summary>
@@ -30,17 +29,12 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
     /// <summary>The most tokens of a body: as many as fit into the memory for large bodies.</summary>
     public int MaxJsonTokens { get; } = (int)Math.Min(HttpLimits.MaxJsonTokens, maxLargeBytes / TokenBytes);
 
-    /// <summary>What large bodies take at the moment.</summary>
+    /// <summary>The memory that large bodies use now.</summary>
     public long LargeBytes => _budget.UsedBytes;
 
-    /// <summary>Receives the body of a request.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="maxBytes">The largest body.</param>
-    /// <exception cref="ProblemException">The body is too large, or too many are received at a
-    /// time.</exception>
-    /// <exception cref="BadHttpRequestException">The request ended early, came too slowly, or broke
-    /// a rule of HTTP.</exception>
-    /// <exception cref="IOException">The client has gone.</exception>
+    /// <exception cref="ProblemException">The body is too large, or too many large bodies are in memory.</exception>
+    /// <exception cref="BadHttpRequestException">The request ended early, was too slow, or broke a rule of HTTP.</exception>
+    /// <exception cref="IOException">The client has disconnected.</exception>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<RequestBody> ReadAsync(HttpRequest request, int maxBytes)
     {
@@ -77,8 +71,8 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
         }
     }
 
-    /// <summary>Parses a body. The result counts like a large body, until <see cref="Release"/>.</summary>
-    /// <exception cref="ProblemException">It is not JSON, has too many tokens, or does not fit at the moment.</exception>
+    /// <summary>Parses a body. The result counts as a large body until <see cref="Release"/>.</summary>
+    /// <exception cref="ProblemException">The body is not JSON, has too many tokens, or exceeds the free memory.</exception>
     public ValueTask<JsonElement> ParseAsync(HttpRequest request, RequestBody body, string example, int maxTokens)
     {
         // A token has at least one byte.
@@ -99,20 +93,20 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
             : new(ParseOnOwnThreadAsync(body, example));
     }
 
-    /// <summary>The request has ended, so its parsed body counts no longer.</summary>
+    /// <summary>Frees the memory share of a parsed body, at the end of its request.</summary>
     public static void Release(HttpContext context) => context.Features.Get<BodyMemory.Share>()?.Dispose();
 
     /// <summary>
-    /// The parser rents buffers as large as the body, and the shared pool keeps one of each size for each thread. They are freed
-    /// when the thread ends.
+    /// The parser rents buffers as large as the body, and the shared pool keeps one buffer of each size for each thread. The end
+    /// of the thread frees these buffers.
     /// </summary>
     private static Task<JsonElement> ParseOnOwnThreadAsync(RequestBody body, string example) => Task.Factory.StartNew(
         () => BoundedJson.Parse(body.Bytes, example), CancellationToken.None, TaskCreationOptions.LongRunning,
         TaskScheduler.Default);
 
     /// <summary>
-    /// Receives a large body into an array of its own. In the connection's buffers it would take as
-    /// much memory again, which the web server keeps for later.
+    /// Receives a large body into its own array. In the buffers of the connection the body would need as much memory again, and
+    /// Kestrel would keep that memory.
     /// </summary>
     private async ValueTask<RequestBody> ReadLargeAsync(HttpRequest request, ReadResult read, int maxBytes)
     {

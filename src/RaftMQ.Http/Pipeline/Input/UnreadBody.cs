@@ -4,19 +4,15 @@ using Microsoft.AspNetCore.Http.Features;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Receives and drops what is left of a body after the answer. A connection that is closed while
-/// the client still sends is reset, and then many clients never read why they were refused.
+/// Drains the rest of a body after the response. Closing a connection while the client still sends resets the connection, and
+/// then many clients never read why they were refused.
 /// </summary>
 internal static class UnreadBody
 {
-    /// <summary>
-    /// For how long. The web server waits for 5 seconds more, and closes the connection then.
-    /// </summary>
+    /// <summary>The timeout for draining. Kestrel waits 5 seconds more, and then closes the connection.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Completes the answer if the body is not received yet, and drops the rest of the body.
-    /// </summary>
+    /// <summary>Completes the response if the body is not received yet, and drains the rest of the body.</summary>
     public static async Task DropAsync(HttpContext context)
     {
         if (context.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: true })
@@ -26,7 +22,7 @@ internal static class UnreadBody
 
         try
         {
-            // With the header Expect, the client has not sent the body. Reading would ask for it.
+            // With the header Expect, the client has not sent the body. Reading would request the body.
             PipeReader body = context.Request.BodyReader;
             if (context.Request.Headers.Expect.Count == 0 && IsReceived(body))
             {
@@ -35,7 +31,7 @@ internal static class UnreadBody
 
             if (!context.Response.HasStarted)
             {
-                // The client may stop here: it is told that the connection ends.
+                // Tell the client that the connection ends, so that it may stop sending.
                 context.Response.Headers.Connection = "close";
             }
 
