@@ -2,10 +2,9 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
-using Microsoft.AspNetCore.Http;
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
-using RaftMQ.Replica.Requests;
 using RaftMQ.Server.Tests.Security;
 
 namespace RaftMQ.Server.Tests.Http;
@@ -56,20 +55,26 @@ public sealed class GreedyClientTests : IAsyncDisposable
     public async Task A_scan_is_followed_by_a_rest()
     {
         await StartAsync(_patient);
-        var context = new DefaultHttpContext();
-        context.Features.Set(await _node.Access.LogInAsync(
-            new Credentials(System.Net.IPAddress.Loopback) { User = "eve", Secret = SecuredService.Password }, _limit.Token));
-        var work = TimeSpan.FromMilliseconds(200);
+        BrokerSession session = await _node.Access.LogInAsync(
+            new Credentials(System.Net.IPAddress.Loopback) { User = "eve", Secret = SecuredService.Password },
+            new Connection(_limit.Token));
+        (TimeSpan work, TimeSpan rest, long ended) = (TimeSpan.FromMilliseconds(200), TimeSpan.Zero, 0);
 
-        ReadResult<long> ended = await _node.Http.Api.Lists.SearchAsync(context, _ =>
+        // Each filter runs once in its scan, for the binding of "jobs" to the default exchange.
+        await session.FindBindingAsync(0, _ =>
         {
             long began = Stopwatch.GetTimestamp();
             SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(began) >= work);
-            return Stopwatch.GetTimestamp();
+            ended = Stopwatch.GetTimestamp();
+            return true;
         });
-        ReadResult<TimeSpan> rest = await _node.Http.Api.Lists.SearchAsync(context, _ => Stopwatch.GetElapsedTime(ended.Value));
+        await session.FindBindingAsync(0, _ =>
+        {
+            rest = Stopwatch.GetElapsedTime(ended);
+            return true;
+        });
 
-        rest.Value.ShouldBeGreaterThan(work);
+        rest.ShouldBeGreaterThan(work);
     }
 
     [Fact]
@@ -228,5 +233,12 @@ public sealed class GreedyClientTests : IAsyncDisposable
         {
             await look.WaitForNextTickAsync(_limit.Token);
         }
+    }
+
+    private sealed record Connection(CancellationToken Aborted) : IClientConnection
+    {
+        public string Protocol => "test";
+
+        public object Id => this;
     }
 }

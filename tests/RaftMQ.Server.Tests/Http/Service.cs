@@ -48,7 +48,10 @@ internal sealed class Service : IAsyncDisposable
     public IPEndPoint Address => new(IPAddress.Loopback, _listener.Address.Port);
 
     public static Task<Service> StartAsync(EngineLimits? limits = null, HttpOptions? http = null) =>
-        StartAsync(limits, http, node => new MessageBroker(node, new AccessOptions(), NullLogger.Instance));
+        StartAsync(limits, http, node => new MessageBroker(node, new AccessOptions(), NullLogger.Instance)
+        {
+            ConfiguredLimits = limits ?? SmallLimits,
+        });
 
     public static async Task<Service> StartAsync(
         EngineLimits? limits, HttpOptions? http, Func<FakeNode, MessageBroker> access, uint number = 1)
