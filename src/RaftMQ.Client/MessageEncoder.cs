@@ -15,18 +15,19 @@ internal static class MessageEncoder
         Encode(writer => WriteMessage(writer, properties, body));
 
     /// <summary>Encodes a list. Each message has a result of its own.</summary>
-    public static ReadOnlyMemory<byte> Encode(JsonObject properties, IReadOnlyList<ReadOnlyMemory<byte>> bodies) => Encode(writer =>
-    {
-        writer.WriteStartObject();
-        writer.WriteStartArray("messages");
-        foreach (ReadOnlyMemory<byte> body in bodies)
+    public static ReadOnlyMemory<byte> Encode(JsonObject properties, IReadOnlyList<ReadOnlyMemory<byte>> bodies) =>
+        Encode(writer =>
         {
-            WriteMessage(writer, properties, body);
-        }
+            writer.WriteStartObject();
+            writer.WriteStartArray("messages");
+            foreach (ReadOnlyMemory<byte> body in bodies)
+            {
+                WriteMessage(writer, properties, body);
+            }
 
-        writer.WriteEndArray();
-        writer.WriteEndObject();
-    });
+            writer.WriteEndArray();
+            writer.WriteEndObject();
+        });
 
     /// <summary>
     /// JSON writes a control character as six bytes. Base64 needs four bytes for three, so a long text with anything to escape is

@@ -247,7 +247,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
         using ClusterCall cluster = ClientOf(_one);
 
         (await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.UntilAsync(_ => "node 4 is not there yet", new Deadline(1), Cancelled, undo: "raftmq cluster remove 4")))
+            () => cluster.UntilAsync(
+                _ => "node 4 is not there yet", new Deadline(1), Cancelled, undo: "raftmq cluster remove 4")))
             .Message.ShouldBe(
                 "not done after 1 s: node 4 is not there yet; the cluster continues, and you can repeat the command to wait "
                 + "again; to revert it: raftmq cluster remove 4");
