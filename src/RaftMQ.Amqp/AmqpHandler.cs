@@ -1,25 +1,20 @@
 using System.Diagnostics;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
 using RaftMQ.Node;
 using RaftMQ.Node.Connections;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp;
 
 /// <summary>Serves AMQP 0-9-1 on the connections of a listener.</summary>
-/// <param name="queues">The node.</param>
-/// <param name="options">The limits.</param>
-/// <param name="logger">The log of the node.</param>
-public sealed class AmqpHandler(IQueueService queues, AmqpOptions options, ILogger logger) : ConnectionHandler
+public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogger logger) : ConnectionHandler
 {
-    /// <summary>Fewer clients than these leave in less time.</summary>
+    /// <summary>With fewer clients, the shutdown is shorter in proportion.</summary>
     private const int ManyClients = 100;
 
-    private readonly NodeShares _shares = new(options, options.Access ?? new(queues, new(), NullLogger.Instance));
+    private readonly NodeShares _shares = new(broker, options);
     private readonly CancellationTokenSource _stopping = new();
     private int _connections;
 
@@ -27,20 +22,17 @@ public sealed class AmqpHandler(IQueueService queues, AmqpOptions options, ILogg
     internal long MemoryBytes => _shares.Memory.UsedBytes;
 
     /// <summary>The memory of the publishes that wait for space.</summary>
-    internal long PausedBytes => _shares.Paused.UsedBytes;
+    internal long PausedBytes => _shares.Publishes.PausedBytes;
 
-    /// <summary>
-    /// The node is about to stop. Tells the clients to connect to another one, one after the
-    /// other, so that they do not all do so at once.
-    /// </summary>
-    /// <param name="time">How long this takes with many clients.</param>
+    /// <summary>Drains a stopping node. The clients are closed one by one, so that they do not all reconnect at once.</summary>
+    /// <param name="time">The time over which many clients are spread.</param>
     public async Task StopAsync(TimeSpan time)
     {
-        IReadOnlyList<IListedClient> clients = options.Clients.All;
+        IReadOnlyList<IListedClient> clients = broker.Clients.All;
         long began = Stopwatch.GetTimestamp();
         for (int i = 0; i < clients.Count; i++)
         {
-            clients[i].Close(Refusals.Of(RequestOutcome.Stopping).Message);
+            clients[i].Close(Refusals.Stopping);
             TimeSpan early = (time * (i + 1) / Math.Max(clients.Count, ManyClients)) - Stopwatch.GetElapsedTime(began);
             if (early > TimeSpan.Zero)
             {
@@ -48,15 +40,15 @@ public sealed class AmqpHandler(IQueueService queues, AmqpOptions options, ILogg
             }
         }
 
-        // Some may have connected meanwhile.
+        // Closes the clients that have connected meanwhile.
         await _stopping.CancelAsync();
     }
 
     /// <summary>Returns a transport whose ports are closed while the node is cut off.</summary>
     public IConnectionListenerFactory ListenWhileServing(IConnectionListenerFactory transport) =>
-        new ServingTransport(transport, queues, logger);
+        new ServingTransport(transport, broker, logger);
 
-    /// <summary>Applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
+    /// <summary>Middleware that applies <see cref="AmqpOptions.MaxHandshakes"/>. Put it before TLS.</summary>
     public ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
     {
         using UnfinishedHandshakes.Entry counted = _shares.Handshakes.Add(
@@ -65,14 +57,14 @@ public sealed class AmqpHandler(IQueueService queues, AmqpOptions options, ILogg
         await next(connection);
     };
 
-    /// <summary>Serves one client until it has gone. One too many is closed at once.</summary>
+    /// <summary>Serves one client until it disconnects. A connection above the limit is closed at once.</summary>
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
         try
         {
             if (Interlocked.Increment(ref _connections) <= options.MaxConnections)
             {
-                using var client = new AmqpConnection(queues, options, connection, _shares, logger);
+                using var client = new AmqpConnection(connection, _shares, logger);
                 await client.RunAsync(_stopping.Token);
             }
         }

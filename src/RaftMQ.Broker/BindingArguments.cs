@@ -4,7 +4,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Broker;
 
 /// <summary>The arguments of a binding as the clients of RabbitMQ write them.</summary>
-public static partial class BindingArguments
+public static class BindingArguments
 {
     /// <summary>Why RabbitMQ refuses a binding for which the x-match is wrong.</summary>
     public const string InvalidMatch = "invalid x-match; use all, any, all-with-x or any-with-x";

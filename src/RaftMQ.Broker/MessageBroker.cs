@@ -1,8 +1,10 @@
 using Microsoft.Extensions.Logging;
+using RaftMQ.Broker.Consumers;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
@@ -47,7 +49,12 @@ public sealed partial class MessageBroker
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
     public EngineLimits Limits => Node.Status.Limits ?? ConfiguredLimits;
 
+    /// <summary>The latest period in which leaders have confirmed this node; null before the first period.</summary>
+    public ServingPeriod? Serving => Node.Status.Serving;
+
     internal IQueueService Node { get; }
+
+    internal SessionIds SessionIds { get; } = new();
 
     internal KnownAccounts Accounts { get; }
 
@@ -64,6 +71,10 @@ public sealed partial class MessageBroker
     /// node's input queues, which all users share.
     /// </summary>
     internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
+
+    /// <summary>Whether a linearizable read succeeds, so that a login can be checked. False if the node is cut off.</summary>
+    public async Task<bool> ReachesLeaderAsync() =>
+        (await Node.ReadAsync(static _ => true, Serving?.Ended ?? default)).Outcome == RequestOutcome.Replied;
 
     /// <summary>Authenticates a client. The session begins in the default virtual host.</summary>
     /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>

@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Broker;
@@ -44,6 +45,12 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>Why the queue engine has refused the request; <see cref="Refusal.None"/> for all other problems.</summary>
     public Refusal Refusal { get; init; }
 
+    /// <summary>With <see cref="Refusal.SettingsDiffer"/>: the setting that differs, and its current value.</summary>
+    public (QueueSetting Setting, long Value)? DifferingSetting { get; init; }
+
+    /// <summary>Whether the node could not read what it needs to check a login or a permission.</summary>
+    public bool IsOfAccessCheck { get; init; }
+
     /// <summary>The client address of the leader, if this node does not lead and does not forward.</summary>
     public string? LeaderAddress { get; init; }
 
@@ -52,7 +59,7 @@ public sealed record Problem(Reason Reason, string? What = null)
         Reason == Reason.NotAuthenticated || Reason == Reason.NotPermitted || Reason == Reason.TooManyFailedLogins;
 
     /// <summary>Whether <see cref="What"/> can be understood without the title.</summary>
-    private bool IsComplete { get; init; }
+    public bool IsComplete { get; private init; }
 
     /// <summary>Everything in one line.</summary>
     public string Text

@@ -7,7 +7,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Broker;
 
 /// <summary>The properties of an AMQP message that mean something to its queue.</summary>
-public static partial class PropertyRules
+public static class PropertyRules
 {
     /// <summary>The header with the deduplication id of a message, as RabbitMQ's plugin for deduplication names it.</summary>
     public static ReadOnlySpan<byte> DeduplicationHeader => "x-deduplication-header"u8;

@@ -1,8 +1,6 @@
 using System.Diagnostics.Metrics;
 using RaftMQ.Contracts;
-using RaftMQ.Node;
 using RaftMQ.Node.Telemetry;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
@@ -32,13 +30,8 @@ public static class RefusalCounters
     public static void RecordHttp(Reason reason) => _refusals.Add(1, new(Signals.Protocol, "http"), new(ErrorType, reason.Token));
 
     /// <summary>A message of an AMQP client was refused.</summary>
-    public static void RecordAmqpPublish(in OperationResult result, NodeStatus status)
-    {
-        if (_refusals.Enabled && Outcomes.ProblemOfExchange(result, "", status) is { } problem)
-        {
-            _refusals.Add(1, new(Signals.Protocol, "amqp"), new(ErrorType, problem.Reason.Token));
-        }
-    }
+    public static void RecordAmqpPublish(Reason reason) =>
+        _refusals.Add(1, new(Signals.Protocol, "amqp"), new(ErrorType, reason.Token));
 
     /// <summary>An AMQP channel or connection was closed with an error.</summary>
     public static void RecordAmqpError(int replyCode) =>

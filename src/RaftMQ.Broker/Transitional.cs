@@ -1,7 +1,4 @@
 using RaftMQ.Broker.Security;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker;
@@ -27,28 +24,4 @@ public sealed partial class MessageBroker
 
         public object Id => this;
     }
-}
-
-public static partial class BindingArguments
-{
-    public static Bind Normalize(Bind bind) => bind with { Arguments = Normalize(Of(bind)).Arguments };
-
-    public static bool HasInvalidMatch(in Bind bind) => !bind.Removes && HasInvalidMatch(Of(bind));
-
-    public static bool IsRefused(QueueEngine state, in Bind bind) => IsRefused(state, Of(bind));
-
-    private static Binding Of(in Bind bind) =>
-        new(bind.VirtualHost, bind.Exchange, bind.Target, bind.RoutingKey) { ToExchange = bind.ToExchange, Arguments = bind.Arguments };
-}
-
-public static partial class PropertyRules
-{
-    public static Publish Apply(Publish publish, MessageProperties properties) => Apply(
-        new NewMessage(publish.Content)
-        {
-            VirtualHost = publish.VirtualHost,
-            MustRoute = publish.MustRoute,
-            MayBePartial = publish.MayBePartial,
-        },
-        properties).ToOperation();
 }

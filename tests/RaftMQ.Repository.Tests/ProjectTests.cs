@@ -21,7 +21,7 @@ public sealed partial class ProjectTests
         ["Contracts"] = [],
         ["Broker"] = ["Node", "Replica", "Queues", "Contracts", "Consensus"],
         ["Http"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
-        ["Amqp"] = ["Broker", "Node", "Replica", "Queues", "Consensus"],
+        ["Amqp"] = ["Broker", "Node", "Queues", "Contracts"],
         ["Client"] = ["Contracts"],
         ["Server"] =
             ["Client", "Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],

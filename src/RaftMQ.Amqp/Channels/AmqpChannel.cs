@@ -2,51 +2,44 @@ using System.Collections.Immutable;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Consumers;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>
-/// A channel: its methods are carried out one after the other. An error closes the channel, and the
-/// other channels go on.
-/// </summary>
+/// <summary>Executes the methods of a channel in order. A channel error closes only this channel.</summary>
 internal sealed class AmqpChannel
 {
-    private readonly MessageAssembler _assembler;
-    private readonly Publisher _publisher;
-    private readonly Confirms _confirms;
+    private readonly PublishMethods _publishes;
     private readonly QueueMethods _queues;
     private readonly ExchangeMethods _exchanges;
     private readonly ConsumerMethods _consumers;
     private readonly ChannelTransaction _transaction;
-    private ImmutableQueue<AmqpConsumer> _withoutCredit = [];
+    private ImmutableQueue<AmqpConsumer> _withoutPrefetch = [];
     private volatile bool _hasEnded;
     private volatile bool _isClosing;
 
-    public AmqpChannel(ushort number, ClientSession session)
+    public AmqpChannel(ushort number, AmqpConnection connection)
     {
-        (Number, Session) = (number, session);
-        Memory = new ChannelMemory(session);
+        (Number, Connection, Session) = (number, connection, connection.Session);
+        Memory = new ChannelMemory(connection);
         Unsettled = new UnsettledMessages(Memory);
-        _confirms = new Confirms(this);
+        Settlements = Session.CreateSettlements();
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
         _transaction = new ChannelTransaction(this);
-        _publisher = new Publisher(this, _confirms);
-        _assembler = new MessageAssembler(this, _publisher, _transaction);
-        _queues = new QueueMethods(this);
+        _publishes = new PublishMethods(this, _transaction);
         _exchanges = new ExchangeMethods(this);
+        _queues = new QueueMethods(this, _exchanges);
         _consumers = new ConsumerMethods(this, _queues);
-        Settlements = new Settlements(session);
-        _ = _confirms.RunAsync();
     }
 
     public ushort Number { get; }
 
-    public ClientSession Session { get; }
+    public AmqpConnection Connection { get; }
+
+    public BrokerSession Session { get; }
 
     public ChannelMemory Memory { get; }
 
@@ -58,67 +51,69 @@ internal sealed class AmqpChannel
 
     public CancelNotices Cancels { get; }
 
-    /// <summary>The limit of all consumers together; null if the client never set one.</summary>
+    /// <summary>The prefetch of all consumers together; null if the client has never set it.</summary>
     public SharedPrefetch? Prefetch { get; set; }
 
     /// <summary>Whether the client gets no more messages.</summary>
-    public bool HasEnded => _hasEnded || _isClosing || Session.HasEnded || Session.Outbox.IsBroken || Session.IsCutOff
-        || Session.Memory.IsEvicted;
+    public bool HasEnded => _hasEnded || _isClosing || Connection.HasEnded || Connection.Outbox.IsBroken || Session.IsCutOff
+        || Connection.Memory.IsEvicted;
 
-    /// <summary>Whether we have told the client that the channel is closed.</summary>
+    /// <summary>Whether the node has sent <c>channel.close</c>.</summary>
     public bool IsClosing => _isClosing;
 
-    /// <inheritdoc cref="Confirms.ArePending"/>
-    public bool HasPendingConfirms => _confirms.ArePending;
+    /// <inheritdoc cref="PublishMethods.HasPendingConfirms"/>
+    public bool HasPendingConfirms => _publishes.HasPendingConfirms;
 
     private bool HoldsTooMuch => Memory.IsScarce && Unsettled.Count >= AmqpConsumer.Window;
 
-    /// <inheritdoc cref="MessageAssembler.CountTick"/>
-    public int CountPublishTick() => _hasEnded ? 0 : _assembler.CountTick();
+    /// <inheritdoc cref="PublishMethods.CountTick"/>
+    public int CountPublishTick() => _hasEnded ? 0 : _publishes.CountTick();
 
     /// <summary>Sends a method.</summary>
     public void Reply(AmqpMethod method, Action<FrameWriter>? arguments = null) =>
-        Session.Outbox.Send(FrameWriter.Method(Number, method, arguments));
+        Connection.Outbox.Send(FrameWriter.Method(Number, method, arguments));
 
-    /// <summary>Sends what was published and settled since the last call.</summary>
+    /// <summary>Submits what the client has published and settled since the last call.</summary>
     public ValueTask SendCollectedAsync()
     {
-        ValueTask published = _publisher.SendAsync();
+        ValueTask published = _publishes.Publisher.SendAsync();
         SendSettlements();
         return published;
     }
 
-    /// <summary>Sends what was settled, and the messages that have waited for that.</summary>
+    /// <summary>Submits the settlements, and resumes the deliveries that have waited for them.</summary>
     public void SendSettlements()
     {
         Settlements.Send();
         Prefetch?.Resume();
-        GrantWithheldCredit();
+        GrantWithheldPrefetch();
     }
 
-    /// <summary>Withholds the credit of a consumer without a prefetch count if its delivery tags take too much memory.</summary>
-    public bool TryWithholdCredit(AmqpConsumer consumer)
+    /// <summary>Stops a consumer without a prefetch count while the delivery tags use too much memory.</summary>
+    public bool TryWithholdPrefetch(AmqpConsumer consumer)
     {
         bool isTooMuch = HoldsTooMuch;
         if (isTooMuch)
         {
-            ImmutableInterlocked.Enqueue(ref _withoutCredit, consumer);
+            ImmutableInterlocked.Enqueue(ref _withoutPrefetch, consumer);
         }
 
         return isTooMuch;
     }
 
-    /// <summary>Any thread may call it.</summary>
-    public void GrantWithheldCredit()
+    /// <summary>
+    /// Resumes the consumers that <see cref="TryWithholdPrefetch"/> has stopped, if memory allows. Thread-safe.
+    /// </summary>
+    public void GrantWithheldPrefetch()
     {
-        while (!_withoutCredit.IsEmpty && !HoldsTooMuch
-            && ImmutableInterlocked.TryDequeue(ref _withoutCredit, out AmqpConsumer? consumer))
+        while (!_withoutPrefetch.IsEmpty && !HoldsTooMuch
+            && ImmutableInterlocked.TryDequeue(ref _withoutPrefetch, out AmqpConsumer? consumer))
         {
-            consumer.GrantCredit();
+            consumer.GrantPrefetch();
         }
     }
 
-    /// <summary>Handles a frame.</summary>
+    /// <summary>Handles a frame of this channel.</summary>
     /// <returns>False when the channel has ended.</returns>
     public async ValueTask<bool> HandleAsync(Frame frame)
     {
@@ -141,36 +136,36 @@ internal sealed class AmqpChannel
 
         try
         {
-            if (frame.Type != FrameType.Method || _assembler.IsUnderWay)
+            if (frame.Type != FrameType.Method || _publishes.IsUnderWay)
             {
                 method = AmqpMethod.BasicPublish;
-                await _assembler.AddAsync(frame);
+                await _publishes.AddAsync(frame);
             }
             else
             {
                 await HandleAsync(method, frame.Payload[sizeof(uint)..]);
             }
         }
-        catch (AmqpException wrong) when (!wrong.ClosesConnection)
+        catch (Exception refused) when (refused is AmqpException or ProblemException)
         {
+            // The methods translate most problems, because only they know the subject. The others name an exchange, or nothing.
+            AmqpException wrong = refused is ProblemException { Problem: var problem }
+                ? Connection.RefusalOf(problem, $"exchange '{problem.Exchange}'")
+                : (AmqpException)refused;
+            if (wrong.ClosesConnection)
+            {
+                wrong.Method = method;
+                throw wrong;
+            }
+
             await EndAsync();
             Close(wrong, method);
-        }
-        catch (AmqpException wrong)
-        {
-            wrong.Method = method;
-            throw;
-        }
-        catch (ProblemException wrong)
-        {
-            await EndAsync();
-            Close(new AmqpException(ReplyCode.PreconditionFailed, wrong.Message), method);
         }
 
         return true;
     }
 
-    /// <summary>Tells the client that the channel is closed, and why.</summary>
+    /// <summary>Sends <c>channel.close</c>, at most once.</summary>
     public void Close(AmqpException reason, AmqpMethod method)
     {
         if (_isClosing)
@@ -180,16 +175,10 @@ internal sealed class AmqpChannel
 
         _isClosing = true;
         RefusalCounters.RecordAmqpError((int)reason.Code);
-        Reply(AmqpMethod.ChannelClose, writer =>
-        {
-            writer.Short((ushort)reason.Code);
-            writer.ShortText(reason.ReplyText);
-            writer.Long((uint)method);
-        });
+        Connection.Outbox.Send(reason.ToCloseFrame(Number, method));
     }
 
-    /// <summary>Returns the messages that the client has not settled, and ends the
-    /// consumers.</summary>
+    /// <summary>Returns the unsettled messages to their queues, and ends the consumers.</summary>
     public async Task EndAsync()
     {
         if (_hasEnded)
@@ -200,7 +189,7 @@ internal sealed class AmqpChannel
         await EndWithConnectionAsync();
         if (Unsettled.Count > 0)
         {
-            // The messages of all consumers return together, so that they keep their order. No consumer of ours may get them.
+            // The messages of all consumers return together, so that they keep their order. No own consumer may get them.
             await _consumers.StopDeliveriesAsync();
             ReturnAll(SettleOutcome.Close);
             Settlements.Send();
@@ -212,23 +201,20 @@ internal sealed class AmqpChannel
         await Settlements.Returned;
     }
 
-    /// <summary>
-    /// Completes what the client has sent, and releases the memory. The end of the session returns
-    /// the messages.
-    /// </summary>
+    /// <summary>Completes what the client has sent, and frees the memory. The end of the session returns the messages.</summary>
     public async Task EndWithConnectionAsync()
     {
         _hasEnded = true;
-        _assembler.Release();
+        _publishes.Release();
         _transaction.Rollback();
         Replies.End();
-        await _publisher.FlushAsync();
-        _confirms.Complete();
+        await _publishes.Publisher.FlushAsync();
+        _publishes.Publisher.Complete();
         Settlements.Send();
-        await Session.DeadLetters.WaitAsync();
+        await Session.WaitForDeadLettersAsync();
     }
 
-    /// <summary>Ends when all messages that were not sent are in the outbox.</summary>
+    /// <summary>Ends when all unsent deliveries are in the outbox.</summary>
     public async Task StopDeliveriesAsync()
     {
         await _consumers.StopDeliveriesAsync();
@@ -245,7 +231,7 @@ internal sealed class AmqpChannel
         }
     }
 
-    /// <summary>Returns a message that no queue got to the client.</summary>
+    /// <summary>Sends <c>basic.return</c> for a message that matched no queue.</summary>
     public void Return(in MessageContent content)
     {
         if (_isClosing)
@@ -260,21 +246,8 @@ internal sealed class AmqpChannel
         frames.ShortBytes(content.Exchange.Span);
         frames.ShortBytes(content.RoutingKey.Span);
         frames.EndFrame();
-        frames.Content(Number, PropertyBytes.WithoutBcc(content.Properties).Span, content.Body.Span, Session.MaxFrameBytes);
-        Session.Outbox.Send(frames.Written);
-    }
-
-    /// <summary>A consumer has ended, and the client has not asked for it.</summary>
-    public void OnConsumerEnded(AmqpConsumer consumer, SubscriptionEnd end)
-    {
-        if (end == SubscriptionEnd.Lost)
-        {
-            Session.Close(Refusals.Of(RequestOutcome.NoLeader));
-        }
-        else if (Session.WantsCancels && !HasEnded)
-        {
-            Cancels.Add(consumer.Tag);
-        }
+        frames.Content(Number, PropertyBytes.WithoutBcc(content.Properties).Span, content.Body.Span, Connection.MaxFrameBytes);
+        Connection.Outbox.Send(frames.Written);
     }
 
     private ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
@@ -283,8 +256,7 @@ internal sealed class AmqpChannel
         switch (method)
         {
             case AmqpMethod.BasicPublish:
-                _assembler.Begin(ref arguments);
-                return _publisher.MustWait ? _publisher.WaitAsync() : ValueTask.CompletedTask;
+                return _publishes.BeginAsync(ref arguments);
             case AmqpMethod.AccessRequest:
                 // AMQP 0-8 had tickets, and some clients still ask for one.
                 Reply(AmqpMethod.AccessRequestOk, writer => writer.Short(1));
@@ -301,11 +273,11 @@ internal sealed class AmqpChannel
         return HandleInOrderAsync(method, payload);
     }
 
-    /// <summary>Carries out a method after all that was settled and published before.</summary>
+    /// <summary>Executes a method after all earlier settlements and publishes.</summary>
     private async ValueTask HandleInOrderAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         Settlements.Send();
-        if (!await _publisher.FlushAsync())
+        if (!await _publishes.Publisher.FlushAsync())
         {
             throw new OperationCanceledException("the client has gone during a pause");
         }
@@ -313,28 +285,30 @@ internal sealed class AmqpChannel
         await Settlements.Returned;
         if (method == AmqpMethod.BasicCancel)
         {
-            await Session.DeadLetters.WaitAsync();
+            await Session.WaitForDeadLettersAsync();
         }
 
-        await Session.Outbox.WhenSpaceAsync();
+        await Connection.Outbox.WhenSpaceAsync();
         if (_isClosing)
         {
             return;
         }
 
-        if ((uint)method >> 16 is 40 or 50)
+        ushort methodClass = AmqpClass.Of(method);
+        if (methodClass is AmqpClass.Exchange or AmqpClass.Queue)
         {
-            Session.Exchanges.Forget();
+            Session.ForgetExchanges();
         }
 
-        await (((uint)method >> 16) switch
+        await (methodClass switch
         {
-            40 => _exchanges.HandleAsync(method, payload),
-            50 => _queues.HandleAsync(method, payload),
-            60 => _consumers.HandleAsync(method, payload),
-            85 when !_transaction.IsOn => SelectConfirms(payload),
-            90 when !_confirms.IsOn => _transaction.HandleAsync(method),
-            85 or 90 => throw new AmqpException(ReplyCode.PreconditionFailed, "a channel has transactions or confirms, not both"),
+            AmqpClass.Exchange => _exchanges.HandleAsync(method, payload),
+            AmqpClass.Queue => _queues.HandleAsync(method, payload),
+            AmqpClass.Basic => _consumers.HandleAsync(method, payload),
+            AmqpClass.Confirm when !_transaction.IsOn => _publishes.SelectConfirmsAsync(payload),
+            AmqpClass.Tx when !_publishes.HasConfirms => _transaction.HandleAsync(method),
+            AmqpClass.Confirm or AmqpClass.Tx =>
+                throw new AmqpException(ReplyCode.PreconditionFailed, "a channel has transactions or confirms, not both"),
             _ => throw new AmqpException(ReplyCode.NotImplemented, $"{method} is not supported"),
         });
     }
@@ -345,16 +319,19 @@ internal sealed class AmqpChannel
     /// </summary>
     private async ValueTask SettleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
-        await _publisher.SendAsync();
+        await _publishes.Publisher.SendAsync();
         var arguments = new ArgumentReader(payload);
         ulong tag = arguments.LongLong();
         byte flags = arguments.Octet();
         bool isMultiple = method != AmqpMethod.BasicReject && (flags & 1) != 0;
         bool requeues = (flags & (method == AmqpMethod.BasicReject ? 1 : 2)) != 0;
-        SettleOutcome outcome = method == AmqpMethod.BasicAck ? SettleOutcome.Accept
-            : !requeues ? SettleOutcome.Discard
-            : method == AmqpMethod.BasicReject ? SettleOutcome.Requeue
-            : SettleOutcome.Release;
+        SettleOutcome outcome = method switch
+        {
+            AmqpMethod.BasicAck => SettleOutcome.Accept,
+            _ when !requeues => SettleOutcome.Discard,
+            AmqpMethod.BasicReject => SettleOutcome.Requeue,
+            _ => SettleOutcome.Release,
+        };
         if (!isMultiple && !_transaction.IsOn)
         {
             UnsettledMessage settled = Unsettled.Take(tag);
@@ -372,17 +349,5 @@ internal sealed class AmqpChannel
         {
             Settlements.Add(message.Queue, outcome, message.Receipt);
         }
-    }
-
-    private ValueTask SelectConfirms(ReadOnlyMemory<byte> payload)
-    {
-        _confirms.IsOn = true;
-        bool noWait = new ArgumentReader(payload).Octet() != 0;
-        if (!noWait)
-        {
-            Reply(AmqpMethod.ConfirmSelectOk);
-        }
-
-        return ValueTask.CompletedTask;
     }
 }

@@ -1,120 +1,162 @@
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Consumers;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>A consumer of a channel.</summary>
-/// <param name="channel">The channel.</param>
-/// <param name="tag">The name that the client knows it by.</param>
-/// <param name="needsNoAck">Whether its messages count as accepted when the socket has taken
-/// them.</param>
-/// <param name="repliesAtOnce">Whether the client waits for an answer to its subscription.</param>
-internal sealed class AmqpConsumer(AmqpChannel channel, string tag, bool needsNoAck, bool repliesAtOnce) : IDeliveryTarget
+/// <summary>Puts the deliveries of one subscription into the outbox.</summary>
+internal sealed class AmqpConsumer : IConsumer
 {
     /// <summary>
-    /// The most messages that wait for the socket if the client has set no limit. It is also what a quorum queue of RabbitMQ
-    /// takes a prefetch count of 0 for.
+    /// The most messages that wait for the socket if the client has set no prefetch count. A quorum queue of RabbitMQ uses the
+    /// same value for a prefetch count of 0.
     /// </summary>
     public const int Window = 2_000;
 
     private const int Grant = Window / 2;
 
-    /// <summary>This object, the headers of its names, and its places in the tables of the channel and the node.</summary>
-    private const int ObjectBytes = 320;
+    /// <summary>This object and its subscription, the headers of its names, and its entries in the tables of the node.</summary>
+    private const int ObjectBytes = 400;
 
-    private Task? _stopping;
     private volatile bool _isMetered;
     private int _sentSinceGrant;
 
-    public AmqpChannel Channel => channel;
+    public AmqpConsumer(AmqpChannel channel, string tag)
+    {
+        (Channel, Tag, EncodedTag) = (channel, tag, FrameWriter.Encode(tag));
+        Subscription = channel.Session.CreateSubscription(this);
+    }
 
-    public string Tag => tag;
+    public AmqpChannel Channel { get; }
+
+    public Subscription Subscription { get; }
+
+    public string Tag { get; }
+
+    /// <summary>The consumer tag as each delivery has it.</summary>
+    public ReadOnlyMemory<byte> EncodedTag { get; }
 
     public required QueueName Queue { get; init; }
 
-    /// <summary>The tag as each delivery has it.</summary>
-    public ReadOnlyMemory<byte> EncodedTag { get; } = FrameWriter.Encode(tag);
+    /// <summary>Whether a message is accepted as soon as it is written to the socket.</summary>
+    public required bool NeedsNoAck { get; init; }
 
-    /// <summary>Its memory on this node, outside of the replicated state.</summary>
-    public int Bytes => ObjectBytes + (tag.Length * sizeof(char)) + EncodedTag.Length + Queue.Utf8.Length;
+    /// <summary>Whether the client wants no <c>basic.consume-ok</c>.</summary>
+    public required bool NoWait { private get; init; }
 
-    public bool NeedsNoAck => needsNoAck;
-
-    public uint Number { get; } = channel.Session.ReserveId();
-
-    public uint Session => channel.Session.Number;
+    /// <summary>The memory of the consumer on this node, outside of the replicated state.</summary>
+    public int Bytes => ObjectBytes + (Tag.Length * sizeof(char)) + EncodedTag.Length + Queue.Utf8.Length;
 
     /// <summary>Whether the client gets no more messages.</summary>
-    public bool HasEnded => channel.HasEnded;
+    public bool HasEnded => Channel.HasEnded;
 
-    /// <summary>Whether the client has cancelled it, or its queue was deleted.</summary>
+    /// <summary>Whether the client has cancelled the consumer, or the subscription has ended by itself.</summary>
     public bool IsCancelled { get; private set; }
 
-    /// <summary>The credit for a prefetch count. Without a count, the socket is the only limit.</summary>
-    public Credit CreditFor(int prefetch)
+    /// <summary>Chooses the prefetch for a prefetch count. With the count 0, only the socket limits the deliveries.</summary>
+    public Prefetch UsePrefetchCount(int count)
     {
-        _isMetered = prefetch == 0 && !needsNoAck;
-        prefetch = needsNoAck ? channel.Prefetch?.Limit ?? 0 : prefetch;
-        return new Credit(Number, prefetch == 0 ? Window : prefetch)
-        {
-            Mode = _isMetered ? CreditMode.Metered : CreditMode.Held,
-        };
+        _isMetered = count == 0 && !NeedsNoAck;
+        count = NeedsNoAck ? Channel.Prefetch?.Limit ?? 0 : count;
+        return new Prefetch(count == 0 ? Window : count, _isMetered);
     }
 
-    /// <summary>A message leaves the outbox. Only the outbox's loop calls it.</summary>
+    /// <summary>A message leaves the outbox. Only the outbox's loop calls this method.</summary>
     public void OnSending()
     {
         if (_isMetered && ++_sentSinceGrant == Grant)
         {
             _sentSinceGrant = 0;
-            if (!channel.TryWithholdCredit(this))
+            if (!Channel.TryWithholdPrefetch(this))
             {
-                GrantCredit();
+                GrantPrefetch();
             }
         }
     }
 
-    /// <summary>Replaces the metered credit that sent messages have used.</summary>
-    public void GrantCredit() =>
-        _ = channel.Session.DoOrRepeatAsync(QueueRequest.Of(new Credit(Number, Grant) { Mode = CreditMode.More }));
+    /// <summary>Replaces the metered prefetch that the sent messages have used.</summary>
+    public void GrantPrefetch() => Subscription.Grant(Grant);
 
-    /// <summary>The answer goes out before the first message.</summary>
+    /// <summary>Sends <c>basic.consume-ok</c> here, so that it comes before the first delivery.</summary>
     public void OnSubscribed()
     {
-        if (repliesAtOnce)
+        if (!NoWait)
         {
-            channel.Reply(AmqpMethod.BasicConsumeOk, writer => writer.ShortText(tag));
+            Channel.Reply(AmqpMethod.BasicConsumeOk, writer => writer.ShortText(Tag));
         }
     }
 
-    public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) =>
-        channel.Session.Outbox.Send(new ConsumerMessage(this, delivery), content);
+    public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> payload) =>
+        Channel.Connection.Outbox.Send(new ConsumerMessage(this, delivery), payload);
 
-    public void OnEnded(SubscriptionEnd end)
+    public void OnEnded()
     {
         IsCancelled = true;
-        channel.OnConsumerEnded(this, end);
+        if (Channel.Connection.WantsCancels && !HasEnded)
+        {
+            Channel.Cancels.Add(Tag);
+        }
     }
 
-    /// <summary>The client has cancelled it.</summary>
+    /// <summary>The client has cancelled the consumer.</summary>
     public void OnCancelled()
     {
         IsCancelled = true;
-        channel.Prefetch?.OnCancelled(this);
+        Channel.Prefetch?.OnCancelled(this);
     }
 
-    /// <summary>
-    /// Takes the credit from the consumer of a channel that has ended. Otherwise it would get each
-    /// message again that the outbox returns. It is not cancelled yet, because the next single
-    /// active consumer must not begin before all messages are back in their order.
-    /// </summary>
-    public Task StopDeliveriesAsync() => _stopping ??= channel.Session.DoOrRepeatAsync(QueueRequest.Of(new Credit(Number, 0)));
-
-    /// <summary>The next delivery tag of the channel, which is that of this message.</summary>
+    /// <summary>Gives a message the next delivery tag of the channel.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        channel.Unsettled.Add(delivery.Queue, new(delivery.Position, delivery.Message.HandOuts), isRemembered: !needsNoAck);
+        Channel.Unsettled.Add(delivery.Queue, new(delivery.Position, delivery.Message.HandOuts), isRemembered: !NeedsNoAck);
+}
+
+/// <summary>
+/// Sends <c>basic.cancel</c> for consumers that have ended. If the client deletes the queue itself, it gets
+/// <c>queue.delete-ok</c> first, as in RabbitMQ.
+/// </summary>
+internal sealed class CancelNotices(AmqpChannel channel)
+{
+    private readonly Lock _gate = new();
+    private List<string>? _waiting;
+
+    /// <summary>Holds back notices until <see cref="Release"/>.</summary>
+    public void Hold()
+    {
+        lock (_gate)
+        {
+            _waiting = [];
+        }
+    }
+
+    /// <summary>Sends the notices that were held back.</summary>
+    public void Release()
+    {
+        lock (_gate)
+        {
+            _waiting?.ForEach(Send);
+            _waiting = null;
+        }
+    }
+
+    public void Add(string tag)
+    {
+        lock (_gate)
+        {
+            if (_waiting is null)
+            {
+                Send(tag);
+            }
+            else
+            {
+                _waiting.Add(tag);
+            }
+        }
+    }
+
+    private void Send(string tag) => channel.Reply(AmqpMethod.BasicCancel, writer =>
+    {
+        writer.ShortText(tag);
+        writer.Flag(true);
+    });
 }

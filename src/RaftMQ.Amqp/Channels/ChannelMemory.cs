@@ -3,9 +3,11 @@ using RaftMQ.Amqp.Connections;
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>The part of a connection's memory that belongs to one channel, and is freed with it.</summary>
-internal sealed class ChannelMemory(ClientSession session)
+internal sealed class ChannelMemory(AmqpConnection connection)
 {
-    /// <summary>The objects of a channel. The limit of channels covers them while it is open.</summary>
+    /// <summary>
+    /// The objects of a channel. They count only after the close; until then the limit of channels covers them.
+    /// </summary>
     private const int ChannelBytes = 4 * 1024;
 
     private readonly Lock _gate = new();
@@ -14,13 +16,13 @@ internal sealed class ChannelMemory(ClientSession session)
     private bool _isClosed;
 
     /// <inheritdoc cref="ClientMemory.Account.IsScarce"/>
-    public bool IsScarce => session.Memory.IsScarce;
+    public bool IsScarce => connection.Memory.IsScarce;
 
     /// <summary>Counts a part of the incomplete message or of the open transaction.</summary>
-    /// <exception cref="Wire.AmqpException">The virtual host has its share.</exception>
+    /// <exception cref="Wire.AmqpException">The virtual host has used up its share.</exception>
     public void Reserve(long bytes)
     {
-        session.Memory.Reserve(bytes, _reserved);
+        connection.Memory.Reserve(bytes, _reserved);
         _reserved += bytes;
     }
 
@@ -30,11 +32,11 @@ internal sealed class ChannelMemory(ClientSession session)
         if (bytes != 0)
         {
             _reserved -= bytes;
-            session.Memory.Release(bytes);
+            connection.Memory.Release(bytes);
         }
     }
 
-    /// <summary>Counts memory that is in use already. A negative amount frees it. Any thread may call it.</summary>
+    /// <summary>Counts memory that is in use already. A negative amount frees memory. Thread-safe.</summary>
     public void Add(long bytes)
     {
         lock (_gate)
@@ -42,19 +44,19 @@ internal sealed class ChannelMemory(ClientSession session)
             if (!_isClosed)
             {
                 _added += bytes;
-                session.Memory.Add(bytes);
+                connection.Memory.Add(bytes);
             }
         }
     }
 
-    /// <summary>Frees the memory of an object when the messages in the outbox, which may refer to it, are sent.</summary>
+    /// <summary>Frees the memory of an object after the outbox has sent its messages, which may refer to the object.</summary>
     public void FreeAfterOutbox(long bytes)
     {
         Add(-bytes);
-        session.Outbox.CountUntilSent(bytes);
+        connection.Outbox.CountUntilSent(bytes);
     }
 
-    /// <summary>The channel is closed. Messages in the outbox keep it in memory.</summary>
+    /// <summary>Frees the closed channel after the outbox has sent its messages, which keep the channel in memory.</summary>
     public void Close()
     {
         lock (_gate)
@@ -62,7 +64,7 @@ internal sealed class ChannelMemory(ClientSession session)
             _isClosed = true;
         }
 
-        session.Memory.Add(-_added);
-        session.Outbox.CountUntilSent(_added + ChannelBytes);
+        connection.Memory.Add(-_added);
+        connection.Outbox.CountUntilSent(_added + ChannelBytes);
     }
 }

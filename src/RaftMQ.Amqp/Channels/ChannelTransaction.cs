@@ -1,50 +1,48 @@
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>
-/// What a client does in a transaction, until it commits. Then all of it is one request: all or
-/// nothing.
-/// </summary>
+/// <summary>Collects the publishes and settlements of a transaction. The commit submits them as one atomic request.</summary>
 internal sealed class ChannelTransaction(AmqpChannel channel)
 {
-    /// <summary>The place of a message in a list that grows by doubling, and the headers of its arrays.</summary>
+    /// <summary>The slot of a message in a list that grows by doubling, and the headers of its arrays.</summary>
     private const int PublishBytes = 384;
     private const int SettlementBytes = 96;
 
-    private readonly List<Publish> _publishes = [];
+    private readonly List<NewMessage> _publishes = [];
     private readonly List<(SettleOutcome Outcome, UnsettledMessage Message)> _settled = [];
 
     private long _bytes;
     private long _reservedBytes;
 
-    /// <summary>Whether the channel works in transactions.</summary>
+    /// <summary>Whether the client has sent <c>tx.select</c>.</summary>
     public bool IsOn { get; private set; }
 
-    /// <summary>Keeps a copy of a message until the client commits.</summary>
-    public void Add(in Publish publish)
+    /// <summary>Checks a message, and keeps a copy until the client commits.</summary>
+    public async ValueTask AddAsync(NewMessage message)
     {
-        if (_publishes.Count == Transaction.MaxPublishes)
+        await channel.Session.CheckPublishAsync(message);
+        if (_publishes.Count == BrokerSession.MaxTransactionMessages)
         {
             throw new AmqpException(
-                ReplyCode.PreconditionFailed, $"a transaction may publish {Transaction.MaxPublishes} messages; commit earlier");
+                ReplyCode.PreconditionFailed,
+                $"a transaction may publish {BrokerSession.MaxTransactionMessages} messages; commit earlier");
         }
 
-        int maxBytes = channel.Session.Queues.Status.Limits?.MaxTransactionBytes ?? MessageContent.MaxBodyBytes;
-        if (_publishes.Count > 0 && _bytes + publish.Content.EncodedBytes > maxBytes)
+        int maxBytes = channel.Session.Limits.MaxTransactionBytes;
+        if (_publishes.Count > 0 && _bytes + message.Content.EncodedBytes > maxBytes)
         {
             throw new AmqpException(ReplyCode.PreconditionFailed, $"a transaction may publish {maxBytes} bytes; commit earlier");
         }
 
-        MessageContent content = publish.Content;
+        MessageContent content = message.Content;
         Reserve(content.EncodedBytes + PublishBytes);
         _bytes += content.EncodedBytes;
-        _publishes.Add(publish with
+        _publishes.Add(message with
         {
             Content = new MessageContent(content.Exchange.ToArray(), content.RoutingKey.ToArray(), content.Body.ToArray())
             {
@@ -55,7 +53,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
     {
-        // First, so that the rollback after a refusal finds them.
+        // Add before Reserve, so that the rollback after a refusal finds the messages.
         _settled.AddRange(messages.Select(message => (outcome, message)));
         Reserve((long)messages.Count * SettlementBytes);
     }
@@ -84,7 +82,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         }
     }
 
-    /// <summary>Forgets what was published. What was settled is unsettled again.</summary>
+    /// <summary>Discards the published messages, and makes the settled messages unsettled again.</summary>
     public void Rollback()
     {
         channel.Unsettled.Return(_settled.Select(settled => settled.Message));
@@ -93,37 +91,37 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
 
     private async ValueTask CommitAsync()
     {
-        var groups = _settled.GroupBy(settled => (settled.Message.Queue, settled.Outcome)).ToList();
-        if (_settled.Count > ReceiptList.MaxReceipts || groups.Count > Transaction.MaxOperations)
+        // The receipts have the id of their queue. No reply text needs its name.
+        Settlement[] settlements =
+        [
+            .. _settled.GroupBy(settled => (settled.Message.Queue, settled.Outcome)).Select(group => new Settlement(
+                default, group.Key.Outcome, [.. group.Select(settled => (group.Key.Queue, settled.Message.Receipt))])),
+        ];
+        if (_settled.Count > BrokerSession.MaxTransactionReceipts || settlements.Length > BrokerSession.MaxTransactionParts)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"a transaction may settle {ReceiptList.MaxReceipts} messages of {Transaction.MaxOperations} queues; "
-                    + "commit earlier");
+                $"a transaction may settle {BrokerSession.MaxTransactionReceipts} messages of "
+                    + $"{BrokerSession.MaxTransactionParts} queues; commit earlier");
         }
 
-        Settle[] settles =
-        [
-            .. groups.Select(group =>
-                new Settle(
-                    group.Key.Queue, group.Key.Outcome, ReceiptList.Of([.. group.Select(settled => settled.Message.Receipt)]))),
-        ];
-        Publish[] publishes = [.. _publishes];
-        Publish[] optional = [.. publishes.Select(publish => publish with { MustRoute = false, MayBePartial = false })];
-        if (settles.Length + publishes.Length > 0)
+        NewMessage[] messages = [.. _publishes];
+        if (settlements.Length + messages.Length == 0)
         {
-            IEnumerable<Utf8Text> exchanges = publishes.Select(publish => new Utf8Text(publish.Content.Exchange)).Distinct();
-            OperationResult result = await channel.Session.DoAsync(
-                new Transaction(settles, optional) { SkipsDeletedQueues = true },
-                $"exchange '{string.Join("' or '", exchanges)}'");
-            Clear();
-            Array.ForEach(settles, settle => channel.Session.DeadLetters.OnSettled(settle, Task.CompletedTask));
-            foreach ((Publish publish, RequestResult reply) in publishes.Zip(result.Published))
+            return;
+        }
+
+        // An unroutable message is returned, and does not fail the transaction.
+        NewMessage[] optional = [.. messages.Select(message => message with { MustRoute = false, MayBePartial = false })];
+        IEnumerable<Utf8Text> exchanges = messages.Select(message => new Utf8Text(message.Content.Exchange)).Distinct();
+        PublishResult[] results = await channel.Connection.ExecuteAsync(
+            channel.Session.CommitAsync(settlements, optional), $"exchange '{string.Join("' or '", exchanges)}'");
+        Clear();
+        foreach ((NewMessage message, PublishResult result) in messages.Zip(results))
+        {
+            if (message.MustRoute && result.Queues == 0)
             {
-                if (publish.MustRoute && reply.Count == 0)
-                {
-                    channel.Return(publish.Content);
-                }
+                channel.Return(message.Content);
             }
         }
     }

@@ -9,26 +9,30 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>A message on its way to a consumer. Once it is in the outbox, only the outbox's loop touches its content.</summary>
+/// <summary>A message on its way to a consumer. After it enters the outbox, only the outbox's loop touches its payload.</summary>
 internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery delivery)
 {
     /// <summary>This object and its place in a queue.</summary>
     private const int OwnBytes = 136;
 
-    /// <summary>A box and the headers of the arrays of a loaded content, or an <see cref="Origin"/> without its names.</summary>
+    /// <summary>
+    /// The overhead of a loaded payload (box and array headers), or of an <see cref="Origin"/> without its names.
+    /// </summary>
     private const int PartBytes = 192;
 
     private const int ArrayHeaderBytes = 32;
 
-    /// <summary>The replica's thread copies no more. A larger content keeps its log entry, or is loaded later.</summary>
+    /// <summary>
+    /// The most bytes that the replica's thread copies. A larger payload keeps its log entry, or is loaded later.
+    /// </summary>
     private const int MaxCopiedBytes = 64 * 1024;
 
     private readonly Delivery _delivery = delivery;
 
-    /// <summary>The content as it is in the log, if it came with the delivery.</summary>
+    /// <summary>The encoded payload, if it came with the delivery.</summary>
     private ReadOnlyMemory<byte> _kept;
 
-    /// <summary>Boxed, because most messages that wait have none.</summary>
+    /// <summary>Boxed, because most waiting messages have no loaded payload.</summary>
     private StrongBox<MessageContent>? _loaded;
     private bool _hasLeftQueue;
     private bool _isWritten;
@@ -37,41 +41,41 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
 
     public ref readonly Delivery Delivery => ref _delivery;
 
-    /// <summary>The length of the content in the log.</summary>
+    /// <summary>The length of the encoded payload.</summary>
     public uint Length => _delivery.Message.Length;
 
-    /// <summary>The memory of the message without its content.</summary>
+    /// <summary>The memory of the message without its payload.</summary>
     public int ObjectBytes { get; private set; } = OwnBytes;
 
     public long BytesToLoad => Length + PartBytes;
 
-    public bool HasContent => !_kept.IsEmpty || _loaded is not null;
+    public bool HasPayload => !_kept.IsEmpty || _loaded is not null;
 
-    public bool MustLoad => !HasContent && !_hasLeftQueue && !consumer.HasEnded;
+    public bool MustLoad => !HasPayload && !_hasLeftQueue && !consumer.HasEnded;
 
     private MessageContent Content => _loaded?.Value ?? MessageContent.Of(_kept);
 
     private Receipt Receipt => new(_delivery.Position, _delivery.Message.HandOuts);
 
-    /// <summary>The memory that <see cref="Keep"/> takes.</summary>
-    public static int BytesToKeep(ReadOnlyMemory<byte> content) =>
-        ArrayHeaderBytes + (IsCopied(content) ? content.Length : ArrayBytesOf(content));
+    /// <summary>The memory that <see cref="Keep"/> uses.</summary>
+    public static int BytesToKeep(ReadOnlyMemory<byte> payload) =>
+        ArrayHeaderBytes + (IsCopied(payload) ? payload.Length : ArrayBytesOf(payload));
 
-    /// <summary>Keeps the content. A small one is copied, so that it does not keep its whole log entry in memory.</summary>
-    public void Keep(ReadOnlyMemory<byte> content) => _kept = IsCopied(content) ? content.ToArray() : content;
+    /// <summary>Keeps the payload. A small payload is copied, so that it does not keep its whole log entry in memory.</summary>
+    public void Keep(ReadOnlyMemory<byte> payload) => _kept = IsCopied(payload) ? payload.ToArray() : payload;
 
-    /// <summary>Releases the content. It is read from the log again if it is needed.</summary>
-    /// <returns>What <see cref="Keep"/> has taken, in bytes.</returns>
-    public int DropContent()
+    /// <summary>Releases the payload. The outbox loads it from the log again if needed.</summary>
+    /// <returns>The bytes that <see cref="Keep"/> had used.</returns>
+    public int DropPayload()
     {
         int bytes = _kept.IsEmpty ? 0 : ArrayHeaderBytes + ArrayBytesOf(_kept);
         (_kept, _loaded) = (default, null);
         return bytes;
     }
 
-    /// <summary>The content was read from the log.</summary>
-    /// <param name="loaded">Null if the message has left its queue. Then it is not sent.</param>
-    public void SetContent(MessageContent? loaded)
+    /// <summary>Sets the payload that was loaded from the log.</summary>
+    /// <param name="loaded">Null if the message has left its queue. The message is not sent then.</param>
+    public void SetPayload(MessageContent? loaded)
     {
         _hasLeftQueue = loaded is null;
         if (loaded is { } own)
@@ -84,7 +88,9 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
     }
 
-    /// <summary>Adds the origin to <see cref="ObjectBytes"/>. The message keeps it in memory after its queue is gone.</summary>
+    /// <summary>
+    /// Adds the origin to <see cref="ObjectBytes"/>, because the message keeps the origin after its queue is deleted.
+    /// </summary>
     public void CountOrigin()
     {
         Origin origin = _delivery.Origin!;
@@ -97,13 +103,13 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
     }
 
-    /// <summary>Writes the method and the header. If the channel has ended, the message returns to its place.</summary>
+    /// <summary>Writes the method and the header. If the channel has ended, returns the message to its queue instead.</summary>
     /// <returns>Whether the body must follow.</returns>
     public bool Begin(FrameWriter frames)
     {
         if (consumer.HasEnded)
         {
-            _ = consumer.StopDeliveriesAsync();
+            _ = consumer.Subscription.StopDeliveriesAsync();
             consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
             return false;
         }
@@ -112,7 +118,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         return consumer.Channel.Prefetch?.Begin(this, frames) ?? WriteHead(frames);
     }
 
-    /// <summary>Returns the message to its place, as if it had never left it.</summary>
+    /// <summary>Returns the message to its place in the queue, as if it had never been delivered.</summary>
     public void ReturnUnseen()
     {
         consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
@@ -123,7 +129,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     /// <returns>Whether the body must follow.</returns>
     public bool WriteHead(FrameWriter frames)
     {
-        if (!HasContent)
+        if (!HasPayload)
         {
             return false;
         }
@@ -150,12 +156,12 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     {
         ReadOnlySpan<byte> body = Content.Body.Span;
         int end = offset + Math.Min(body.Length - offset, maxBytes);
-        frames.Body(consumer.Channel.Number, body, offset, end, consumer.Channel.Session.MaxFrameBytes);
+        frames.Body(consumer.Channel.Number, body, offset, end, consumer.Channel.Connection.MaxFrameBytes);
         offset = end;
         return _isWritten = end == body.Length;
     }
 
-    /// <summary>The socket has taken it.</summary>
+    /// <summary>The socket has accepted the message.</summary>
     public void OnWritten()
     {
         if (consumer.NeedsNoAck && _isWritten)
@@ -164,7 +170,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
     }
 
-    /// <summary>The socket has taken all messages that were written with it.</summary>
+    /// <summary>The socket has accepted all messages that were written together with this message.</summary>
     public void OnAllWritten()
     {
         if (consumer.NeedsNoAck || !_isWritten)
@@ -173,8 +179,8 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
     }
 
-    private static bool IsCopied(ReadOnlyMemory<byte> content) =>
-        content.Length <= MaxCopiedBytes && !IsMostOf(content.Length, ArrayBytesOf(content));
+    private static bool IsCopied(ReadOnlyMemory<byte> payload) =>
+        payload.Length <= MaxCopiedBytes && !IsMostOf(payload.Length, ArrayBytesOf(payload));
 
     private static bool IsMostOf(long bytes, int arrayBytes) => arrayBytes <= bytes + (bytes / 8);
 

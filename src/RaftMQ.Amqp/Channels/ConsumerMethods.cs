@@ -1,12 +1,15 @@
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Replica.Requests;
+using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>The methods of the class basic by which a client gets messages.</summary>
+/// <summary>The methods of the class <c>basic</c> by which a client receives messages.</summary>
 internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 {
     private const int NoAck = 2;
@@ -14,10 +17,9 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     private const int NoWait = 8;
 
     private readonly Dictionary<string, AmqpConsumer> _consumers = [];
-    private readonly GetMethod _get = new(channel, queues);
     private int _prefetch;
 
-    /// <summary>The prefetch count of each consumer: the lower one of the limits that are set, or 0.</summary>
+    /// <summary>The prefetch count of each consumer: the lower of the limits that are set, or 0.</summary>
     private int PrefetchOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
     {
         (0, int shared) => shared,
@@ -27,34 +29,32 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     public ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload) => method switch
     {
-        AmqpMethod.BasicQos => SetCreditAsync(payload),
+        AmqpMethod.BasicQos => SetPrefetchAsync(payload),
         AmqpMethod.BasicConsume => ConsumeAsync(payload),
         AmqpMethod.BasicCancel => CancelAsync(payload),
-        AmqpMethod.BasicGet => _get.HandleAsync(payload),
+        AmqpMethod.BasicGet => GetAsync(payload),
         AmqpMethod.BasicRecover or AmqpMethod.BasicRecoverAsync => Recover(method, payload),
         AmqpMethod.BasicCancelOk => ValueTask.CompletedTask,
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
 
-    /// <inheritdoc cref="AmqpConsumer.StopDeliveriesAsync"/>
-    public Task StopDeliveriesAsync() => Task.WhenAll(_consumers.Values.Select(consumer => consumer.StopDeliveriesAsync()));
+    /// <inheritdoc cref="Subscription.StopDeliveriesAsync"/>
+    public Task StopDeliveriesAsync() =>
+        Task.WhenAll(_consumers.Values.Select(consumer => consumer.Subscription.StopDeliveriesAsync()));
 
-    /// <summary>Cancels all consumers. The messages that they hold return.</summary>
+    /// <summary>Cancels all consumers, and returns their unsettled messages.</summary>
     public async Task EndAsync()
     {
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
-            var cancel = new Cancel(consumer.Number, ReturnHeld: true);
-            await channel.Session.DoOrRepeatAsync(QueueRequest.Of(cancel), consumer);
-            channel.Session.ReleaseId(consumer.Number);
+            await consumer.Subscription.EndAsync();
         }
 
         _consumers.Clear();
     }
 
-    /// <summary>Holds for running consumers, too. So a client may change its pace at any
-    /// time.</summary>
-    private async ValueTask SetCreditAsync(ReadOnlyMemory<byte> payload)
+    /// <summary>Also applies to running consumers, so a client may change its prefetch at any time.</summary>
+    private async ValueTask SetPrefetchAsync(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
         if (reader.Long() != 0)
@@ -76,7 +76,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
-            await channel.Session.DoIfFoundAsync(consumer.CreditFor(PrefetchOfEach), $"consumer '{consumer.Tag}'");
+            await consumer.Subscription.SetPrefetchAsync(consumer.UsePrefetchCount(PrefetchOfEach));
         }
 
         channel.Reply(AmqpMethod.BasicQosOk);
@@ -106,41 +106,36 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         if (channel.Prefetch is { Limit: > 0 }
-            && await channel.Session.ReadAsync(state => state.FindQueue(queue)?.Settings.Type) == QueueType.Quorum)
+            && (await channel.Session.FindQueueAsync(queue))?.Settings.Type == QueueType.Quorum)
         {
             throw new AmqpException(
                 ReplyCode.NotImplemented,
                 $"queue '{queue}' in vhost '{channel.Session.VirtualHost.Name}' does not support global qos; turn global off");
         }
 
-        var consumer = new AmqpConsumer(channel, tag, needsNoAck: (flags & NoAck) != 0, repliesAtOnce: (flags & NoWait) == 0)
+        var consumer = new AmqpConsumer(channel, tag)
         {
             Queue = queue,
+            NeedsNoAck = (flags & NoAck) != 0,
+            NoWait = (flags & NoWait) != 0,
         };
-        _consumers.Add(tag, consumer);
+        await SubscribeAsync(consumer, priority.Value, isExclusive: (flags & Exclusive) != 0);
+    }
+
+    private async Task SubscribeAsync(AmqpConsumer consumer, long priority, bool isExclusive)
+    {
+        _consumers.Add(consumer.Tag, consumer);
         channel.Memory.Add(consumer.Bytes);
-        Credit credit = consumer.CreditFor(PrefetchOfEach);
-        var subscribe = new Subscribe(queue, consumer.Number, channel.Session.Number, credit.Messages)
-        {
-            Mode = credit.Mode,
-            User = channel.Session.UserTag,
-            Priority = priority.Value,
-            Exclusive = (flags & Exclusive) != 0,
-        };
         try
         {
-            await channel.Session.DoAsync(subscribe, $"queue '{queue}'", consumer);
+            Prefetch prefetch = consumer.UsePrefetchCount(PrefetchOfEach);
+            await consumer.Subscription.StartAsync(consumer.Queue, prefetch, priority, isExclusive);
         }
-        catch (AmqpException refused)
+        catch (ProblemException refused)
         {
-            _consumers.Remove(tag);
+            _consumers.Remove(consumer.Tag);
             Forget(consumer);
-            if (!refused.IsIdInUse)
-            {
-                throw;
-            }
-
-            await ConsumeAsync(payload);
+            throw channel.Connection.RefusalOf(refused.Problem, $"queue '{consumer.Queue}'");
         }
     }
 
@@ -150,13 +145,13 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         foreach (AmqpConsumer cancelled in _consumers.Values.Where(consumer => consumer.IsCancelled).ToList())
         {
             _consumers.Remove(cancelled.Tag);
+            cancelled.Subscription.Release();
             Forget(cancelled);
         }
     }
 
     private void Forget(AmqpConsumer consumer)
     {
-        channel.Session.ReleaseId(consumer.Number);
         channel.Memory.FreeAfterOutbox(consumer.Bytes);
         if (_consumers.Count < _consumers.Capacity / 8)
         {
@@ -181,7 +176,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         channel.Replies.Begin(tag);
     }
 
-    /// <summary>The priority is null if it is no integer.</summary>
+    /// <summary>The priority is null if <c>x-priority</c> is not an integer.</summary>
     private (QueueName Queue, string Tag, byte Flags, long? Priority) ReadConsume(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
@@ -198,11 +193,11 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     private async ValueTask CancelAsync(ReadOnlyMemory<byte> payload)
     {
-        (string tag, byte flags) = Read();
+        var reader = new ArgumentReader(payload);
+        (string tag, byte flags) = (reader.ShortText(), reader.Octet());
         if (_consumers.Remove(tag, out AmqpConsumer? consumer))
         {
-            // The client may still settle what it has.
-            await channel.Session.DoIfFoundAsync(new Cancel(consumer.Number, ReturnHeld: false), $"consumer '{tag}'", consumer);
+            await consumer.Subscription.CancelAsync();
             consumer.OnCancelled();
             Forget(consumer);
         }
@@ -215,12 +210,61 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         {
             channel.Reply(AmqpMethod.BasicCancelOk, writer => writer.ShortText(tag));
         }
+    }
 
-        (string, byte) Read()
+    private async ValueTask GetAsync(ReadOnlyMemory<byte> payload)
+    {
+        var reader = new ArgumentReader(payload);
+        reader.Short();
+        (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
+        Task<bool> get = channel.Session.GetAsync(queue, needsNoAck, (message, ready) => SendGetOk(message, ready, needsNoAck));
+        if (!await channel.Connection.ExecuteAsync(get, $"queue '{queue}'"))
         {
-            var reader = new ArgumentReader(payload);
-            return (reader.ShortText(), reader.Octet());
+            channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
         }
+    }
+
+    private void SendGetOk(TakenMessage message, uint ready, bool needsNoAck)
+    {
+        if (channel.Session.IsCutOff)
+        {
+            throw Refusals.Of(SessionEnd.CutOff, channel.Session);
+        }
+
+        Origin? origin = message.Delivery.Origin;
+        var frames = new FrameWriter();
+        frames.BeginMethod(channel.Number, AmqpMethod.BasicGetOk);
+        int tagAt = frames.Count;
+        frames.LongLong(0);
+        frames.Flag(message.Delivery.Message.IsRedelivered);
+        frames.ShortBytes((origin is null ? message.Content.Exchange : origin.Exchange.Bytes).Span);
+        frames.ShortBytes((origin is null ? message.Content.RoutingKey : origin.RoutingKey.Bytes).Span);
+        frames.Long(ready);
+        frames.EndFrame();
+        ReadOnlyMemory<byte> properties =
+            PropertyBytes.Delivered(message.Content.Properties, message.Delivery.Origin, message.Delivery.Message.Failures);
+        frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Connection.MaxFrameBytes);
+
+        // Tags must rise in the order of sending. Otherwise an acknowledgement of all messages up to a tag would remove
+        // a message that the client has not seen.
+        (uint queue, Receipt receipt) = (message.Delivery.Queue, message.Receipt);
+        channel.Connection.Outbox.Send(frames.Written, () => frames.SetLongLong(tagAt, NextGetTag(queue, receipt, needsNoAck)));
+        if (needsNoAck)
+        {
+            channel.Settlements.Add(queue, channel.HasEnded ? SettleOutcome.Release : SettleOutcome.Accept, receipt);
+        }
+    }
+
+    private ulong NextGetTag(uint queue, Receipt receipt, bool needsNoAck)
+    {
+        ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck, isGet: true);
+        if (channel.HasEnded && !needsNoAck)
+        {
+            channel.Settlements.Add(queue, SettleOutcome.Release, receipt);
+            channel.Settlements.Send();
+        }
+
+        return tag;
     }
 
     /// <summary>Returns all messages that the client has not settled.</summary>

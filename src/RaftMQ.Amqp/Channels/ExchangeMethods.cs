@@ -1,12 +1,12 @@
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>The methods of the class exchange.</summary>
+/// <summary>The methods of the class <c>exchange</c>.</summary>
 internal sealed class ExchangeMethods(AmqpChannel channel)
 {
     private const int Passive = 1;
@@ -15,7 +15,15 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     private const int Internal = 8;
     private const int NoWait = 16;
 
-    private uint Host => channel.Session.VirtualHost.Number;
+    private AmqpConnection Connection => channel.Connection;
+
+    private BrokerSession Session => channel.Session;
+
+    private uint Host => Session.VirtualHost.Number;
+
+    /// <exception cref="AmqpException">The name is that of the default exchange.</exception>
+    public static Utf8Text NotDefault(Utf8Text name) =>
+        name.IsEmpty ? throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange") : name;
 
     public ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload) => method switch
     {
@@ -26,12 +34,46 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
 
+    /// <summary>Adds or removes a binding to a queue or an exchange. Removing a missing binding is no error.</summary>
+    public async Task ChangeBindingAsync(Binding binding, bool removes)
+    {
+        binding = BindingArguments.Normalize(binding);
+        string target = $"{(binding.ToExchange ? "exchange" : "queue")} '{binding.Target}'";
+        if (removes)
+        {
+            await Connection.ExecuteIfFoundAsync(Session.UnbindAsync(binding), target);
+            return;
+        }
+
+        try
+        {
+            await Connection.ExecuteAsync(Session.BindAsync(binding), target);
+        }
+        catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound)
+        {
+            // A missing source is reported before a missing target.
+            await RequireAsync(binding.Exchange);
+            throw;
+        }
+    }
+
+    private async Task RequireAsync(Utf8Text name)
+    {
+        if (!name.IsEmpty && await Session.FindExchangeAsync(Host, name) is null)
+        {
+            throw new AmqpException(ReplyCode.NotFound, $"no exchange '{name}' in vhost '{Session.VirtualHost.Name}'");
+        }
+    }
+
     private async ValueTask DeclareAsync(ReadOnlyMemory<byte> payload)
     {
-        (Utf8Text name, string type, byte flags, FieldTable arguments) = ReadDeclaration(payload);
+        var reader = new ArgumentReader(payload);
+        reader.Short();
+        (Utf8Text name, string type, byte flags, FieldTable arguments) =
+            (new(reader.Name()), reader.ShortText(), reader.Octet(), reader.Table());
         if ((flags & Passive) != 0)
         {
-            await Bindings.RequireExchangeAsync(channel.Session, NotDefault(name));
+            await RequireAsync(NotDefault(name));
         }
         else
         {
@@ -41,80 +83,57 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
                 AutoDelete = (flags & AutoDelete) != 0,
                 IsInternal = (flags & Internal) != 0,
             };
-            await DeclareAsync(new DeclareExchange(Host, NotDefault(name), settings));
+            await DeclareAsync(NotDefault(name), settings);
         }
 
         ReplyUnless(flags, NoWait, AmqpMethod.ExchangeDeclareOk);
     }
 
-    private async ValueTask DeclareAsync(DeclareExchange declare)
+    private async Task DeclareAsync(Utf8Text name, ExchangeSettings settings)
     {
         try
         {
-            await channel.Session.DoAsync(declare, $"exchange '{declare.Exchange}'");
+            await Connection.ExecuteAsync(Session.DeclareExchangeAsync(Host, name, settings), $"exchange '{name}'");
         }
         catch (AmqpException refused) when (refused.Code is ReplyCode.PreconditionFailed or ReplyCode.AccessRefused)
         {
             // RabbitMQ needs the permissions for the alternate exchange only when it creates the exchange.
-            ExchangeInfo? exchange = await channel.Session.ReadAsync(state => state.FindExchange(Host, declare.Exchange));
-            if (exchange is null || !channel.Session.Caller.MayConfigureExchange(Host, declare.Exchange))
+            if (!Session.Caller.MayConfigureExchange(Host, name) || await Session.FindExchangeAsync(Host, name) is not { } found)
             {
                 throw;
             }
 
-            if (ExchangeArguments.Inequivalence(exchange, declare.Settings, $"{channel.Session.VirtualHost.Name}") is { } text)
+            if (ExchangeArguments.Inequivalence(found, settings, $"{Session.VirtualHost.Name}") is { } text)
             {
                 throw new AmqpException(ReplyCode.PreconditionFailed, text);
             }
         }
     }
 
-    private static Utf8Text NotDefault(Utf8Text name) =>
-        name.IsEmpty ? throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange") : name;
-
-    private static (Utf8Text Name, string Type, byte Flags, FieldTable Arguments) ReadDeclaration(ReadOnlyMemory<byte> payload)
+    private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
         reader.Short();
-        return (new Utf8Text(reader.Name()), reader.ShortText(), reader.Octet(), reader.Table());
-    }
-
-    private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
-    {
-        (Utf8Text name, byte flags) = Read(payload);
+        (Utf8Text name, byte flags) = (new(reader.Name()), reader.Octet());
         if (name.Bytes.Span.StartsWith("amq."u8))
         {
             throw new AmqpException(ReplyCode.AccessRefused, $"deletion of system exchange '{name}' not allowed");
         }
 
-        var delete = new DeleteExchange(Host, name) { IfUnused = (flags & 1) != 0 };
-        await channel.Session.DoIfFoundAsync(delete, $"exchange '{name}'");
+        await Connection.ExecuteIfFoundAsync(
+            Session.DeleteExchangeAsync(Host, name, ifUnused: (flags & 1) != 0), $"exchange '{name}'");
         ReplyUnless(flags, 2, AmqpMethod.ExchangeDeleteOk);
-
-        static (Utf8Text, byte) Read(ReadOnlyMemory<byte> payload)
-        {
-            var reader = new ArgumentReader(payload);
-            reader.Short();
-            return (new Utf8Text(reader.Name()), reader.Octet());
-        }
     }
 
     private async ValueTask BindAsync(ReadOnlyMemory<byte> payload, bool removes)
     {
-        (Bind bind, byte flags) = Read(payload);
-        await Bindings.ChangeAsync(channel.Session, bind with { Removes = removes });
+        var reader = new ArgumentReader(payload);
+        reader.Short();
+        (Utf8Text target, Utf8Text source, Utf8Text key) = (new(reader.Name()), new(reader.Name()), new(reader.ShortBytes()));
+        byte flags = reader.Octet();
+        var binding = new Binding(Host, source, target, key) { ToExchange = true, Arguments = reader.Table() };
+        await ChangeBindingAsync(binding, removes);
         ReplyUnless(flags, 1, removes ? AmqpMethod.ExchangeUnbindOk : AmqpMethod.ExchangeBindOk);
-
-        (Bind, byte) Read(ReadOnlyMemory<byte> payload)
-        {
-            var reader = new ArgumentReader(payload);
-            reader.Short();
-            Utf8Text target = new(reader.Name());
-            Utf8Text source = new(reader.Name());
-            Utf8Text key = new(reader.ShortBytes());
-            byte flags = reader.Octet();
-            return (new Bind(Host, source, target, key) { ToExchange = true, Arguments = reader.Table() }, flags);
-        }
     }
 
     private void ReplyUnless(byte flags, int noWait, AmqpMethod method)

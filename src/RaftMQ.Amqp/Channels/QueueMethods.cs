@@ -6,12 +6,11 @@ using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
 
-/// <summary>The methods of the class queue.</summary>
-internal sealed class QueueMethods(AmqpChannel channel)
+/// <summary>The methods of the class <c>queue</c>.</summary>
+internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchanges)
 {
     private const int Passive = 1;
     private const int Durable = 2;
@@ -20,16 +19,12 @@ internal sealed class QueueMethods(AmqpChannel channel)
     private const int NoWait = 16;
     private const int RandomBytes = 16;
 
-    /// <summary>
-    /// How long a locked queue is tried again. A client that has just lost its connection declares
-    /// its exclusive queues again, and the cluster may still take the old connection for alive.
-    /// </summary>
-    private const int LockedMs = 2_000;
-    private const int LockedRetryMs = 50;
-
-    /// <summary>The queue that the channel has declared last. An empty name stands for
-    /// it.</summary>
+    /// <summary>The queue that the channel has declared last.</summary>
     private QueueName _last;
+
+    private AmqpConnection Connection => channel.Connection;
+
+    private BrokerSession Session => Connection.Session;
 
     public ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload) => method switch
     {
@@ -41,9 +36,9 @@ internal sealed class QueueMethods(AmqpChannel channel)
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
 
-    /// <summary>The queue of a name; an empty one stands for the queue declared last.</summary>
+    /// <summary>The queue with a name. An empty name stands for the queue that was declared last.</summary>
     public QueueName Named(ReadOnlyMemory<byte> name) =>
-        !name.IsEmpty ? channel.Session.QueueNamed(name.ToArray())
+        !name.IsEmpty ? new QueueName(name.ToArray(), Session.VirtualHost.Number)
             : !_last.Utf8.IsEmpty ? _last
             : throw new AmqpException(ReplyCode.NotFound, "no previously declared queue");
 
@@ -60,15 +55,15 @@ internal sealed class QueueMethods(AmqpChannel channel)
             await CreateAsync(name, isServerNamed: given.IsEmpty, flags, arguments);
         }
 
-        if (isPseudoQueue && !await DirectReplies.IsAwaitedAsync(channel.Session, name.ToString()))
+        if (isPseudoQueue && $"{name}" != DirectReplies.QueueName && !await Session.IsReplyAwaitedAsync($"{name}"))
         {
-            throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
+            throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
         }
 
         // The declaration has succeeded, even if the queue has expired or was deleted since.
         QueueInfo? queue = isPseudoQueue ? null
             : isPassive ? await RequireAsync(name)
-            : await channel.Session.ReadAsync(state => state.FindQueue(name));
+            : await Session.FindQueueAsync(name);
         _last = name;
         if ((flags & NoWait) == 0)
         {
@@ -81,57 +76,22 @@ internal sealed class QueueMethods(AmqpChannel channel)
         }
     }
 
-    /// <summary>A quorum queue of RabbitMQ counts whoever holds a message, and no consumer that waits to become active.</summary>
+    /// <summary>A quorum queue of RabbitMQ counts every holder of a message, and no inactive single active consumer.</summary>
     private static int ConsumerCountOf(QueueInfo queue) => queue.Settings.Type != QueueType.Quorum ? queue.Subscribed
         : queue.Consumers - (queue.Settings.SingleActiveConsumer ? Math.Max(0, queue.Subscribed - 1) : 0);
 
     /// <exception cref="AmqpException">The queue is missing, or belongs to another connection.</exception>
     public async ValueTask<QueueInfo> RequireAsync(QueueName name)
     {
-        QueueInfo queue = await channel.Session.ReadAsync(state => state.FindQueue(name))
-            ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{channel.Session.VirtualHost.Name}'");
+        QueueInfo queue = await Session.FindQueueAsync(name)
+            ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
         if (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0)
         {
             // An empty change checks the owner, and counts as a use of the queue.
-            await channel.Session.DoAsync(new ChangeQueue(name, new SettingChanges(), channel.Session.Number), $"queue '{name}'");
+            await Connection.ExecuteAsync(Session.ChangeQueueAsync(name, new SettingChanges()), $"queue '{name}'");
         }
 
         return queue;
-    }
-
-    private async ValueTask DeclareAsync(DeclareQueue declare, AmqpException? ifMissing)
-    {
-        SessionWatch? watch = declare.Owner == 0 ? null : new SessionWatch(channel.Session);
-        long until = Environment.TickCount64 + LockedMs;
-        while (true)
-        {
-            try
-            {
-                await channel.Session.DoAsync(declare, $"queue '{declare.Queue}'", watch);
-                return;
-            }
-            catch (AmqpException locked) when (locked.Code == ReplyCode.ResourceLocked && Environment.TickCount64 < until)
-            {
-                await Task.Delay(LockedRetryMs);
-            }
-            catch (AmqpException refused) when (refused.Code == ReplyCode.PreconditionFailed)
-            {
-                QueueInfo? queue = await channel.Session.ReadAsync(state => state.FindQueue(declare.Queue));
-                string? difference = queue is null ? null
-                    : QueueArguments.Inequivalence(queue, declare.Declaration, $"{channel.Session.VirtualHost.Name}");
-                throw difference is null ? refused : new AmqpException(ReplyCode.PreconditionFailed, difference);
-            }
-            catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound && ifMissing is not null)
-            {
-                throw ifMissing;
-            }
-            catch (AmqpException denied) when (denied.Code == ReplyCode.AccessRefused && declare.Settings.DeadLetters is not null
-                && !declare.MustExist)
-            {
-                // RabbitMQ needs the permissions for the dead-letter exchange only when it creates the queue.
-                (declare, ifMissing) = (declare with { MustExist = true }, denied);
-            }
-        }
     }
 
     private async ValueTask CreateAsync(QueueName name, bool isServerNamed, byte flags, FieldTable arguments)
@@ -141,87 +101,49 @@ internal sealed class QueueMethods(AmqpChannel channel)
             throw new AmqpException(ReplyCode.AccessRefused, $"queue name '{name}' contains reserved prefix 'amq.*'");
         }
 
-        uint owner = (flags & Exclusive) != 0 ? channel.Session.Number : 0;
-        VirtualHostInfo atLogin = channel.Session.VirtualHost;
-        VirtualHostInfo host =
-            (await channel.Session.Queues.ReadLocalAsync(state => state.FindVirtualHost(atLogin.Name), default)).Value ?? atLogin;
-        DeclareQueue declare = QueueArguments.Read(
-            name, arguments, ((flags & Durable) != 0, (flags & AutoDelete) != 0, owner), host.DefaultQueueType,
-            out string? fault);
-        if (isServerNamed && declare.Declaration.Type == QueueType.Quorum)
-        {
-            throw new AmqpException(ReplyCode.PreconditionFailed, "cannot declare a server-named quorum queue; give it a name");
-        }
-
-        await DeclareAsync(declare, fault is null ? null : new AmqpException(ReplyCode.PreconditionFailed, fault));
+        Task declared = Session.DeclareQueueAsync(
+            await Session.RefreshedVirtualHostAsync(), new Utf8Text(name.Utf8), arguments, (flags & Durable) != 0,
+            (flags & AutoDelete) != 0, (flags & Exclusive) != 0, isServerNamed);
+        await Connection.ExecuteAsync(declared, $"queue '{name}'");
     }
 
-    private QueueName NewName() =>
-        channel.Session.QueueNamed(
-            (byte[])[.. "amq.gen-"u8, .. Base64Url.EncodeToUtf8(RandomNumberGenerator.GetBytes(RandomBytes))]);
+    private QueueName NewName() => new(
+        (byte[])[.. "amq.gen-"u8, .. Base64Url.EncodeToUtf8(RandomNumberGenerator.GetBytes(RandomBytes))],
+        Session.VirtualHost.Number);
 
     private async ValueTask BindAsync(ReadOnlyMemory<byte> payload, bool removes)
     {
-        (Bind bind, bool noWait) = Read();
-        if (bind.Exchange.IsEmpty)
-        {
-            throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange");
-        }
-
-        await Bindings.ChangeAsync(channel.Session, bind);
+        var reader = new ArgumentReader(payload);
+        reader.Short();
+        ReadOnlyMemory<byte> given = reader.Name();
+        (Utf8Text queue, Utf8Text exchange, Utf8Text key) =
+            (new(Named(given).Utf8), new(reader.Name()), new(reader.ShortBytes()));
+        key = given.IsEmpty && key.IsEmpty ? queue : key;
+        bool noWait = !removes && reader.Octet() != 0;
+        FieldTable arguments = reader.Table();
+        await exchanges.ChangeBindingAsync(
+            new Binding(Session.VirtualHost.Number, ExchangeMethods.NotDefault(exchange), queue, key) { Arguments = arguments },
+            removes);
         if (!noWait)
         {
             channel.Reply(removes ? AmqpMethod.QueueUnbindOk : AmqpMethod.QueueBindOk);
-        }
-
-        (Bind, bool) Read()
-        {
-            var reader = new ArgumentReader(payload);
-            reader.Short();
-            ReadOnlyMemory<byte> given = reader.Name();
-            var queue = new Utf8Text(Named(given).Utf8);
-            Utf8Text exchange = new(reader.Name());
-            Utf8Text key = new(reader.ShortBytes());
-            key = given.IsEmpty && key.IsEmpty ? queue : key;
-            bool isUnanswered = !removes && reader.Octet() != 0;
-            var operation = new Bind(channel.Session.VirtualHost.Number, exchange, queue, key)
-            {
-                Arguments = reader.Table(),
-                Removes = removes,
-                Session = channel.Session.Number,
-            };
-            return (operation, isUnanswered);
         }
     }
 
     private async ValueTask PurgeAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName name, byte flags) = ReadName(payload);
-        var purge = new PurgeQueue(name, channel.Session.Number) { IncludesParked = true };
-        long count = 0;
-        RequestResult reply;
-        do
-        {
-            reply = (await channel.Session.DoAsync(purge, $"queue '{name}'")).Reply;
-            count += reply.Count;
-            purge = purge with { Number = reply.Number, Below = reply.ContinueBelow };
-        }
-        while (reply.ContinueBelow != 0);
+        long count = await Connection.ExecuteAsync(Session.PurgeAsync(name, includeParked: true), $"queue '{name}'");
         ReplyWithCount((flags & 1) != 0, AmqpMethod.QueuePurgeOk, count);
     }
 
     private async ValueTask DeleteAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName name, byte flags) = ReadName(payload);
-        var delete = new DeleteQueue(name, channel.Session.Number)
-        {
-            IfUnused = (flags & 1) != 0,
-            IfEmpty = (flags & 2) != 0,
-            IgnoresDelivered = true,
-        };
-        await channel.Session.DeadLetters.WaitAsync(name);
+        var options = new DeleteQueueOptions(IfEmpty: (flags & 2) != 0, IfUnused: (flags & 1) != 0, IgnoresDelivered: true);
         channel.Cancels.Hold();
-        long count = (await channel.Session.DoIfFoundAsync(delete, $"queue '{name}'")).Count;
+        Task<long> deleted = Session.DeleteQueueAsync(name, options);
+        long count = await Connection.ExecuteIfFoundAsync(deleted, $"queue '{name}'") ? await deleted : 0;
         ReplyWithCount((flags & 4) != 0, AmqpMethod.QueueDeleteOk, count);
         channel.Cancels.Release();
     }

@@ -3,9 +3,9 @@ using RaftMQ.Amqp.Wire;
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
-/// Limits the unsettled messages of all consumers of a channel together (<c>basic.qos</c> with
-/// <c>global</c>). The engine knows only the credit of each consumer. So the messages above the
-/// limit wait here, without their contents. As in RabbitMQ, those of consumers without acknowledgements wait, too.
+/// Limits the unsettled messages of all consumers of a channel together (<c>basic.qos</c> with <c>global</c>). The engine knows
+/// only the prefetch of each consumer, so the messages above the limit wait here, without their payloads. As in RabbitMQ, the
+/// messages of no-ack consumers wait, too.
 /// </summary>
 internal sealed class SharedPrefetch(AmqpChannel channel)
 {
@@ -22,7 +22,7 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
 
     private bool HasSpace => Limit == 0 || channel.Unsettled.OfConsumers + _resumed.Count < Limit;
 
-    /// <summary>Begins a message if the limit and the order allow it. Otherwise it waits.</summary>
+    /// <summary>Begins a message if the limit and the order allow it. Otherwise the message waits.</summary>
     /// <returns>Whether the body must follow.</returns>
     public bool Begin(ConsumerMessage message, FrameWriter frames)
     {
@@ -57,7 +57,7 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
             {
                 _resumed.Add(message);
                 channel.Memory.Add(-message.ObjectBytes);
-                channel.Session.Outbox.SendAgain(message);
+                channel.Connection.Outbox.SendAgain(message);
             }
 
             if (_waiting.Count + _resumed.Count == 0 && Math.Max(_waiting.Capacity, _resumed.Capacity) > KeptCapacity)

@@ -4,10 +4,9 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>
-/// The messages that a channel has sent and the client has not settled, by delivery tag. The outbox
-/// adds to it while the client settles others.
+/// The unsettled messages of a channel, by delivery tag. Thread-safe: the outbox adds while the client settles.
 /// </summary>
-/// <param name="memory">Counts the table. A tag stays in it after its queue is deleted, so no other limit covers it.</param>
+/// <param name="memory">Counts the table. A tag outlives its deleted queue, so no other limit covers the table.</param>
 internal sealed class UnsettledMessages(ChannelMemory memory)
 {
     /// <summary>An entry of the table and its bucket.</summary>
@@ -24,7 +23,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     private int _uncommitted;
     private int _countedCapacity;
 
-    /// <summary>All tags below were settled.</summary>
+    /// <summary>All lower tags are settled.</summary>
     private ulong _lowest = 1;
 
     public int Count
@@ -38,7 +37,10 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>How many of them did not come from <c>basic.get</c>, with those that the open transaction has settled.</summary>
+    /// <summary>
+    /// The messages that count for the shared prefetch: all but those of <c>basic.get</c>, even if the open transaction settles
+    /// them.
+    /// </summary>
     public int OfConsumers
     {
         get
@@ -50,7 +52,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>The earliest <see cref="UnsettledMessage.SentMs"/>, by the number of the queue.</summary>
+    /// <summary>The earliest <see cref="UnsettledMessage.SentMs"/> by queue id.</summary>
     public IEnumerable<KeyValuePair<uint, long>> OldestOfEachQueue()
     {
         lock (_gate)
@@ -61,10 +63,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     }
 
     /// <summary>Gives a message the next tag.</summary>
-    /// <param name="queue">The number of its queue.</param>
-    /// <param name="receipt">Its receipt.</param>
-    /// <param name="isRemembered">Whether the client will settle it.</param>
-    /// <param name="isGet">Whether it is a message of <c>basic.get</c>.</param>
+    /// <param name="isRemembered">Whether the client will settle the message.</param>
+    /// <param name="isGet">Whether the message is the reply to <c>basic.get</c>.</param>
     public ulong Add(uint queue, Receipt receipt, bool isRemembered, bool isGet = false)
     {
         lock (_gate)
@@ -81,8 +81,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>Takes the message that the client settles.</summary>
-    /// <exception cref="AmqpException">There is no such message.</exception>
+    /// <summary>Removes the message that the client settles.</summary>
+    /// <exception cref="AmqpException">The tag is unknown.</exception>
     public UnsettledMessage Take(ulong tag)
     {
         lock (_gate)
@@ -91,9 +91,9 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>Takes the messages that the client settles, in the order of their tags.</summary>
-    /// <param name="tag">The tag of the last one; 0 for all messages.</param>
-    /// <exception cref="AmqpException">There is no such message.</exception>
+    /// <summary>Removes the messages that the client settles, in the order of their tags.</summary>
+    /// <param name="tag">The tag of the last message; 0 for all messages.</param>
+    /// <exception cref="AmqpException">The tag is unknown.</exception>
     public List<UnsettledMessage> TakeUpTo(ulong tag)
     {
         lock (_gate)
@@ -118,8 +118,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>Takes the messages that a transaction settles. They count until <see cref="EndTransaction"/>.</summary>
-    /// <exception cref="AmqpException">There is no such message.</exception>
+    /// <summary>Removes the messages that a transaction settles. They count until <see cref="EndTransaction"/>.</summary>
+    /// <exception cref="AmqpException">The tag is unknown.</exception>
     public List<UnsettledMessage> TakeForTransaction(ulong tag, bool isMultiple)
     {
         lock (_gate)
@@ -132,7 +132,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
 
     public void EndTransaction() => Volatile.Write(ref _uncommitted, 0);
 
-    /// <summary>The client has not settled these messages after all.</summary>
+    /// <summary>Puts back the messages of a transaction that was rolled back.</summary>
     public void Return(IEnumerable<UnsettledMessage> messages)
     {
         lock (_gate)
@@ -171,10 +171,17 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>The tags to look at. The client may have settled billions one by one.</summary>
+    /// <summary>
+    /// The tags to look up. The whole range may be too long, because the client may have settled billions singly.
+    /// </summary>
     private IEnumerable<ulong> TagsUpTo(ulong last) => last < _lowest + (ulong)_byTag.Count && last >= _lowest
         ? Enumerable.Sequence(_lowest, last, 1UL)
         : [.. _byTag.Keys.Where(tag => tag <= last).Order()];
 
     private static AmqpException Unknown(ulong tag) => new(ReplyCode.PreconditionFailed, $"unknown delivery tag {tag}");
 }
+
+/// <summary>A message that the client has received and not settled.</summary>
+/// <param name="IsGet">Whether the message was the reply to <c>basic.get</c>.</param>
+/// <param name="SentMs">The <see cref="Environment.TickCount64"/> at which the message was sent.</param>
+internal readonly record struct UnsettledMessage(ulong Tag, uint Queue, bool IsGet, Receipt Receipt, long SentMs);

@@ -1,75 +1,103 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.IO.Pipelines;
-using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Node;
+using RaftMQ.Broker;
 using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Requests;
+using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>One client, from its first byte to its last.</summary>
-internal sealed class AmqpConnection : IDisposable
+/// <summary>Opens and closes the connection of one client, and has what its channels share.</summary>
+internal sealed class AmqpConnection : IConnectedClient, IDisposable
 {
+    private const int ConfirmsPollMs = 5;
+
     private static readonly byte[] ProtocolHeader = [(byte)'A', (byte)'M', (byte)'Q', (byte)'P', 0, 0, 9, 1];
 
-    private readonly AmqpOptions _options;
-    private readonly ConnectionContext _client;
-    private readonly NodeShares _shares;
+    private readonly ConnectionContext _socket;
+    private readonly CancellationToken _socketClosed;
     private readonly ILogger _logger;
-    private readonly ClientMemory.Account _memory;
-    private readonly Outbox _outbox;
-    private readonly ClientSession _session;
     private readonly FrameReader _frames;
-    private readonly ChannelTable _channels;
-    private readonly ConnectionCloser _closer;
+    private readonly Lock _gate = new();
+
+    /// <summary>Aborts a client that takes too long to log in or to disconnect.</summary>
+    private readonly Timer _deadline;
+
+    /// <summary>Ends when the node's <c>connection.close</c> is in the outbox.</summary>
+    private Task _closing = Task.CompletedTask;
+
+    /// <summary>The code with which the node has closed the connection, if any.</summary>
+    private ReplyCode? _closedWith;
+
+    /// <summary>Null until the connection is open and counts for the limits.</summary>
     private ListedClient? _listed;
-    private LoginWatch? _login;
 
-    /// <summary>The method with which the client has ended the connection, if any.</summary>
-    private AmqpMethod _lastMethod;
-
-    public AmqpConnection(
-        IQueueService queues, AmqpOptions options, ConnectionContext client, NodeShares shares, ILogger logger)
+    public AmqpConnection(ConnectionContext socket, NodeShares shares, ILogger logger)
     {
-        (_options, _client, _shares, _logger) = (options, client, shares, logger);
-        _memory = new ClientMemory.Account(shares.Memory, OnEvicted);
-        _outbox = new Outbox(_memory);
-        _session = new ClientSession(queues, _outbox, shares, options.Ids)
-        {
-            Close = Close,
-            Fail = Fail,
-            WarnOfNoConfirms = () => shares.Unconfirmed.Warn(_listed!, logger),
-            Memory = _memory,
-        };
-        _frames = new FrameReader(client.Transport.Input, _session);
-        _channels = new ChannelTable(_session, options.MaxChannels);
-        _closer = new ConnectionCloser(_session, _channels, client, options);
-        _session.Pause.SocketClosed = client.ConnectionClosed;
-        _session.Pause.SendSettlements = _channels.SendSettlements;
+        (_socket, _socketClosed, Shares, _logger) = (socket, socket.ConnectionClosed, shares, logger);
+        Memory = new ClientMemory.Account(shares.Memory, OnEvicted);
+        Outbox = new Outbox(Memory);
+        _frames = new FrameReader(socket.Transport.Input, this);
+        _deadline = new Timer(_ => Abort("the client took too long"), null, Options.HandshakeMs, Timeout.Infinite);
     }
+
+    public NodeShares Shares { get; }
+
+    public AmqpOptions Options => Shares.Options;
+
+    public Outbox Outbox { get; }
+
+    public ClientMemory.Account Memory { get; }
+
+    /// <summary>Null before the login. Channels exist only after the login.</summary>
+    public BrokerSession Session { get; set; } = null!;
+
+    /// <summary>The largest frame that is allowed now.</summary>
+    public int MaxFrameBytes { get; set; }
+
+    /// <summary>Whether the client has the capability <c>consumer_cancel_notify</c>.</summary>
+    public bool WantsCancels { get; set; }
+
+    /// <summary>Whether the client has the capability <c>connection.blocked</c>.</summary>
+    public bool WantsBlocked { get; set; }
+
+    /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
+    public bool PublishesWithoutConfirms { get; private set; }
+
+    public bool HasEnded { get; private set; }
+
+    bool IConnectedClient.IsDisconnected => HasEnded || Outbox.IsBroken || _socketClosed.IsCancellationRequested;
+
+    string IClientConnection.Protocol => "amqp";
+
+    object IClientConnection.Id => this;
+
+    /// <summary>Never cancelled: a method that the client has sent is executed even if the client disconnects.</summary>
+    CancellationToken IClientConnection.Aborted => CancellationToken.None;
 
     public void Dispose()
     {
-        _closer.Dispose();
-        _memory.Dispose();
-        _session.ReleaseIds();
-        _login?.Dispose();
+        _deadline.Dispose();
+        Memory.Dispose();
+        Session?.Close();
     }
 
-    /// <summary>Serves the client until it has gone.</summary>
-    /// <param name="stopping">The node accepts no clients any more.</param>
+    /// <summary>Serves the client until it has disconnected.</summary>
+    /// <param name="stopping">Cancelled when the node accepts no more clients.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
         Task sending = SendAsync();
-        using CancellationTokenRegistration stop = stopping.Register(() => Close(Refusals.Of(RequestOutcome.Stopping)));
+        using CancellationTokenRegistration stop =
+            stopping.Register(() => Close(new AmqpException(ReplyCode.ConnectionForced, Refusals.Stopping)));
         try
         {
-            if (await IsAmqpAsync() && await _session.ReachesLeaderAsync())
+            // Without a leader, close the socket before connection.start. Later, clients report any end as a wrong password.
+            if (await IsAmqpAsync() && await Shares.Broker.ReachesLeaderAsync())
             {
                 await ServeAsync();
             }
@@ -78,20 +106,13 @@ internal sealed class AmqpConnection : IDisposable
         {
             Close(wrong);
         }
-        catch (LoginRefusedException refused)
+        catch (Exception gone) when (IsDisconnect(gone))
         {
-            if (refused.WantsReason)
-            {
-                Close(new AmqpException(ReplyCode.AccessRefused, refused.Message));
-            }
+            // The client has disconnected, or must be disconnected without a reason.
         }
-        catch (Exception gone) when (gone is IOException or ConnectionAbortedException or OperationCanceledException)
+        catch (Exception error)
         {
-            // The client has closed the connection.
-        }
-        catch (Exception defect)
-        {
-            Fail(defect);
+            Fail(error);
         }
         finally
         {
@@ -99,208 +120,267 @@ internal sealed class AmqpConnection : IDisposable
         }
     }
 
+    /// <summary>Awaits a request of the session, and translates its refusal.</summary>
+    /// <param name="what">The subject of the request, for example "queue 'a'".</param>
+    /// <exception cref="AmqpException">The request was refused.</exception>
+    public async Task ExecuteAsync(Task request, string what)
+    {
+        try
+        {
+            await request;
+        }
+        catch (ProblemException refused)
+        {
+            throw RefusalOf(refused.Problem, what);
+        }
+    }
+
+    /// <inheritdoc cref="ExecuteAsync(Task, string)"/>
+    public async Task<T> ExecuteAsync<T>(Task<T> request, string what)
+    {
+        await ExecuteAsync((Task)request, what);
+        return await request;
+    }
+
+    /// <summary>As <see cref="ExecuteAsync(Task, string)"/>, but a missing subject is no error.</summary>
+    /// <returns>False if the subject is missing.</returns>
+    public async Task<bool> ExecuteIfFoundAsync(Task request, string what)
+    {
+        try
+        {
+            await ExecuteAsync(request, what);
+            return true;
+        }
+        catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound)
+        {
+            return false;
+        }
+    }
+
+    /// <param name="what">The subject of the request, for example "queue 'a'".</param>
+    public AmqpException RefusalOf(Problem problem, string what) =>
+        Refusals.Of(problem, $"{what} in vhost '{Session.VirtualHost.Name}'");
+
+    /// <summary>Warns that the client publishes without confirms, and so would not notice a lost message.</summary>
+    public void RecordUnconfirmedPublish()
+    {
+        PublishesWithoutConfirms = true;
+        if (Shares.UnconfirmedWarnings.MayLog(out int suppressed))
+        {
+            Log.WithoutConfirms(_logger, _listed!.Remote, Session.Caller.Login.User, suppressed);
+        }
+    }
+
+    /// <summary>Sends <c>connection.close</c>, at most once. Thread-safe.</summary>
+    public void Close(AmqpException reason)
+    {
+        lock (_gate)
+        {
+            if (!HasEnded)
+            {
+                RefusalCounters.RecordAmqpError((int)reason.Code);
+                (HasEnded, _closedWith) = (true, reason.Code);
+                _closing = SendCloseAsync(reason);
+            }
+        }
+    }
+
+    public void Close(SessionEnd reason) => Close(Refusals.Of(reason, Session));
+
+    /// <summary>Closes the socket at once.</summary>
+    public void Abort(string reason) => _socket.Abort(new ConnectionAbortedException(reason));
+
+    public void Fail(Exception error)
+    {
+        Log.InternalError(_logger, error);
+        Close(new AmqpException(ReplyCode.InternalError, "an internal error; see the log of the node"));
+    }
+
+    void IConnectedClient.OnBlocked(string shortage)
+    {
+        if (WantsBlocked)
+        {
+            string reason = $"low on {shortage}; consume messages to free space";
+            Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionBlocked, writer => writer.ShortText(reason)));
+        }
+    }
+
+    void IConnectedClient.OnUnblocked()
+    {
+        if (WantsBlocked && !HasEnded)
+        {
+            Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUnblocked));
+        }
+    }
+
+    void IConnectedClient.SendSettlements()
+    {
+        foreach (AmqpChannel channel in _frames.Channels)
+        {
+            channel.SendSettlements();
+        }
+    }
+
+    private static bool IsDisconnect(Exception error) =>
+        error is IOException or ConnectionAbortedException or OperationCanceledException;
+
     private async Task SendAsync()
     {
         try
         {
-            await _outbox.RunAsync(_client.Transport.Output, new DeliveryContents(_session).LoadAsync, _closer.Abort);
+            await Outbox.RunAsync(_socket.Transport.Output, LoadPayloadsAsync, Abort);
         }
-        catch (Exception defect) when (defect is not (IOException or OperationCanceledException))
+        catch (Exception error) when (error is not (IOException or OperationCanceledException))
         {
-            Log.Defect(_logger, defect);
-            _closer.Abort("an internal error");
+            Log.InternalError(_logger, error);
+            Abort("an internal error");
         }
     }
 
-    private async Task ServeAsync()
+    private async Task LoadPayloadsAsync(List<ConsumerMessage> messages)
     {
-        var handshake = new Handshake(_session, _options, _shares.Access, _frames, _client);
-        await handshake.RunAsync();
-        using CancellationTokenRegistration cutOff = _session.CloseWhenCutOff();
-        await _shares.Limits.AddAsync(_session, Resource.Connections);
-        _login = new LoginWatch(_session, _shares.Access);
-        _client.Features.Get<UnfinishedHandshakes.Entry>()?.Dispose();
-        _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
-        _closer.OnOpened();
-        _listed = new ListedClient(_session, handshake, _client, _channels);
-        _options.Clients.Add(_listed);
-        using var ended = new CancellationTokenSource();
-        Task heartbeat = new Heartbeats(_frames, _outbox, () => _closer.Abort("the client was silent for two heartbeats"))
-            .RunAsync(handshake.HeartbeatSeconds, ended.Token);
-        Task timeouts = ConsumerTimeouts.RunAsync(_session, _channels, _listed, ended.Token);
-        using var slowPublishes = new SlowPublishes(_frames, _session, _channels, _options.PublishMs);
-        try
+        MessageContent?[] payloads = await Session.LoadPayloadsAsync([.. messages.Select(message => message.Delivery)]);
+        for (int i = 0; i < payloads.Length; i++)
         {
-            await _frames.RunAsync(HandleAsync, OnReadAsync);
-        }
-        finally
-        {
-            _options.Clients.Remove(_listed);
-            await ended.CancelAsync();
-            await Task.WhenAll(heartbeat, timeouts);
+            messages[i].SetPayload(payloads[i]);
         }
     }
 
-    /// <summary>Answers another protocol with ours, as the specification wants it.</summary>
+    /// <summary>Replies to the header of another protocol with AMQP's header, as the specification requires.</summary>
     private async Task<bool> IsAmqpAsync()
     {
-        PipeReader input = _client.Transport.Input;
+        PipeReader input = _socket.Transport.Input;
         ReadResult read = await input.ReadAtLeastAsync(ProtocolHeader.Length);
         bool isAmqp = read.Buffer.Length >= ProtocolHeader.Length
             && read.Buffer.Slice(0, ProtocolHeader.Length).ToArray().AsSpan().SequenceEqual(ProtocolHeader);
         input.AdvanceTo(isAmqp ? read.Buffer.GetPosition(ProtocolHeader.Length) : read.Buffer.End);
         if (!isAmqp)
         {
-            _outbox.Send(ProtocolHeader);
+            Outbox.Send(ProtocolHeader);
         }
 
         return isAmqp;
     }
 
-    private async ValueTask<bool> HandleAsync(Frame frame)
+    private async Task ServeAsync()
     {
-        if (frame.Type == FrameType.Heartbeat)
+        var handshake = new Handshake(this, _frames, _socket);
+        await handshake.RunAsync();
+        using CancellationTokenRegistration cutOff = Session.CloseWhenCutOff();
+        await Shares.Limits.AddAsync(Session, Resource.Connections);
+        _listed = new ListedClient(this, handshake, _socket, _frames);
+        _socket.Features.Get<UnfinishedHandshakes.Entry>()?.Dispose();
+        Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
+        lock (_gate)
         {
-            return true;
+            _deadline.Change(HasEnded ? Options.LeaveMs : Timeout.Infinite, Timeout.Infinite);
         }
 
-        if (_session.HasEnded)
+        Shares.Broker.Clients.Add(_listed);
+        await using var timers = new ConnectionTimers(this, _frames, handshake.HeartbeatSeconds);
+        try
         {
-            // After our connection.close all other methods are discarded, as the specification
-            // says. An acknowledgement must not count if the publish before it was discarded.
-            AmqpMethod method = frame.Channel == 0 ? ArgumentReader.MethodOf(frame) : AmqpMethod.None;
-            return method is not (AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk) || HandleOwn(method);
+            await _frames.RunAsync();
         }
-
-        if (frame.Channel == 0)
+        finally
         {
-            AmqpMethod method = ArgumentReader.MethodOf(frame);
-            return method == AmqpMethod.ConnectionUpdateSecret ? await UpdateSecretAsync(frame) : HandleOwn(method);
-        }
-
-        await _channels.HandleAsync(frame);
-        return true;
-    }
-
-    private bool HandleOwn(AmqpMethod method)
-    {
-        switch (method)
-        {
-            case AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk:
-                _lastMethod = method;
-                return false;
-            default:
-                throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method} on channel 0") { Method = method };
+            Shares.Broker.Clients.Remove(_listed);
         }
     }
-
-    private async Task<bool> UpdateSecretAsync(Frame frame)
-    {
-        string secret = Encoding.UTF8.GetString(new ArgumentReader(frame.Payload[sizeof(uint)..]).LongBytes().Span);
-        await _login!.UpdateSecretAsync(secret);
-        _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUpdateSecretOk));
-        return true;
-    }
-
-    /// <summary>
-    /// A client that does not take its answers is not read, so that they stay few.
-    /// </summary>
-    private async Task OnReadAsync()
-    {
-        await _channels.SendCollectedAsync();
-        if (_listed?.TakeChannelsToClose() is { } reasons)
-        {
-            await _channels.CloseAsync(reasons);
-        }
-
-        await _outbox.WhenSpaceAsync();
-    }
-
-    private void Close(AmqpException reason) => _closer.Close(reason);
 
     /// <summary>A client that does not read cannot get the reason, and would keep its memory until the deadline.</summary>
     private void OnEvicted()
     {
-        Close(_memory.Refusal());
-        Log.Evicted(_logger, _client.RemoteEndPoint, _session.Caller.Login.User, _options.MaxMemoryBytes);
-        _client.Transport.Input.CancelPendingRead();
-        if (_memory.BlockedSince != 0)
+        Close(Memory.Refusal());
+        Log.Evicted(_logger, _socket.RemoteEndPoint, Session.Caller.Login.User, Options.MaxMemoryBytes);
+        _socket.Transport.Input.CancelPendingRead();
+        if (Memory.BlockedSince != 0)
         {
-            _closer.Abort("the client did not read, and its memory was needed");
+            Abort("the client did not read, and its memory was needed");
         }
     }
 
-    private void Fail(Exception defect)
+    /// <summary>A client that is asked to leave first gets its confirms. Otherwise it would publish the messages again.</summary>
+    private async Task SendCloseAsync(AmqpException reason)
     {
-        Log.Defect(_logger, defect);
-        Close(new AmqpException(ReplyCode.InternalError, "an internal error; see the log of the node"));
+        long began = Stopwatch.GetTimestamp();
+        while (reason.Code == ReplyCode.ConnectionForced && _frames.Channels.Any(channel => channel.HasPendingConfirms)
+            && !Session.IsCutOff && Stopwatch.GetElapsedTime(began).TotalMilliseconds < Options.LastConfirmsMs)
+        {
+            await Task.Delay(ConfirmsPollMs);
+        }
+
+        _deadline.Change(Options.LeaveMs, Timeout.Infinite);
+        Outbox.Send(reason.ToCloseFrame(0, reason.Method));
     }
 
     private async Task EndAsync(Task sending)
     {
-        if (_login is not null)
+        if (_listed is not null)
         {
             // Before connection.close-ok, so that a client at its limit can connect again at once.
-            _shares.Limits.Remove(_session, Resource.Connections);
-            _shares.Limits.Remove(_session, Resource.Channels, _channels.All.Count());
+            Shares.Limits.Remove(Session, Resource.Connections);
+            Shares.Limits.Remove(Session, Resource.Channels, _frames.Channels.Count());
         }
 
-        await Task.WhenAll(_channels.All.Select(channel => channel.EndWithConnectionAsync()));
-        ReplyCode? closedWith = await _closer.EndAsync();
-        bool wasTold = closedWith is not null || _lastMethod == AmqpMethod.ConnectionClose;
+        await Task.WhenAll(_frames.Channels.Select(channel => channel.EndWithConnectionAsync()));
+        lock (_gate)
+        {
+            HasEnded = true;
+        }
+
+        await _closing;
 
         // These two codes are no fault of the client.
-        bool isLost = _lastMethod == AmqpMethod.None && closedWith is not (ReplyCode.ConnectionForced or ReplyCode.ResourceError);
+        bool isLost = _frames.LastMethod == AmqpMethod.None
+            && _closedWith is not (ReplyCode.ConnectionForced or ReplyCode.ResourceError);
         if (isLost)
         {
-            // The outbox first returns what it has not sent, so that no failure is counted for it.
-            await Task.WhenAll(_channels.All.Select(channel => channel.StopDeliveriesAsync()));
-            _closer.SetLeaveDeadline();
-            _outbox.Complete();
+            // The outbox first returns the unsent messages, so that they do not count as failed deliveries.
+            await Task.WhenAll(_frames.Channels.Select(channel => channel.StopDeliveriesAsync()));
+            CompleteOutbox();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (_listed is not null)
         {
-            // One request returns the unsettled messages, and deletes the exclusive queues.
-            var end = new EndSession(_session.Number, isLost);
-            await _session.DoOrRepeatAsync(QueueRequest.Of(end));
+            await Session.EndAsync(isLost);
         }
 
-        if (_lastMethod == AmqpMethod.ConnectionClose)
+        if (_frames.LastMethod == AmqpMethod.ConnectionClose)
         {
-            _outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk));
+            Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk));
         }
 
-        _closer.SetLeaveDeadline();
-        _outbox.Complete();
-        try
-        {
-            await sending;
-            if (wasTold)
-            {
-                await WhenGoneAsync();
-            }
-        }
-        catch (Exception gone) when (gone is IOException or ConnectionAbortedException or OperationCanceledException)
-        {
-            // The client has gone.
-        }
+        CompleteOutbox();
+        await LingerAsync(sending, wasTold: _closedWith is not null || _frames.LastMethod == AmqpMethod.ConnectionClose);
+    }
+
+    private void CompleteOutbox()
+    {
+        _deadline.Change(Options.LeaveMs, Timeout.Infinite);
+        Outbox.Complete();
     }
 
     /// <summary>
-    /// Waits until the client, which knows that the connection is closed, has gone. If we went
-    /// first while it still sends, it would get an error instead of our last method.
+    /// Sends the rest, and lets a client that knows of the close disconnect first. If the node closed the socket while the client
+    /// still sends, the client would get a reset instead of the node's last method.
     /// </summary>
-    private async Task WhenGoneAsync()
+    private async Task LingerAsync(Task sending, bool wasTold)
     {
-        PipeReader input = _client.Transport.Input;
-        ReadResult read;
-        do
+        try
         {
-            read = await input.ReadAsync();
-            input.AdvanceTo(read.Buffer.End);
+            await sending;
+            for (bool isOpen = wasTold; isOpen;)
+            {
+                ReadResult read = await _socket.Transport.Input.ReadAsync();
+                _socket.Transport.Input.AdvanceTo(read.Buffer.End);
+                isOpen = !read.IsCompleted;
+            }
         }
-        while (!read.IsCompleted);
+        catch (Exception gone) when (IsDisconnect(gone))
+        {
+            // The client has disconnected.
+        }
     }
 }

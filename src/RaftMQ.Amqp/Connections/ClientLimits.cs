@@ -9,29 +9,37 @@ namespace RaftMQ.Amqp.Connections;
 /// Admits connections and channels. It checks the limits of the user and of the virtual host in the whole cluster, the limit of a
 /// user on this node, and the virtual host's share of this node.
 /// </summary>
-/// <param name="counts">What the clients of this node use.</param>
-/// <param name="access">Has the limits of each user on this node.</param>
-internal sealed class ClientLimits(ClientCounts counts, AccessOptions access)
+internal sealed class ClientLimits
 {
+    private readonly ClientCounts _counts;
+    private readonly AccessOptions _access;
+
+    public ClientLimits(MessageBroker broker, AmqpOptions options)
+    {
+        (_counts, _access) = (broker.Clients.Counts, broker.Options);
+        _counts.Limits[Resource.Connections] = options.MaxConnections;
+        _counts.Limits[Resource.Channels] = options.MaxNodeChannels;
+    }
+
     /// <summary>
-    /// Counts a connection or a channel. It counts before the other nodes are asked, so two nodes never both give away the last
+    /// Counts a connection or a channel. Counting comes before asking the other nodes, so two nodes never both give away the last
     /// place. Without a limit of the user or the virtual host, no node is asked.
     /// </summary>
     /// <exception cref="AmqpException">A limit is reached. Then nothing is counted.</exception>
-    public async ValueTask AddAsync(ClientSession session, Resource resource)
+    public async ValueTask AddAsync(BrokerSession session, Resource resource)
     {
         ClientKey key = KeyOf(session, resource);
         (long? ofUser, long? ofHost) = (session.Caller.Limits[resource], session.VirtualHost.Limits[resource]);
-        ClientUse here = counts.Add(key, 1);
+        ClientUse here = _counts.Add(key, 1);
         string? refusal = RefusalInCluster(here) ?? RefusalOnNode(session, resource, here);
         if (refusal is null && (ofUser ?? ofHost) is not null)
         {
-            refusal = RefusalInCluster(here.Plus(await counts.AskOtherNodes(key)));
+            refusal = RefusalInCluster(here.Plus(await _counts.AskOtherNodes(key)));
         }
 
         if (refusal is not null)
         {
-            counts.Add(key, -1);
+            _counts.Add(key, -1);
             throw new AmqpException(ReplyCode.NotAllowed, refusal)
             {
                 Method = resource == Resource.Channels ? AmqpMethod.ChannelOpen : AmqpMethod.ConnectionOpen,
@@ -48,22 +56,22 @@ internal sealed class ClientLimits(ClientCounts counts, AccessOptions access)
             : $"connection refused for user '{key.User}': user connection limit ({ofUser}) is reached";
     }
 
-    public void Remove(ClientSession session, Resource resource, int count = 1) => counts.Add(KeyOf(session, resource), -count);
+    public void Remove(BrokerSession session, Resource resource, int count = 1) => _counts.Add(KeyOf(session, resource), -count);
 
-    private static ClientKey KeyOf(ClientSession session, Resource resource) =>
+    private static ClientKey KeyOf(BrokerSession session, Resource resource) =>
         new(resource, session.VirtualHost.Number, session.Caller.Login.User);
 
-    private string? RefusalOnNode(ClientSession session, Resource resource, ClientUse here)
+    private string? RefusalOnNode(BrokerSession session, Resource resource, ClientUse here)
     {
         Login login = session.Caller.Login;
         string unit = ResourceRow.Of(resource).Unit;
-        int ofUser = resource == Resource.Channels ? access.MaxChannelsPerUser : access.MaxConnectionsPerUser;
+        int ofUser = resource == Resource.Channels ? _access.MaxChannelsPerUser : _access.MaxConnectionsPerUser;
 
         // The guest stands for everybody.
         return here.OfUser > ofUser && login.Method != LoginMethod.Guest
                 ? $"user '{login.User}' has {ofUser} {unit} on this node, the limit (security.max{resource}PerUser)"
-            : here.IsWithinShareOf(counts.Limits[resource]) ? null
-            : $"vhost '{session.VirtualHost.Name}' has its share of the {counts.Limits[resource]} {unit} of this node; "
+            : here.IsWithinShareOf(_counts.Limits[resource]) ? null
+            : $"vhost '{session.VirtualHost.Name}' has its share of the {_counts.Limits[resource]} {unit} of this node; "
                 + "the last tenth is kept for other virtual hosts";
     }
 }

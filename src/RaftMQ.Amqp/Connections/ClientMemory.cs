@@ -5,15 +5,14 @@ using RaftMQ.Queues;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// The memory of all connections of a node. The virtual hosts share it (decision 0033). Any thread may use it.
+/// The memory of all connections of a node. The virtual hosts share it (decision 0033). Thread-safe.
 /// <list type="bullet">
-/// <item>What the node can do without or wait for gets only half of a share: <see cref="Account.TryAdd"/>,
+/// <item>Memory that is optional, or can be waited for, gets only half of a share: <see cref="Account.TryAdd"/>,
 /// <see cref="Account.LeaseAsync"/>.</item>
-/// <item>What a client asks the node to keep is refused at the share: <see cref="Account.Reserve"/>.</item>
-/// <item>The rest exists before it is counted: <see cref="Account.Add"/>. Above the share, a connection is evicted.</item>
+/// <item>Incomplete messages and transactions are refused at the share: <see cref="Account.Reserve"/>.</item>
+/// <item>Other memory is counted after allocation: <see cref="Account.Add"/>. Above the share, a client is evicted.</item>
 /// </list>
 /// </summary>
-/// <param name="limit">The most bytes.</param>
 /// <param name="freeBytes">See <see cref="AmqpOptions.ConnectionBytes"/>.</param>
 internal sealed class ClientMemory(long limit, int freeBytes)
 {
@@ -38,7 +37,9 @@ internal sealed class ClientMemory(long limit, int freeBytes)
     private bool IsWithinHalfShare(Host host, long bytes) =>
         host.Use.Total + bytes <= SharedLimit.ShareOf(_limit, _all.Total - host.Use.Total) / 2;
 
-    /// <summary>Each virtual host may have one lease above its half, so that a message of any size gets through.</summary>
+    /// <summary>
+    /// Each virtual host may have one lease above half of its share, so that a message of any size gets through.
+    /// </summary>
     private bool CanLease(Host host, long bytes) =>
         IsWithinHalfShare(host, bytes) || _all.Leased == 0 || (host.Use.Leased == 0 && _all.Total <= _limit);
 
@@ -61,8 +62,8 @@ internal sealed class ClientMemory(long limit, int freeBytes)
     }
 
     /// <summary>
-    /// Evicts one connection of the virtual host that uses most: the largest stalled one if the stalled ones have most of its
-    /// memory, and otherwise the largest one.
+    /// Evicts one connection of the virtual host that uses most. If stalled connections have most of its memory, the largest
+    /// stalled connection is evicted; otherwise the largest of all.
     /// </summary>
     private bool TryEvict(bool onlyStalled)
     {
@@ -76,8 +77,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
     }
 
     /// <summary>The memory of one connection.</summary>
-    /// <param name="memory">The memory of the node.</param>
-    /// <param name="onEvicted">Closes the connection. It runs on the thread pool.</param>
+    /// <param name="onEvicted">Closes the connection. Runs on the thread pool.</param>
     public sealed class Account(ClientMemory memory, Action onEvicted) : IDisposable
     {
         private Host? _host;
@@ -90,13 +90,13 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         /// <summary>Whether the connection must end to free its memory.</summary>
         public bool IsEvicted => _isEvicted;
 
-        /// <summary>Whether the virtual host uses more than half of its share, or waits for a lease. It takes no lock.</summary>
+        /// <summary>Whether the virtual host uses more than half of its share, or waits for a lease. Lock-free.</summary>
         public bool IsScarce => _host is { } host && !memory.FitsHalfShare(host, 0);
 
         /// <inheritdoc cref="AmqpOptions.ConnectionBytes"/>
         public int FreeBytes => memory._freeBytes;
 
-        /// <summary>The <see cref="Stopwatch"/> timestamp since which the socket takes no bytes; 0 if it does.</summary>
+        /// <summary>The <see cref="Stopwatch"/> timestamp since which the send buffer is full; 0 if it is not.</summary>
         public long BlockedSince { get; set; }
 
         /// <summary>The <see cref="Stopwatch"/> timestamp since which a frame is incomplete; 0 if none is.</summary>
@@ -113,7 +113,9 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             $"the connections of this vhost use its share of {memory._limit} bytes, the limit of this node; "
             + "read, acknowledge and commit earlier, or try again later");
 
-        /// <summary>Counts from now on for this virtual host. Before the login, a connection has only small frames.</summary>
+        /// <summary>
+        /// Assigns the account to a virtual host. Nothing counts earlier: before the login, all frames are small.
+        /// </summary>
         public void Open(uint virtualHost)
         {
             lock (memory._gate)
@@ -145,7 +147,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             }
         }
 
-        /// <summary>Counts memory that is in use already. A negative amount frees it.</summary>
+        /// <summary>Counts memory that is in use already. A negative amount frees memory.</summary>
         public void Add(long bytes)
         {
             if (bytes == 0)
@@ -162,7 +164,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
                     return;
                 }
 
-                // Reserve may fill the share. The next reply must not evict anybody for that.
+                // Reserve may fill the share. The next reply must not evict a client because of reserved memory.
                 while (_host is { } host && !_isEvicted && CountedOf(_added) > 0
                     && host.Use.Staying > memory.ShareOf(host) && host.Use.Added > memory.ShareOf(host) / 16
                     && memory.TryEvict(onlyStalled: false))
@@ -172,7 +174,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             }
         }
 
-        /// <summary>Counts optional memory unless memory is scarce. <see cref="Add"/> frees it.</summary>
+        /// <summary>Counts optional memory, unless memory is scarce. Free it with <see cref="Add"/>.</summary>
         public bool TryAdd(long bytes)
         {
             lock (memory._gate)
@@ -183,10 +185,11 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             }
         }
 
-        /// <summary>Counts a part of a message or transaction. Clients do not wait for it, because they could deadlock.</summary>
-        /// <param name="bytes">The size of the part.</param>
-        /// <param name="earlierBytes">What its channel has reserved. A channel that is nearly alone always fits.</param>
-        /// <exception cref="AmqpException">The virtual host has its share.</exception>
+        /// <summary>
+        /// Counts a part of a message or transaction. Refuses instead of waiting, because waiting could deadlock.
+        /// </summary>
+        /// <param name="earlierBytes">What the channel has reserved. A channel that is nearly alone is never refused.</param>
+        /// <exception cref="AmqpException">The virtual host has used up its share.</exception>
         public void Reserve(long bytes, long earlierBytes)
         {
             lock (memory._gate)

@@ -1,34 +1,90 @@
 using System.Buffers;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Diagnostics;
 using System.IO.Pipelines;
+using System.Text;
+using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>Reads the frames of a client.</summary>
-/// <param name="input">The socket.</param>
-/// <param name="session">Knows the largest frame that was agreed on.</param>
-internal sealed class FrameReader(PipeReader input, ClientSession session)
+/// <summary>Reads the frames of a client, and passes each to its channel. Only this loop opens and ends channels.</summary>
+internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 {
+    private const int KeptCapacity = 128;
+
+    private readonly ClientMemory.Account _memory = connection.Memory;
+    private readonly ConcurrentDictionary<ushort, AmqpChannel> _channels = new(concurrencyLevel: 1, capacity: 1);
+
+    /// <summary>The channels that have had frames in the current read.</summary>
+    private readonly List<AmqpChannel> _used = [];
+
+    /// <summary>The channels that other threads want closed, with the reasons.</summary>
+    private ImmutableDictionary<ushort, string>? _toClose;
     private volatile int _reads;
     private volatile bool _isWaiting;
     private long _countedBytes;
 
-    /// <summary>How often bytes have come. A client that is alive sends some.</summary>
+    /// <summary>The open channels. Thread-safe.</summary>
+    public IEnumerable<AmqpChannel> Channels => _channels.Select(open => open.Value);
+
+    /// <summary>The method with which the client has ended the connection, if any.</summary>
+    public AmqpMethod LastMethod { get; private set; }
+
+    /// <summary>Counts the reads from the socket. It rises while the client is alive.</summary>
     public int Reads => _reads;
 
-    /// <summary>
-    /// Whether the client has to send more, or to read its answers. While the node waits for the
-    /// cluster, it does not read the client.
-    /// </summary>
-    public bool WaitsForClient => _isWaiting || !session.Outbox.WhenSpaceAsync().IsCompleted;
+    /// <summary>Whether the node waits for the client to send or to read. False while the node waits for the cluster.</summary>
+    public bool WaitsForClient => _isWaiting || !connection.Outbox.WhenSpaceAsync().IsCompleted;
 
-    /// <summary>Handles frames until the client has gone or the handler says that it is
-    /// enough.</summary>
-    /// <param name="handle">Handles a frame. The payload is valid until it ends. Returns false for
-    /// the last one.</param>
-    /// <param name="onRead">Is called after all frames that had come were handled.</param>
-    public async Task RunAsync(Func<Frame, ValueTask<bool>> handle, Func<Task> onRead)
+    /// <summary>Serves an open connection until the client closes it or disconnects.</summary>
+    /// <exception cref="AmqpException">An error closes the connection.</exception>
+    public Task RunAsync() => ReadAsync(HandleAsync, OnReadAsync);
+
+    /// <summary>Reads the arguments of the next method of the handshake.</summary>
+    /// <exception cref="AmqpException">The client has sent another method.</exception>
+    /// <exception cref="IOException">The client has disconnected.</exception>
+    public async Task<ReadOnlyMemory<byte>> ReadMethodAsync(AmqpMethod method)
+    {
+        ReadOnlyMemory<byte>? arguments = null;
+        await ReadAsync(
+            frame =>
+            {
+                if (frame.Type == FrameType.Heartbeat)
+                {
+                    return ValueTask.FromResult(true);
+                }
+
+                arguments = ArgumentReader.MethodOf(frame) == method
+                    ? frame.Payload[sizeof(uint)..].ToArray()
+                    : throw new AmqpException(ReplyCode.CommandInvalid, $"the next method must be {method}");
+                return ValueTask.FromResult(false);
+            },
+            () => Task.CompletedTask);
+        return arguments ?? throw new IOException("the client has gone");
+    }
+
+    /// <summary>Wakes the loop to close a channel, for an operator or after a consumer timeout. Thread-safe.</summary>
+    /// <returns>False if the channel is not open.</returns>
+    public bool RequestClose(int number, string reason)
+    {
+        if (number is < 0 or > ushort.MaxValue || !_channels.ContainsKey((ushort)number))
+        {
+            return false;
+        }
+
+        ImmutableInterlocked.Update(
+            ref _toClose, asked => (asked ?? ImmutableDictionary<ushort, string>.Empty).SetItem((ushort)number, reason));
+        input.CancelPendingRead();
+        return true;
+    }
+
+    /// <param name="handle">Handles a frame, whose payload is valid until the task ends. Returns false to stop reading.</param>
+    /// <param name="onRead">Runs after all received frames are handled.</param>
+    private async Task ReadAsync(Func<Frame, ValueTask<bool>> handle, Func<Task> onRead)
     {
         while (true)
         {
@@ -41,9 +97,9 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
             bool goesOn = true;
             try
             {
-                while (goesOn && !session.Memory.IsEvicted && Frame.TryRead(ref buffer, session.MaxFrameBytes, out Frame frame))
+                while (goesOn && !_memory.IsEvicted && Frame.TryRead(ref buffer, connection.MaxFrameBytes, out Frame frame))
                 {
-                    session.Memory.PartialFrameSince = 0;
+                    _memory.PartialFrameSince = 0;
                     ValueTask<bool> handled = handle(frame);
                     if (!handled.IsCompleted)
                     {
@@ -54,10 +110,10 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
                     goesOn = await handled;
                 }
 
-                if (goesOn && session.Memory.IsEvicted)
+                if (goesOn && _memory.IsEvicted)
                 {
                     buffer = buffer.Slice(buffer.End);
-                    throw session.Memory.Refusal();
+                    throw _memory.Refusal();
                 }
 
                 restBytes = buffer.Length;
@@ -82,45 +138,156 @@ internal sealed class FrameReader(PipeReader input, ClientSession session)
         }
     }
 
-    /// <summary>Reads the next frame, which must have this method.</summary>
-    /// <returns>Its arguments.</returns>
-    /// <exception cref="AmqpException">It is another one.</exception>
-    /// <exception cref="IOException">The client has gone.</exception>
-    public async Task<ReadOnlyMemory<byte>> ReadMethodAsync(AmqpMethod method)
+    private async ValueTask<bool> HandleAsync(Frame frame)
     {
-        ReadOnlyMemory<byte>? arguments = null;
-        await RunAsync(
-            frame =>
-            {
-                if (frame.Type == FrameType.Heartbeat)
-                {
-                    return ValueTask.FromResult(true);
-                }
+        if (frame.Type == FrameType.Heartbeat)
+        {
+            return true;
+        }
 
-                arguments = ArgumentReader.MethodOf(frame) == method
-                    ? frame.Payload[sizeof(uint)..].ToArray()
-                    : throw new AmqpException(ReplyCode.CommandInvalid, $"the next method must be {method}");
-                return ValueTask.FromResult(false);
-            },
-            () => Task.CompletedTask);
-        return arguments ?? throw new IOException("the client has gone");
+        if (frame.Channel == 0)
+        {
+            return await HandleOwnAsync(frame);
+        }
+
+        if (connection.HasEnded)
+        {
+            // The specification discards all methods after the node's connection.close. That includes acknowledgements:
+            // an acknowledgement must not count if the publish before it was discarded.
+            return true;
+        }
+
+        if (!_channels.TryGetValue(frame.Channel, out AmqpChannel? channel))
+        {
+            await OpenChannelAsync(frame);
+            return true;
+        }
+
+        if (_used.Count == 0 || _used[^1] != channel)
+        {
+            _used.Add(channel);
+        }
+
+        if (!await channel.HandleAsync(frame))
+        {
+            _channels.TryRemove(frame.Channel, out _);
+            channel.Memory.Close();
+            connection.Shares.Limits.Remove(connection.Session, Resource.Channels);
+        }
+
+        return true;
+    }
+
+    /// <summary>Handles a frame of channel 0.</summary>
+    private async ValueTask<bool> HandleOwnAsync(Frame frame)
+    {
+        AmqpMethod method = ArgumentReader.MethodOf(frame);
+        switch (method)
+        {
+            case AmqpMethod.ConnectionClose or AmqpMethod.ConnectionCloseOk:
+                LastMethod = method;
+                return false;
+            case var _ when connection.HasEnded:
+                return true;
+            case AmqpMethod.ConnectionUpdateSecret:
+                ReadOnlyMemory<byte> secret = new ArgumentReader(frame.Payload[sizeof(uint)..]).LongBytes();
+                await UpdateSecretAsync(Encoding.UTF8.GetString(secret.Span));
+                return true;
+            default:
+                throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method} on channel 0") { Method = method };
+        }
+    }
+
+    private async Task UpdateSecretAsync(string secret)
+    {
+        try
+        {
+            if (!await connection.Session.RenewLoginAsync(secret))
+            {
+                throw new AmqpException(ReplyCode.NotAllowed, "the new secret belongs to another user");
+            }
+        }
+        catch (ProblemException refused)
+        {
+            throw new AmqpException(ReplyCode.NotAllowed, $"the new secret is refused: {refused.Message}");
+        }
+
+        connection.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionUpdateSecretOk));
+    }
+
+    private async ValueTask OpenChannelAsync(Frame frame)
+    {
+        AmqpMethod method = ArgumentReader.MethodOf(frame);
+        if (method == AmqpMethod.ChannelCloseOk)
+        {
+            // Both sides have closed the channel at the same time.
+            return;
+        }
+
+        if (method != AmqpMethod.ChannelOpen)
+        {
+            throw new AmqpException(ReplyCode.ChannelError, $"channel {frame.Channel} is not open") { Method = method };
+        }
+
+        int maxChannels = connection.Options.MaxChannels;
+        if (_channels.Count >= maxChannels)
+        {
+            throw new AmqpException(ReplyCode.NotAllowed, $"{maxChannels} channels are open, the limit of a connection");
+        }
+
+        await connection.Shares.Limits.AddAsync(connection.Session, Resource.Channels);
+        var channel = new AmqpChannel(frame.Channel, connection);
+        _channels[frame.Channel] = channel;
+        channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));
+    }
+
+    /// <summary>Submits what the frames of one read have published and settled, and closes the requested channels.</summary>
+    private async Task OnReadAsync()
+    {
+        foreach (AmqpChannel channel in _used)
+        {
+            await channel.SendCollectedAsync();
+        }
+
+        _used.Clear();
+        _used.Capacity = Math.Min(_used.Capacity, KeptCapacity);
+        if (Interlocked.Exchange(ref _toClose, null) is { } reasons)
+        {
+            await CloseChannelsAsync(reasons);
+        }
+
+        // Backpressure: stop reading while too many replies wait.
+        await connection.Outbox.WhenSpaceAsync();
+    }
+
+    private async Task CloseChannelsAsync(ImmutableDictionary<ushort, string> reasons)
+    {
+        foreach ((ushort number, string reason) in reasons)
+        {
+            if (!connection.HasEnded && _channels.TryGetValue(number, out AmqpChannel? channel))
+            {
+                // Not connection-forced (320): clients would take that code for the end of the whole connection.
+                await channel.EndAsync();
+                channel.Close(new AmqpException(ReplyCode.PreconditionFailed, reason), AmqpMethod.None);
+            }
+        }
     }
 
     private void OnPartialFrame(long bytes)
     {
-        if (bytes > 0 && session.Memory.PartialFrameSince == 0)
+        if (bytes > 0 && _memory.PartialFrameSince == 0)
         {
-            session.Memory.PartialFrameSince = Stopwatch.GetTimestamp();
+            _memory.PartialFrameSince = Stopwatch.GetTimestamp();
         }
 
-        // The socket begins a new block when the last one is half full.
+        // The socket begins a new block when the last block is half full.
         Count(2 * bytes);
     }
 
-    /// <summary>Sets the memory of what was received and is not handled yet.</summary>
+    /// <summary>Sets the counted memory of the bytes that are received and not handled yet.</summary>
     private void Count(long bytes)
     {
-        session.Memory.Add(bytes - _countedBytes);
+        _memory.Add(bytes - _countedBytes);
         _countedBytes = bytes;
     }
 }

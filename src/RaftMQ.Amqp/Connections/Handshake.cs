@@ -3,46 +3,45 @@ using Microsoft.AspNetCore.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>
-/// Opens a connection: capabilities, login, limits and virtual host (AMQP 0-9-1, section 2.2.4).
-/// </summary>
-internal sealed class Handshake(
-    ClientSession session, AmqpOptions options, MessageBroker access, FrameReader frames, ConnectionContext client)
+/// <summary>Opens a connection: capabilities, login, limits and virtual host (AMQP 0-9-1, section 2.2.4).</summary>
+internal sealed class Handshake(AmqpConnection connection, FrameReader frames, ConnectionContext socket)
 {
     private const int LowestFrameBytes = 4_096;
 
     /// <summary>The largest frame before the connection is open, as in RabbitMQ. A login with a JWT needs that much.</summary>
     private const int FirstFrameBytes = 8_192;
 
-    /// <summary>What we are able to do. Clients look for these names.</summary>
+    /// <summary>The server's capabilities. Clients look for these names.</summary>
     private static readonly string[] Capabilities =
     [
         "publisher_confirms", "exchange_exchange_bindings", "basic.nack", "consumer_cancel_notify", "connection.blocked",
         "consumer_priorities", "authentication_failure_close", "per_consumer_qos", "direct_reply_to",
     ];
 
-    private readonly Sasl _sasl = new(client);
+    private readonly Sasl _sasl = new(socket);
+    private readonly AmqpOptions _options = connection.Options;
 
-    /// <summary>How the client has logged in.</summary>
+    /// <summary>The SASL mechanism of the login.</summary>
     public string Mechanism { get; private set; } = "";
 
-    /// <summary>How often both sides say that they are alive, in seconds; 0 for never.</summary>
+    /// <summary>The negotiated heartbeat interval; 0 for no heartbeats.</summary>
     public int HeartbeatSeconds { get; private set; }
 
     /// <summary>What the client says about itself.</summary>
     public FieldTable ClientProperties { get; private set; }
 
-    /// <summary>Ends when the client may have its connection.open-ok.</summary>
+    /// <summary>Ends when the client may get <c>connection.open-ok</c>.</summary>
     /// <exception cref="AmqpException">The client may not connect.</exception>
     public async Task RunAsync()
     {
-        session.MaxFrameBytes = FirstFrameBytes;
-        session.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionStart, writer =>
+        connection.MaxFrameBytes = FirstFrameBytes;
+        connection.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionStart, writer =>
         {
             writer.Octet(0);
             writer.Octet(9);
@@ -51,53 +50,57 @@ internal sealed class Handshake(
             writer.LongBytes("en_US"u8);
         }));
         await LogInAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk));
-        session.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionTune, writer =>
+        connection.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionTune, writer =>
         {
-            writer.Short((ushort)options.MaxChannels);
-            writer.Long((uint)options.MaxFrameBytes);
-            writer.Short((ushort)options.HeartbeatSeconds);
+            writer.Short((ushort)_options.MaxChannels);
+            writer.Long((uint)_options.MaxFrameBytes);
+            writer.Short((ushort)_options.HeartbeatSeconds);
         }));
         int maxFrameBytes = Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
         await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
-        // Large frames count for a virtual host. So they come after connection.open.
-        session.Memory.Open(session.VirtualHost.Number);
-        session.Pause.Epoch = session.VirtualHost.Epoch;
-        session.MaxFrameBytes = maxFrameBytes;
+        // Large frames count for a virtual host, so they are allowed only after connection.open.
+        connection.Memory.Open(connection.Session.VirtualHost.Number);
+        connection.MaxFrameBytes = maxFrameBytes;
     }
 
     private FieldTable ServerProperties() => FieldTable.Of(
     [
         new("product", "RaftMQ"),
-        new("version", options.Version),
+        new("version", _options.Version),
         new("platform", ".NET"),
-        new("node", options.Node.ToString()),
+        new("node", _options.NodeName),
         new("capabilities", FieldTable.Of(Capabilities.Select(name => new KeyValuePair<string, object?>(name, true)))),
     ]);
 
     private async Task LogInAsync(ReadOnlyMemory<byte> arguments)
     {
-        (Credentials shown, bool wantsReason) = ReadLogin(arguments);
+        (Credentials credentials, bool wantsReason) = ReadLogin(arguments);
         try
         {
-            session.Caller = (await access.LogInAsync(shown, CancellationToken.None)).ForConnection();
+            connection.Session = await connection.Shares.Broker.LogInAsync(credentials, connection);
+        }
+        catch (ProblemException refused) when (!refused.Problem.IsAccessDenied)
+        {
+            throw new AmqpException(ReplyCode.ConnectionForced, refused.Problem.Text);
         }
         catch (ProblemException refused)
         {
-            throw !refused.Problem.IsAccessDenied ? Refusals.Of(refused.Problem) : new LoginRefusedException(
-                $"Login was refused using authentication mechanism {Mechanism}: {refused.Problem.What}", wantsReason);
+            // A client without the capability authentication_failure_close expects that the socket just closes.
+            string reason = $"Login was refused using authentication mechanism {Mechanism}: {refused.Problem.What}";
+            throw wantsReason ? new AmqpException(ReplyCode.AccessRefused, reason) : new ConnectionAbortedException(reason);
         }
     }
 
-    private (Credentials Shown, bool WantsReason) ReadLogin(ReadOnlyMemory<byte> arguments)
+    private (Credentials Credentials, bool WantsReason) ReadLogin(ReadOnlyMemory<byte> arguments)
     {
         var reader = new ArgumentReader(arguments);
         FieldTable properties = reader.Table();
         ClientProperties = new FieldTable(properties.Encoded.ToArray());
         Mechanism = reader.ShortText();
         ReadOnlyMemory<byte> response = reader.LongBytes();
-        session.WantsCancels = HasCapability(properties, "consumer_cancel_notify");
-        session.Pause.WantsNotices = HasCapability(properties, "connection.blocked");
+        connection.WantsCancels = HasCapability(properties, "consumer_cancel_notify");
+        connection.WantsBlocked = HasCapability(properties, "connection.blocked");
         return (_sasl.Read(Mechanism, response), HasCapability(properties, "authentication_failure_close"));
     }
 
@@ -127,28 +130,29 @@ internal sealed class Handshake(
         reader.Short();
         uint frameBytes = reader.Long();
         HeartbeatSeconds = reader.Short();
-        return frameBytes == 0 ? options.MaxFrameBytes
-            : frameBytes >= LowestFrameBytes ? (int)Math.Min(frameBytes, (uint)options.MaxFrameBytes)
+        return frameBytes == 0 ? _options.MaxFrameBytes
+            : frameBytes >= LowestFrameBytes ? (int)Math.Min(frameBytes, (uint)_options.MaxFrameBytes)
             : throw new AmqpException(ReplyCode.NotAllowed, $"frames must have at least {LowestFrameBytes} bytes");
     }
 
     private async Task OpenAsync(ReadOnlyMemory<byte> arguments)
     {
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
-        session.VirtualHost = await session.ReadAsync(state => state.FindVirtualHost(name) is { IsDeleted: false } host
-                ? host : (VirtualHostInfo?)null)
-            ?? throw new AmqpException(ReplyCode.NotAllowed, $"vhost {name} not found") { Method = AmqpMethod.ConnectionOpen };
         try
         {
-            await session.Caller.RequireVirtualHostAsync(session.VirtualHost.Number, CancellationToken.None);
+            await connection.Session.OpenAsync(name, connection.Shares.Publishes);
+        }
+        catch (ProblemException refused) when (
+            refused.Problem.IsAccessDenied || refused.Problem.Reason == Reason.NoSuchVirtualHost)
+        {
+            string reason = refused.Problem.IsAccessDenied
+                ? $"access to vhost '{name}' refused for user '{connection.Session.Caller.Login.User}'"
+                : $"vhost {name} not found";
+            throw new AmqpException(ReplyCode.NotAllowed, reason) { Method = AmqpMethod.ConnectionOpen };
         }
         catch (ProblemException refused)
         {
-            throw !refused.Problem.IsAccessDenied ? Refusals.Of(refused.Problem) : new AmqpException(
-                ReplyCode.NotAllowed, $"access to vhost '{name}' refused for user '{session.Caller.Login.User}'")
-            {
-                Method = AmqpMethod.ConnectionOpen,
-            };
+            throw Refusals.Of(refused.Problem, $"vhost '{name}'");
         }
     }
 }

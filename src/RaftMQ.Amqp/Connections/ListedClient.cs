@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -12,69 +10,40 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>An open connection, as the management API shows it.</summary>
-internal sealed class ListedClient : IListedClient
+internal sealed class ListedClient(AmqpConnection connection, Handshake handshake, ConnectionContext socket, FrameReader frames)
+    : IListedClient
 {
     private static readonly IPEndPoint _unknown = new(IPAddress.None, 0);
 
-    private readonly ClientSession _session;
-    private readonly Handshake _handshake;
-    private readonly PipeReader _input;
-    private readonly ChannelTable _channels;
-    private ImmutableDictionary<ushort, string>? _toClose;
+    public string Name => field ??= $"{Remote} -> {Local}";
 
-    public ListedClient(ClientSession session, Handshake handshake, ConnectionContext client, ChannelTable channels)
-    {
-        (_session, _handshake, _input, _channels) = (session, handshake, client.Transport.Input, channels);
-        Remote = client.RemoteEndPoint as IPEndPoint ?? _unknown;
-        Local = client.LocalEndPoint as IPEndPoint ?? _unknown;
-        Name = $"{Remote} -> {Local}";
-        IsEncrypted = client.Features.Get<ITlsHandshakeFeature>() is not null;
-    }
+    public uint Session => connection.Session.Id;
 
-    public string Name { get; }
+    public Caller Caller => connection.Session.Caller;
 
-    public uint Session => _session.Number;
+    public string Mechanism => handshake.Mechanism;
 
-    public Caller Caller => _session.Caller;
+    public bool IsEncrypted { get; } = socket.Features.Get<ITlsHandshakeFeature>() is not null;
 
-    public string Mechanism => _handshake.Mechanism;
+    public IPEndPoint Remote { get; } = socket.RemoteEndPoint as IPEndPoint ?? _unknown;
 
-    public bool IsEncrypted { get; }
+    public IPEndPoint Local { get; } = socket.LocalEndPoint as IPEndPoint ?? _unknown;
 
-    public IPEndPoint Remote { get; }
-
-    public IPEndPoint Local { get; }
-
-    public VirtualHostInfo VirtualHost => _session.VirtualHost;
+    public VirtualHostInfo VirtualHost => connection.Session.VirtualHost;
 
     public DateTimeOffset ConnectedAt { get; } = DateTimeOffset.UtcNow;
 
-    public FieldTable Properties => _handshake.ClientProperties;
+    public FieldTable Properties => handshake.ClientProperties;
 
-    public int HeartbeatSeconds => _handshake.HeartbeatSeconds;
+    public int HeartbeatSeconds => handshake.HeartbeatSeconds;
 
-    public int MaxFrameBytes => _session.MaxFrameBytes;
+    public int MaxFrameBytes => connection.MaxFrameBytes;
 
-    public IReadOnlyList<int> Channels => [.. _channels.All.Select(channel => (int)channel.Number).Order()];
+    public IReadOnlyList<int> Channels => [.. frames.Channels.Select(channel => (int)channel.Number).Order()];
 
-    public bool PublishesWithoutConfirms => _session.PublishesWithoutConfirms;
+    public bool PublishesWithoutConfirms => connection.PublishesWithoutConfirms;
 
-    public void Close(string reason) => _session.Close(new AmqpException(ReplyCode.ConnectionForced, reason));
+    public void Close(string reason) => connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason));
 
-    /// <summary>Only the reader of the frames may end a channel, so this wakes it.</summary>
-    public bool CloseChannel(int number, string reason)
-    {
-        if (!Channels.Contains(number))
-        {
-            return false;
-        }
-
-        ImmutableInterlocked.Update(
-            ref _toClose, asked => (asked ?? ImmutableDictionary<ushort, string>.Empty).SetItem((ushort)number, reason));
-        _input.CancelPendingRead();
-        return true;
-    }
-
-    /// <summary>The channels that an operator wants closed, and why; null for none.</summary>
-    public ImmutableDictionary<ushort, string>? TakeChannelsToClose() => Interlocked.Exchange(ref _toClose, null);
+    public bool CloseChannel(int number, string reason) => frames.RequestClose(number, reason);
 }

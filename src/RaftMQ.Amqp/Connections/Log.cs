@@ -7,7 +7,7 @@ namespace RaftMQ.Amqp.Connections;
 internal static partial class Log
 {
     [LoggerMessage(LogLevel.Error, "An AMQP connection was closed because of an internal error")]
-    public static partial void Defect(ILogger logger, Exception defect);
+    public static partial void InternalError(ILogger logger, Exception error);
 
     [LoggerMessage(
         LogLevel.Warning,

@@ -1,44 +1,29 @@
 using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
+using RaftMQ.Broker.Publishing;
 using RaftMQ.Node.Connections;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>What all connections of a node share.</summary>
-internal sealed class NodeShares
+internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 {
-    /// <param name="options">The limits.</param>
-    /// <param name="access">Logs in the clients.</param>
-    public NodeShares(AmqpOptions options, MessageBroker access)
-    {
-        ClientCounts counts = options.Clients.Counts;
-        counts.Limits[Resource.Connections] = options.MaxConnections;
-        counts.Limits[Resource.Channels] = options.MaxNodeChannels;
-        Memory = new ClientMemory(options.MaxMemoryBytes, options.ConnectionBytes);
-        (Access, Counts, Limits) = (access, counts, new ClientLimits(counts, access.Options));
-        Publishes = new PublishWindow(options.MaxPublishes, options.MaxPublishBytes);
-        Paused = new PauseBuffer(options.MaxMemoryBytes / 4, options.MaxPublishBytes * 3 / 2);
+    public MessageBroker Broker => broker;
 
-        // Clients that have not logged in must not fill the places that are kept for other virtual hosts. The oldest one
-        // needs a moment to leave, so they get only half of the free places.
-        Handshakes = new UnfinishedHandshakes(
-            () => Math.Min(options.MaxHandshakes, (options.MaxConnections - options.Clients.Count + 1) / 2));
-    }
+    public AmqpOptions Options => options;
 
-    public MessageBroker Access { get; }
+    public ClientLimits Limits { get; } = new(broker, options);
 
-    public PublishWindow Publishes { get; }
+    public ClientMemory Memory { get; } = new(options.MaxMemoryBytes, options.ConnectionBytes);
 
-    public PauseBuffer Paused { get; }
+    public PublishBudget Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes, options.MaxMemoryBytes / 4);
 
-    public UnconfirmedPublishers Unconfirmed { get; } = new();
+    /// <summary>A rate limit, because some clients open a connection for each message.</summary>
+    public LogLimiter UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), TimeProvider.System);
 
-    public UnfinishedHandshakes Handshakes { get; }
-
-    public ClientCounts Counts { get; }
-
-    public ClientLimits Limits { get; }
-
-    public ClientMemory Memory { get; }
+    /// <summary>
+    /// Clients that have not logged in must not fill the places that are kept for other virtual hosts. They get only half of the
+    /// free places, because an evicted handshake needs a moment to leave.
+    /// </summary>
+    public UnfinishedHandshakes Handshakes { get; } =
+        new(() => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2));
 }

@@ -10,18 +10,19 @@ using RaftMQ.Queues;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// What is sent to a client, in order. Any thread may add to it. One loop writes it to the socket in pieces. All of it counts in
-/// the connection's memory. While memory is scarce, a slow client keeps no contents of messages: they are in the log.
+/// The replies and deliveries for a client, in order. Any thread may add to the outbox, and one loop writes it to the socket in
+/// pieces. Everything counts in the connection's memory. While memory is scarce, a slow client keeps no payloads: they are loaded
+/// from the log again.
 /// </summary>
 internal sealed class Outbox(ClientMemory.Account memory)
 {
     /// <summary>The most replies and messages that are prepared together.</summary>
     private const int MaxAtOnce = 256;
 
-    /// <summary>The most bytes of their contents.</summary>
+    /// <summary>The most bytes that are prepared together.</summary>
     private const long MaxBytesAtOnce = 1024 * 1024;
 
-    /// <summary>The most bytes of replies, and again of contents, that wait for a client which reads slowly.</summary>
+    /// <summary>The most bytes that wait for a slow client: once for replies, and once for payloads.</summary>
     private const long MaxWaitingBytes = 4 * MaxBytesAtOnce;
 
     private const long ScarceReplyBytes = 16 * 1024;
@@ -29,19 +30,19 @@ internal sealed class Outbox(ClientMemory.Account memory)
     /// <summary>A <see cref="Reply"/>, the header of its array, and its place in the queue.</summary>
     private const int ReplyObjectBytes = 96;
 
-    /// <summary>How long a slow client keeps contents while memory is scarce.</summary>
+    /// <summary>How long a slow client keeps payloads while memory is scarce.</summary>
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Never used across an await, so connections share it.</summary>
+    /// <summary>Never used across an await, so the connections of a thread share the writer.</summary>
     [ThreadStatic]
     private static FrameWriter? _frames;
 
     private readonly Lock _gate = new();
 
-    /// <summary>Each is a <see cref="Reply"/> or a <see cref="ConsumerMessage"/>.</summary>
+    /// <summary>Each item is a <see cref="Reply"/> or a <see cref="ConsumerMessage"/>.</summary>
     private readonly Queue<object> _waiting = new();
     private long _replyBytes;
-    private long _contentBytes;
+    private long _payloadBytes;
     private Origin? _lastOrigin;
     private TaskCompletionSource? _space;
     private TaskCompletionSource? _work;
@@ -53,14 +54,14 @@ internal sealed class Outbox(ClientMemory.Account memory)
     /// <summary>How much of the next reply or body is written; null before its first frame.</summary>
     private int? _offset;
     private int _unflushedBytes;
-    private (long Replies, long Messages, long Contents) _sentBytes;
+    private (long Replies, long Messages, long Payloads) _sentBytes;
     private long _turnBegan;
     private bool _hasLease;
 
-    /// <summary>Whether nothing more is sent.</summary>
+    /// <summary>Whether the outbox accepts nothing more.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>Whether the socket takes no more bytes.</summary>
+    /// <summary>Whether the socket accepts no more bytes.</summary>
     public bool IsBroken { get; private set; }
 
     /// <summary>The memory of the replies that wait, in bytes.</summary>
@@ -68,9 +69,9 @@ internal sealed class Outbox(ClientMemory.Account memory)
 
     private bool HasSpace => IsBroken || _replyBytes <= ScarceReplyBytes || (_replyBytes <= MaxWaitingBytes && !memory.IsScarce);
 
-    /// <summary>Sends frames.</summary>
-    /// <param name="frames">The frames. Their whole array counts.</param>
-    /// <param name="complete">Changes the frames when their turn has come.</param>
+    /// <summary>Queues encoded frames.</summary>
+    /// <param name="frames">The whole underlying array counts as memory.</param>
+    /// <param name="complete">Changes the frames just before they are written.</param>
     public void Send(ReadOnlyMemory<byte> frames, Action? complete = null)
     {
         int arrayBytes = MemoryMarshal.TryGetArray(frames, out ArraySegment<byte> part) ? part.Array!.Length : frames.Length;
@@ -80,18 +81,17 @@ internal sealed class Outbox(ClientMemory.Account memory)
     /// <summary>Counts memory until everything that waits now is sent.</summary>
     public void CountUntilSent(long bytes) => Send(new Reply(default, bytes + ReplyObjectBytes, null));
 
-    /// <summary>Sends a message to a consumer.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="content">Its content as it is in the log; empty if it has left memory.</param>
-    public void Send(ConsumerMessage message, ReadOnlyMemory<byte> content)
+    /// <summary>Queues a delivery.</summary>
+    /// <param name="payload">The encoded payload; empty if it must be loaded from disk.</param>
+    public void Send(ConsumerMessage message, ReadOnlyMemory<byte> payload)
     {
         lock (_gate)
         {
-            int bytes = ConsumerMessage.BytesToKeep(content);
-            if (!content.IsEmpty && _contentBytes + bytes <= MaxWaitingBytes && memory.TryAdd(bytes))
+            int bytes = ConsumerMessage.BytesToKeep(payload);
+            if (!payload.IsEmpty && _payloadBytes + bytes <= MaxWaitingBytes && memory.TryAdd(bytes))
             {
-                _contentBytes += bytes;
-                message.Keep(content);
+                _payloadBytes += bytes;
+                message.Keep(payload);
             }
 
             if (message.Delivery.Origin is { } origin && !ReferenceEquals(origin, _lastOrigin))
@@ -104,7 +104,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <summary>Sends a message that has left the outbox without being written.</summary>
+    /// <summary>Queues a delivery again that the shared prefetch has held back.</summary>
     public void SendAgain(ConsumerMessage message)
     {
         lock (_gate)
@@ -113,7 +113,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <summary>Ends when few replies wait. It does not matter how many messages do.</summary>
+    /// <summary>Backpressure: ends when few replies wait. Waiting deliveries do not count.</summary>
     public Task WhenSpaceAsync()
     {
         lock (_gate)
@@ -123,7 +123,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <summary>Nothing more is sent. The replies that wait still are. All channels must have ended.</summary>
+    /// <summary>Accepts nothing more, but still sends the waiting replies. All channels must have ended.</summary>
     public void Complete()
     {
         lock (_gate)
@@ -136,8 +136,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
     }
 
     /// <summary>Writes to the socket until <see cref="Complete"/>.</summary>
-    /// <param name="output">The socket.</param>
-    /// <param name="load">Reads the contents of messages that have left memory.</param>
+    /// <param name="load">Loads payloads from disk.</param>
     /// <param name="abort">Closes the socket, for this reason.</param>
     public async Task RunAsync(PipeWriter output, Func<List<ConsumerMessage>, Task> load, Action<string> abort)
     {
@@ -168,7 +167,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
         finally
         {
-            // The client has gone. Nobody must wait for it any more.
+            // The client has disconnected, so stop all waiting for it.
             lock (_gate)
             {
                 (IsBroken, HasEnded) = (true, true);
@@ -204,7 +203,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <returns>Ends when there is work, which may not be taken yet; null at the end.</returns>
+    /// <returns>A task that ends when items are taken or wait; null after <see cref="Complete"/>.</returns>
     private Task? Take()
     {
         lock (_gate)
@@ -232,7 +231,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <summary>Loads the next message, and as many after it as the memory allows.</summary>
+    /// <summary>Loads the payload of the next message, and of as many later messages as the memory allows.</summary>
     private async Task LoadAsync(Func<List<ConsumerMessage>, Task> load)
     {
         EndLease();
@@ -299,7 +298,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
 
     private bool WritePiece(ConsumerMessage message, FrameWriter frames, int maxBytes, Action<string> abort)
     {
-        if (_offset is not null && !message.HasContent && !IsBroken)
+        if (_offset is not null && !message.HasPayload && !IsBroken)
         {
             // AMQP cannot cancel a message that has begun.
             IsBroken = true;
@@ -317,11 +316,11 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
 
         _sentBytes.Messages += message.ObjectBytes;
-        _sentBytes.Contents += message.DropContent();
+        _sentBytes.Payloads += message.DropPayload();
         return true;
     }
 
-    /// <summary>Ends when the socket takes more. Meanwhile it gives up the contents if others need the memory.</summary>
+    /// <summary>Ends when the socket accepts more bytes. Drops the payloads meanwhile if other clients need the memory.</summary>
     private async ValueTask FlushAsync(PipeWriter output)
     {
         int bytes = _unflushedBytes;
@@ -341,7 +340,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         {
             if (memory.IsScarce && Stopwatch.GetElapsedTime(_turnBegan) >= Turn)
             {
-                DropContents();
+                DropPayloads();
             }
 
             await ((Task)blocked).WaitAsync(Turn).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -352,14 +351,14 @@ internal sealed class Outbox(ClientMemory.Account memory)
         IsBroken |= (await blocked).IsCompleted;
     }
 
-    private void DropContents()
+    private void DropPayloads()
     {
         lock (_gate)
         {
-            if (_contentBytes > 0 || _hasLease)
+            if (_payloadBytes > 0 || _hasLease)
             {
-                _sentBytes.Contents += _taken.Concat(_contentBytes > 0 ? _waiting : []).OfType<ConsumerMessage>()
-                    .Sum(message => (long)message.DropContent());
+                _sentBytes.Payloads += _taken.Concat(_payloadBytes > 0 ? _waiting : []).OfType<ConsumerMessage>()
+                    .Sum(message => (long)message.DropPayload());
             }
         }
 
@@ -380,8 +379,8 @@ internal sealed class Outbox(ClientMemory.Account memory)
     {
         lock (_gate)
         {
-            (_replyBytes, _contentBytes) = (_replyBytes - _sentBytes.Replies, _contentBytes - _sentBytes.Contents);
-            memory.Add(-(_sentBytes.Replies + _sentBytes.Messages + _sentBytes.Contents));
+            (_replyBytes, _payloadBytes) = (_replyBytes - _sentBytes.Replies, _payloadBytes - _sentBytes.Payloads);
+            memory.Add(-(_sentBytes.Replies + _sentBytes.Messages + _sentBytes.Payloads));
             _sentBytes = default;
             if (HasSpace)
             {
@@ -404,8 +403,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
     }
 
     /// <summary>Frames that are encoded already.</summary>
-    /// <param name="Frames">The frames.</param>
-    /// <param name="Bytes">The memory that counts until they are sent.</param>
-    /// <param name="Complete">Changes the frames when their turn has come.</param>
+    /// <param name="Bytes">The memory that counts until the frames are sent.</param>
+    /// <param name="Complete">Changes the frames just before they are written.</param>
     private sealed record Reply(ReadOnlyMemory<byte> Frames, long Bytes, Action? Complete);
 }

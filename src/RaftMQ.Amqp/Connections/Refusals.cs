@@ -1,77 +1,97 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>Refusals of the queues as clients of AMQP know them.</summary>
+/// <summary>Translates the broker's problems into the reply codes and texts that AMQP clients know.</summary>
 internal static class Refusals
 {
-    /// <summary>Why a request was not carried out, or may not have been.</summary>
-    public static AmqpException Of(RequestOutcome outcome) => new(
+    public const string Stopping = "this node is stopping; connect to another one";
+
+    private const string NoLeader = "the cluster has no leader at the moment; connect again";
+
+    /// <param name="what">The subject of the request, for example "queue 'a' in vhost '/'".</param>
+    public static AmqpException Of(Problem problem, string what) =>
+        problem.IsAccessDenied ? new(ReplyCode.AccessRefused, problem.Text)
+        : problem.IsOfAccessCheck ? new(ReplyCode.ConnectionForced, problem.Text)
+        : problem.IsComplete ? new(ReplyCode.PreconditionFailed, problem.Text)
+        : problem.Refusal != Refusal.None || problem.Reason == Reason.TransactionTooLarge ? OfRefusal(problem, what)
+        : OfOutcome(problem);
+
+    public static AmqpException Of(SessionEnd end, BrokerSession session) => end switch
+    {
+        SessionEnd.Lost => new(ReplyCode.ConnectionForced, NoLeader),
+        SessionEnd.CutOff => new(ReplyCode.ConnectionForced, "this node is cut off from the cluster; connect to another one"),
+        SessionEnd.LoginEnded =>
+            new(ReplyCode.ConnectionForced, $"the login of user '{session.Caller.Login.User}' has ended; log in again"),
+        SessionEnd.VirtualHostDeleted => new(ReplyCode.ConnectionForced, $"vhost '{session.VirtualHost.Name}' is deleted"),
+        SessionEnd.PauseBufferOverflow => new(
+            ReplyCode.ResourceError,
+            "the broker is full, and this node cannot keep more paused messages; publish the unconfirmed ones again later"),
+        _ => throw new ArgumentOutOfRangeException(nameof(end)),
+    };
+
+    /// <summary>Closes the connection for a message that is not stored, or may not be, if a nack cannot say so.</summary>
+    public static AmqpException OfLostMessage(Problem problem) => problem.Refusal switch
+    {
+        Refusal.None => OfOutcome(problem),
+        Refusal.NoSuchVirtualHost => new(ReplyCode.ConnectionForced, "the vhost was deleted"),
+        _ => new(ReplyCode.ResourceError, $"a message was refused: {problem.Text}"),
+    };
+
+    /// <summary>Whether this node reaches no leader, so that the client should try another node.</summary>
+    public static bool IsNoLeader(Problem problem) =>
+        problem.Reason == Reason.NoLeader || problem.Reason == Reason.NotReady || problem.Reason == Reason.NotAMember;
+
+    /// <summary>The request did not reach the queues, or its outcome is unknown.</summary>
+    private static AmqpException OfOutcome(Problem problem) => new(
         ReplyCode.ConnectionForced,
-        outcome switch
+        problem.Reason switch
         {
-            RequestOutcome.Stopping => "this node is stopping; connect to another one",
-            RequestOutcome.NoLeader or RequestOutcome.NotReady => "the cluster has no leader at the moment; connect again",
-            RequestOutcome.OutcomeUnknown => "no result in time; the last method may have been carried out",
-            RequestOutcome.Overloaded => "the node is overloaded; try again",
-            RequestOutcome.DiskFull => "a disk is full; consume messages, or free space on it",
+            _ when IsNoLeader(problem) => NoLeader,
+            var reason when reason == Reason.Stopping => Stopping,
+            var reason when reason == Reason.OutcomeUnknown => "no result in time; the last method may have been carried out",
+            var reason when reason == Reason.Overloaded => "the node is overloaded; try again",
+            var reason when reason == Reason.DiskFull || reason == Reason.NodesFull =>
+                "a disk is full; consume messages, or free space on it",
             _ => "the node cannot do this now; try again",
         });
 
-    /// <summary>Why a node closes all its connections (docs/decisions/0031).</summary>
-    public static AmqpException CutOff() =>
-        new(ReplyCode.ConnectionForced, "this node is cut off from the cluster; connect to another one");
-
-    /// <summary>Why a client may not do something, or why that cannot be checked now.</summary>
-    public static AmqpException Of(Problem problem) =>
-        new(problem.IsAccessDenied ? ReplyCode.AccessRefused : ReplyCode.ConnectionForced, problem.Text);
-
-    /// <summary>Why a message of a client without confirms was not stored.</summary>
-    public static AmqpException OfLostMessage(in RequestResult result) => result.Refusal == Refusal.NoSuchVirtualHost
-        ? new(ReplyCode.ConnectionForced, "the vhost was deleted")
-        : new(ReplyCode.ResourceError, $"a message was refused: {TextOf(result)}");
-
-    /// <summary>Why a request was refused.</summary>
-    /// <param name="result">Its result.</param>
-    /// <param name="what">What it was about, for example "queue 'a' in vhost '/'".</param>
-    public static AmqpException Of(in RequestResult result, string what) => result.Refusal switch
+    private static AmqpException OfRefusal(Problem problem, string what) => problem.Refusal switch
     {
         Refusal.NoSuchQueue or Refusal.NoSuchExchange or Refusal.NoSuchConsumer => new(ReplyCode.NotFound, $"no {what}"),
         Refusal.NoSuchVirtualHost => new(ReplyCode.NotAllowed, $"no vhost for {what}"),
         Refusal.Locked => new(ReplyCode.ResourceLocked, $"cannot obtain exclusive access to locked {what}"),
         Refusal.SettingsDiffer => new(
             ReplyCode.PreconditionFailed,
-            $"inequivalent arg {ArgumentOf(result)}for {what}; raftmq queue set changes settings"),
+            $"inequivalent arg {ArgumentOf(problem)}for {what}; raftmq queue set changes settings"),
         Refusal.SingleActiveConsumer => new(
             ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, which has a single active consumer"),
         Refusal.StaleReceipt => new(
             ReplyCode.PreconditionFailed, "the transaction settles a message that has left its queue; nothing was committed"),
         Refusal.TooManyRoutedMessages => new(
             ReplyCode.PreconditionFailed,
-            $"a transaction may add {result.Limit} messages to queues, counted once for each queue; commit earlier"),
-        Refusal.ConsumerExists => new(ReplyCode.InternalError, $"the id of a consumer of {what} is in use") { IsIdInUse = true },
+            $"a transaction may add {problem.Limit} messages to queues, counted once for each queue; commit earlier"),
         Refusal.ExclusiveConsumer => new(ReplyCode.AccessRefused, $"{what} in exclusive use"),
         Refusal.Reserved => new(ReplyCode.AccessRefused, $"the predefined {what} cannot be changed like this"),
         Refusal.InternalExchange => new(ReplyCode.AccessRefused, $"cannot publish to internal {what}"),
         Refusal.MessageTooLarge => new(
-            ReplyCode.PreconditionFailed, $"the message is larger than the maximum of {result.Limit} bytes ({what})"),
+            ReplyCode.PreconditionFailed, $"the message is larger than the maximum of {problem.Limit} bytes ({what})"),
         Refusal.InUse => new(ReplyCode.PreconditionFailed, $"{what} in use"),
         Refusal.NotEmpty => new(ReplyCode.PreconditionFailed, $"{what} not empty"),
         Refusal.InvalidName => new(
             ReplyCode.PreconditionFailed,
             $"the name of {what} is not allowed; use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"),
-        _ => new(ReplyCode.PreconditionFailed, $"{what}: {TextOf(result)}"),
+        _ => new(ReplyCode.PreconditionFailed, $"{what}: {problem.Text}"),
     };
 
-    /// <summary>The same words as in HTTP.</summary>
-    private static string TextOf(in RequestResult result) => Outcomes.ProblemOf(result, result.FullQueue ?? "")!.Text;
-
-    private static string ArgumentOf(in RequestResult result) => result.Setting == QueueSetting.None ? ""
-        : result.Setting == QueueSetting.DeadLetters ? "for dead letters "
-        : $"'{SettingText.NameOf(result.Setting)}' (it is {SettingText.ValueOf(result.Setting, result.Limit)}) ";
+    private static string ArgumentOf(Problem problem) => problem.DifferingSetting switch
+    {
+        null or (QueueSetting.None, _) => "",
+        (QueueSetting.DeadLetters, _) => "for dead letters ",
+        var (setting, value) => $"'{SettingText.NameOf(setting)}' (it is {SettingText.ValueOf(setting, value)}) ",
+    };
 }

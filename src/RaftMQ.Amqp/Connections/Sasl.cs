@@ -8,7 +8,6 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The mechanisms with which a client logs in (RFC 4422).</summary>
-/// <param name="client">Its connection.</param>
 internal sealed class Sasl(ConnectionContext client)
 {
     private readonly Credentials _nothing = new((client.RemoteEndPoint as IPEndPoint)?.Address);
@@ -18,7 +17,7 @@ internal sealed class Sasl(ConnectionContext client)
     public string Mechanisms => _certificate is null ? "PLAIN AMQPLAIN ANONYMOUS" : "PLAIN AMQPLAIN EXTERNAL ANONYMOUS";
 
     /// <summary>Reads the response of the client.</summary>
-    /// <exception cref="AmqpException">It cannot use this mechanism.</exception>
+    /// <exception cref="AmqpException">The client cannot use this mechanism.</exception>
     public Credentials Read(string mechanism, ReadOnlyMemory<byte> response) => mechanism switch
     {
         "PLAIN" => Of(ReadPlain(response)),
@@ -31,7 +30,7 @@ internal sealed class Sasl(ConnectionContext client)
 
     private Credentials Of((string User, string Password) sent) => _nothing with { User = sent.User, Secret = sent.Password };
 
-    /// <summary>An identity that is not used, the user and the password (RFC 4616).</summary>
+    /// <summary>The response has an unused identity, the user and the password (RFC 4616).</summary>
     private static (string User, string Password) ReadPlain(ReadOnlyMemory<byte> response) =>
         Encoding.UTF8.GetString(response.Span).Split('\0') is [_, var user, var password] ? (user, password) : ("", "");
 

@@ -2,23 +2,21 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using RaftMQ.Broker;
 using RaftMQ.Node;
 
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// Closes the port while the node is cut off. No refusal within AMQP would do: RabbitMQ.Client
-/// tries the next address only if it gets no TCP connection, and so do most load balancers.
+/// Closes the port while the node is cut off. A refusal within AMQP is not enough: RabbitMQ.Client and most load balancers try
+/// the next address only if they get no TCP connection.
 /// </summary>
-/// <param name="transport">The transport that listens.</param>
-/// <param name="queues">The node.</param>
-/// <param name="logger">The log of the node.</param>
-internal sealed class ServingTransport(IConnectionListenerFactory transport, IQueueService queues, ILogger logger)
+internal sealed class ServingTransport(IConnectionListenerFactory transport, MessageBroker broker, ILogger logger)
     : IConnectionListenerFactory
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The connections of a closed port use its buffers. They end within seconds.</summary>
+    /// <summary>The connections of a closed port still use the port's buffers. They end within seconds.</summary>
     private static readonly TimeSpan BuffersInUse = TimeSpan.FromMinutes(1);
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
@@ -26,12 +24,13 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, IQu
 
     private async Task<ServingPeriod> FirstPeriodAsync(CancellationToken unbound)
     {
-        while (queues.Status.Serving is null)
+        ServingPeriod? period;
+        while ((period = broker.Serving) is null)
         {
             await Task.Delay(RetryInterval, unbound);
         }
 
-        return queues.Status.Serving;
+        return period;
     }
 
     /// <summary>Another process may have taken the port meanwhile.</summary>

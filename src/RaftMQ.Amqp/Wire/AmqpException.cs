@@ -3,16 +3,12 @@ using System.Text;
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>Closes the channel, or the connection if the code says so.</summary>
-/// <param name="code">The code for the client.</param>
 /// <param name="message">What is wrong, and what is allowed.</param>
 internal sealed class AmqpException(ReplyCode code, string message) : Exception(message)
 {
-    /// <summary>Whether the request only needs another consumer id. The client then sees no error.</summary>
-    public bool IsIdInUse { get; init; }
-
     public ReplyCode Code => code;
 
-    /// <summary>The method that has caused it, if any.</summary>
+    /// <summary>The method that caused the error, if any.</summary>
     public AmqpMethod Method { get; set; }
 
     public bool ClosesConnection =>
@@ -32,4 +28,13 @@ internal sealed class AmqpException(ReplyCode code, string message) : Exception(
             return $"{name} - {Message}";
         }
     }
+
+    /// <summary>The frame of <c>channel.close</c>, or of <c>connection.close</c> on channel 0.</summary>
+    public ReadOnlyMemory<byte> ToCloseFrame(ushort channel, AmqpMethod cause) =>
+        FrameWriter.Method(channel, channel == 0 ? AmqpMethod.ConnectionClose : AmqpMethod.ChannelClose, writer =>
+        {
+            writer.Short((ushort)code);
+            writer.ShortText(ReplyText);
+            writer.Long((uint)cause);
+        });
 }

@@ -5,15 +5,15 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>Reads the arguments of a method one after the other.</summary>
-/// <param name="payload">The payload of the frame, from after the method.</param>
+/// <param name="payload">The payload of the frame after the class id and the method id.</param>
 internal ref struct ArgumentReader(ReadOnlyMemory<byte> payload)
 {
     private ReadOnlyMemory<byte> _rest = payload;
 
-    /// <summary>What is not read yet.</summary>
+    /// <summary>The unread bytes.</summary>
     public readonly ReadOnlyMemory<byte> Rest => _rest;
 
-    /// <summary>The method of a frame; <see cref="AmqpMethod.None"/> if it has none.</summary>
+    /// <summary>The method of a frame; <see cref="AmqpMethod.None"/> for other kinds of frames.</summary>
     public static AmqpMethod MethodOf(in Frame frame) =>
         frame.Type == FrameType.Method ? (AmqpMethod)new ArgumentReader(frame.Payload).Long() : AmqpMethod.None;
 
@@ -28,7 +28,7 @@ internal ref struct ArgumentReader(ReadOnlyMemory<byte> payload)
     /// <summary>At most 255 bytes.</summary>
     public ReadOnlyMemory<byte> ShortBytes() => Take(Octet());
 
-    /// <summary>A name in a declaration, a binding or a deletion. As in RabbitMQ, its line breaks are left out.</summary>
+    /// <summary>A name in a declaration, a binding or a deletion. Line breaks are removed, as in RabbitMQ.</summary>
     public byte[] Name() => [.. ShortBytes().ToArray().Where(letter => letter is not ((byte)'\r' or (byte)'\n'))];
 
     public string ShortText() => Encoding.UTF8.GetString(ShortBytes().Span);

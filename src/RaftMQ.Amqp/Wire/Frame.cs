@@ -4,12 +4,11 @@ using System.Buffers.Binary;
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>A frame: type (1 byte), channel (2), length (4), payload, end (1).</summary>
-/// <param name="Type">What the payload is.</param>
 /// <param name="Channel">The channel; 0 for the connection itself.</param>
-/// <param name="Payload">The payload. It is valid until the buffer is released.</param>
+/// <param name="Payload">Valid until the receive buffer is released.</param>
 internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMemory<byte> Payload)
 {
-    /// <summary>All bytes of a frame but its payload.</summary>
+    /// <summary>The bytes of a frame besides its payload.</summary>
     public const int OverheadBytes = HeaderBytes + 1;
 
     public const byte End = 0xCE;
@@ -18,11 +17,10 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
     private const int ChannelAt = 1;
     private const int LengthAt = 3;
 
-    /// <summary>Reads the next frame, if all of it is there.</summary>
-    /// <param name="buffer">What was received. The frame is removed from it.</param>
-    /// <param name="maxBytes">The largest frame that was agreed on.</param>
-    /// <param name="frame">The frame.</param>
-    /// <exception cref="AmqpException">The bytes are no frame.</exception>
+    /// <summary>Reads the next frame, if it is complete.</summary>
+    /// <param name="buffer">The received bytes. The frame is removed from them.</param>
+    /// <param name="maxBytes">The negotiated largest frame.</param>
+    /// <exception cref="AmqpException">The bytes are not a valid frame.</exception>
     public static bool TryRead(ref ReadOnlySequence<byte> buffer, int maxBytes, out Frame frame)
     {
         frame = default;
@@ -65,4 +63,13 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         buffer = buffer.Slice(length + OverheadBytes);
         return true;
     }
+}
+
+/// <summary>The kinds of frames (AMQP 0-9-1, section 4.2.3).</summary>
+internal enum FrameType : byte
+{
+    Method = 1,
+    Header = 2,
+    Body = 3,
+    Heartbeat = 8,
 }

@@ -6,7 +6,6 @@ namespace RaftMQ.Amqp.Wire;
 /// <summary>Writes frames one after the other.</summary>
 internal sealed class FrameWriter
 {
-    private const ushort BasicClass = 60;
     private const int InitialBytes = 256;
     private const int LargestKeptBytes = 256 * 1024;
     private const int LengthAt = 3;
@@ -18,17 +17,16 @@ internal sealed class FrameWriter
 
     public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, Count);
 
-    /// <summary>Begins again. The memory of a large message is released.</summary>
+    /// <summary>Discards the written bytes. The memory of a large message is released.</summary>
     public void Clear()
     {
         Count = 0;
         _bytes = _bytes.Length > LargestKeptBytes ? new byte[InitialBytes] : _bytes;
     }
 
-    /// <summary>A frame with one method, in an array of its size.</summary>
+    /// <summary>A frame with one method, in an array of exactly its size.</summary>
     /// <param name="channel">The channel; 0 for the connection itself.</param>
-    /// <param name="method">The method.</param>
-    /// <param name="arguments">Writes its arguments.</param>
+    /// <param name="arguments">Writes the arguments of the method.</param>
     public static ReadOnlyMemory<byte> Method(ushort channel, AmqpMethod method, Action<FrameWriter>? arguments = null)
     {
         var writer = new FrameWriter();
@@ -44,12 +42,9 @@ internal sealed class FrameWriter
         Long((uint)method);
     }
 
-    /// <summary>The frames of a content: a header, and the body in as many frames as
-    /// needed.</summary>
-    /// <param name="channel">The channel.</param>
+    /// <summary>The content frames of a message: the header, and the body in as many frames as needed.</summary>
     /// <param name="properties">The properties in AMQP's encoding; empty for none.</param>
-    /// <param name="body">The body.</param>
-    /// <param name="maxFrameBytes">The largest frame that was agreed on.</param>
+    /// <param name="maxFrameBytes">The negotiated largest frame.</param>
     public void Content(ushort channel, ReadOnlySpan<byte> properties, ReadOnlySpan<byte> body, int maxFrameBytes)
     {
         // A large body gets an array of its size, not of the next power of two.
@@ -59,18 +54,18 @@ internal sealed class FrameWriter
         Body(channel, body, 0, body.Length, maxFrameBytes);
     }
 
-    /// <summary>The header frame of a content. Empty properties stand for none.</summary>
+    /// <summary>The content header of a message. Empty properties stand for none.</summary>
     public void ContentHeader(ushort channel, ReadOnlySpan<byte> properties, int bodyBytes)
     {
         BeginFrame(FrameType.Header, channel);
-        Short(BasicClass);
+        Short(AmqpClass.Basic);
         Short(0);
         LongLong((ulong)bodyBytes);
         Bytes(properties.IsEmpty ? [0, 0] : properties);
         EndFrame();
     }
 
-    /// <summary>The piece of the body frames that has a range of the body. It may begin and end within a frame.</summary>
+    /// <summary>Writes a range of the body, with its framing. The range may begin and end within a frame.</summary>
     public void Body(ushort channel, ReadOnlySpan<byte> body, int from, int to, int maxFrameBytes)
     {
         int max = maxFrameBytes - Frame.OverheadBytes;
@@ -123,25 +118,24 @@ internal sealed class FrameWriter
 
     public void Bytes(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));
 
-    /// <summary>At most 255 bytes, after their length.</summary>
+    /// <summary>At most 255 bytes, with a length prefix of 1 byte.</summary>
     public void ShortBytes(ReadOnlySpan<byte> value)
     {
         Octet((byte)value.Length);
         Bytes(value);
     }
 
-    /// <summary>A text. What is longer than 255 bytes is cut.</summary>
+    /// <summary>A text, truncated to 255 bytes.</summary>
     public void ShortText(string value) => ShortBytes(Encode(value).Span);
 
-    /// <summary>A text for <see cref="ShortBytes"/>. What is longer than 255 bytes is
-    /// cut.</summary>
+    /// <summary>Encodes a text for <see cref="ShortBytes"/>, truncated to 255 bytes.</summary>
     public static ReadOnlyMemory<byte> Encode(string value)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(value);
         return bytes.AsMemory(0, Math.Min(bytes.Length, byte.MaxValue));
     }
 
-    /// <summary>Bytes after their length of 4 bytes.</summary>
+    /// <summary>Bytes with a length prefix of 4 bytes.</summary>
     public void LongBytes(ReadOnlySpan<byte> value)
     {
         Long((uint)value.Length);

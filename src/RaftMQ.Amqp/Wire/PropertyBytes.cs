@@ -4,9 +4,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Wire;
 
-/// <summary>
-/// Changes one property of a message. All others keep their bytes, also if they are not UTF-8.
-/// </summary>
+/// <summary>Changes one property of a message. The other properties keep their bytes, even if they are not UTF-8.</summary>
 internal static class PropertyBytes
 {
     public const int Headers = 1 << 13;
@@ -25,7 +23,7 @@ internal static class PropertyBytes
             ? With(properties, Headers, RoutingHeaders.WithoutHidden(headers).Encoded.Span)
             : properties;
 
-    /// <summary>The published properties of a message as its consumer gets them. Invalid ones stay as they are.</summary>
+    /// <summary>The properties of a message as its consumer receives them. Invalid properties stay unchanged.</summary>
     public static ReadOnlyMemory<byte> Delivered(ReadOnlyMemory<byte> properties, Origin? origin, int failures)
     {
         if (!DeliveryHeaders.MayChange(origin, failures) || !MessageProperties.TryRead(properties, out MessageProperties read))
@@ -38,8 +36,7 @@ internal static class PropertyBytes
     }
 
     /// <param name="properties">Valid properties; empty for none.</param>
-    /// <param name="flag"><see cref="Headers"/>, <see cref="ReplyTo"/> or
-    /// <see cref="Expiration"/>.</param>
+    /// <param name="flag"><see cref="Headers"/>, <see cref="ReplyTo"/> or <see cref="Expiration"/>.</param>
     /// <param name="value">The new value without its length; empty to remove a text.</param>
     public static ReadOnlyMemory<byte> With(ReadOnlyMemory<byte> properties, int flag, ReadOnlySpan<byte> value)
     {

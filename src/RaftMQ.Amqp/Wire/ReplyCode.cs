@@ -1,8 +1,8 @@
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>
-/// Why a channel or a connection is closed (AMQP 0-9-1, section 1.2 of the reference). Those from
-/// 311 to 406 but 320 and 402 close the channel only.
+/// Why a channel or a connection is closed (AMQP 0-9-1, section 1.2 of the reference). The codes from 311 to 406 close only the
+/// channel, except for 320 and 402.
 /// </summary>
 internal enum ReplyCode : ushort
 {

@@ -76,10 +76,14 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
         ReadResult<TValue> result = await queues.ReadAsync(read, cancellation);
         cancellation.ThrowIfCancellationRequested();
         NodeStatus status = queues.Status;
+        if (result.Outcome == RequestOutcome.Replied)
+        {
+            return result.Value!;
+        }
 
         // The request of the client has not begun, so its outcome is never unknown.
-        return result.Outcome == RequestOutcome.Replied ? result.Value!
-            : throw new ProblemException(result.Outcome == RequestOutcome.OutcomeUnknown ? Outcomes.NoLeader(status)
-                : Outcomes.ProblemOf(new OperationResult(result.Outcome, result.Leader) { Limit = result.Limit }, "", status)!);
+        Problem problem = result.Outcome == RequestOutcome.OutcomeUnknown ? Outcomes.NoLeader(status)
+            : Outcomes.ProblemOf(new OperationResult(result.Outcome, result.Leader) { Limit = result.Limit }, "", status)!;
+        throw new ProblemException(problem with { IsOfAccessCheck = true });
     }
 }

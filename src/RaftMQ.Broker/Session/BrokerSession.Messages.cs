@@ -20,6 +20,12 @@ public sealed partial class BrokerSession
     /// <summary>The most settlements, and the most messages, of one <see cref="CommitAsync"/>.</summary>
     public const int MaxTransactionParts = Transaction.MaxOperations;
 
+    /// <summary>The most messages that one transaction of an open session may publish.</summary>
+    public const int MaxTransactionMessages = Transaction.MaxPublishes;
+
+    /// <summary>The most messages that one transaction may settle.</summary>
+    public const int MaxTransactionReceipts = Transaction.MaxReceipts;
+
     /// <summary>The most payload bytes of one receive. A single message may be larger.</summary>
     private const int MaxReceivedBytes = 4 * 1024 * 1024;
 
@@ -133,6 +139,7 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Settles and publishes messages atomically. So a worker replaces its input by its output exactly once.</summary>
+    /// <remarks>An open session waits while the broker is full, and ignores the settlements of deleted queues.</remarks>
     /// <returns>One result for each message. A refusal of any part is an exception, and then nothing has changed.</returns>
     public async Task<PublishResult[]> CommitAsync(
         IReadOnlyList<Settlement> settlements, IReadOnlyList<NewMessage> messages, string? key = null)
@@ -143,16 +150,28 @@ public sealed partial class BrokerSession
         }
 
         int maxBytes = Limits.MaxTransactionBytes;
-        if (messages.Count > 1 && messages.Sum(message => (long)message.Content.EncodedBytes) > maxBytes)
+        long bytes = messages.Sum(message => (long)message.Content.EncodedBytes);
+        if (messages.Count > 1 && bytes > maxBytes)
         {
             throw new ProblemException(new Problem(Reason.TransactionTooLarge, $"its messages may have {maxBytes} bytes"));
         }
 
         var transaction = new Transaction(
             [.. settlements.Select(each => each.ToOperation(each.Receipts[0].Queue))],
-            [.. messages.Select(message => message.ToOperation())]);
-        OperationResult committed = await ExecuteAsync(transaction, OfRefusedPart, key);
+            [.. messages.Select(message => message.ToOperation())])
+        {
+            SkipsDeletedQueues = IsOpen,
+        };
+        QueueRequest request = Encode(transaction, StoredKeyOf(key));
+        OperationResult committed = Accept(await (_pause?.CommitAsync(Submit, bytes) ?? Submit()), OfRefusedPart);
+        foreach (Settle settle in transaction.Settles)
+        {
+            _deadLetters?.OnSettled(settle, Task.CompletedTask);
+        }
+
         return [.. committed.Published.Select(reply => new PublishResult(reply.Message, reply.Count, reply.IsDuplicate))];
+
+        ValueTask<OperationResult> Submit() => SubmitAsync(request, Aborted);
 
         Problem? OfRefusedPart(in OperationResult result)
         {

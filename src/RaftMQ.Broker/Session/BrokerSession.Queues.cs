@@ -9,6 +9,13 @@ namespace RaftMQ.Broker;
 
 public sealed partial class BrokerSession
 {
+    /// <summary>
+    /// How long an open session retries a locked queue. A client that has lost its connection declares its exclusive queues
+    /// again, and the cluster may not have noticed the loss yet.
+    /// </summary>
+    private const int LockedMs = 2_000;
+    private const int LockedRetryMs = 50;
+
     /// <summary>Creates a queue, or confirms that it exists with an equivalent declaration.</summary>
     /// <param name="mustBeNew">Whether an existing queue is a refusal, whatever its settings.</param>
     /// <returns>Whether the queue is new.</returns>
@@ -18,16 +25,24 @@ public sealed partial class BrokerSession
 
     /// <summary>Declares a queue by RabbitMQ's rules, and refuses in RabbitMQ's words.</summary>
     /// <param name="host">Its default queue type applies if the arguments name no type.</param>
+    /// <param name="exclusive">Whether the queue belongs to this open session, and ends with it.</param>
+    /// <param name="isServerNamed">Whether the protocol has chosen the name. Such a queue cannot be a quorum queue.</param>
     /// <returns>Whether the queue is new.</returns>
     public async Task<bool> DeclareQueueAsync(
-        VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete)
+        VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete, bool exclusive = false,
+        bool isServerNamed = false)
     {
         var queue = new QueueName(name.Bytes, host.Number);
-        DeclareQueue declare =
-            QueueArguments.Read(queue, arguments, (durable, autoDelete, 0), host.DefaultQueueType, out string? fault);
+        DeclareQueue declare = QueueArguments.Read(
+            queue, arguments, (durable, autoDelete, exclusive ? Id : 0), host.DefaultQueueType, out string? fault);
+        if (isServerNamed && declare.Declaration.Type == QueueType.Quorum)
+        {
+            throw QueueArguments.Refused("cannot declare a server-named quorum queue", "give it a name");
+        }
+
         try
         {
-            return (await ExecuteAsync(declare, InWordsOfRabbitMq)).Reply.Count > 0;
+            return (await DeclareWithRetryAsync(declare, InWordsOfRabbitMq)).Reply.Count > 0;
         }
         catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.SettingsDiffer)
         {
@@ -56,6 +71,7 @@ public sealed partial class BrokerSession
             IfUnused = options.IfUnused,
             IgnoresDelivered = options.IgnoresDelivered,
         };
+        await (_deadLetters?.WaitAsync(queue) ?? Task.CompletedTask);
         return (await ExecuteAsync(delete, $"{queue}", key)).Reply.Count;
     }
 
@@ -148,6 +164,34 @@ public sealed partial class BrokerSession
         queue.Policy is { } name ? state.FindPolicy(queue.Name.VirtualHost, name) : null,
         queue.OperatorPolicy is { } other ? state.FindPolicy(queue.Name.VirtualHost, other, isOperator: true) : null);
 
+    private async ValueTask<OperationResult> DeclareWithRetryAsync(DeclareQueue declare, Explain explain)
+    {
+        SessionWatch? watch = declare.Owner == 0 ? null : new SessionWatch(this);
+        long until = Environment.TickCount64 + LockedMs;
+        Problem? denied = null;
+        while (true)
+        {
+            try
+            {
+                return await ExecuteAsync(declare, Explained, consumer: watch);
+            }
+            catch (ProblemException refused) when (
+                IsOpen && refused.Problem.Refusal == Refusal.Locked && Environment.TickCount64 < until)
+            {
+                await Task.Delay(LockedRetryMs, Aborted);
+            }
+            catch (ProblemException refused) when (
+                IsOpen && refused.Problem.IsAccessDenied && declare is { MustExist: false, Settings.DeadLetters: not null })
+            {
+                // RabbitMQ needs the permissions for the dead-letter exchange only when it creates the queue.
+                (declare, denied) = (declare with { MustExist = true }, refused.Problem);
+            }
+        }
+
+        Problem? Explained(in OperationResult result) =>
+            denied is not null && result.Reply.Refusal == Refusal.NoSuchQueue ? denied : explain(result);
+    }
+
     /// <summary>
     /// Executes an operation on all messages that it concerns. One log entry handles a bounded number of messages, so that other
     /// clients do not wait long.
@@ -165,8 +209,8 @@ public sealed partial class BrokerSession
             if (ProblemOf(result, Usual($"{queue}")) is { } problem)
             {
                 string done = Plural.Of(messages, "message is", "messages are");
-                throw new ProblemException(
-                    new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}") { Refusal = problem.Refusal });
+                throw new ProblemException(IsOpen ? problem
+                    : new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}") { Refusal = problem.Refusal });
             }
 
             last = result.Reply;

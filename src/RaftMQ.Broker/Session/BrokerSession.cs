@@ -45,7 +45,7 @@ public sealed partial class BrokerSession
     /// <summary>The id under which the cluster knows a client that stays connected; 0 for all other clients.</summary>
     public uint Id { get; private set; }
 
-    private IQueueService Node => _broker.Node;
+    internal IQueueService Node => _broker.Node;
 
     private CancellationToken Aborted => _connection.Aborted;
 
@@ -55,7 +55,8 @@ public sealed partial class BrokerSession
 
     private async ValueTask<OperationResult> ExecuteAsync<T>(
         T operation, Explain explain, string? key = null, IDeliveryTarget? consumer = null)
-        where T : IOperation => Accept(await SubmitAsync(Encode(operation, StoredKeyOf(key)), Aborted, consumer), explain);
+        where T : IOperation => Accept(
+            await SubmitAsync(AllowSmallDeclaration(operation, Encode(operation, StoredKeyOf(key))), Aborted, consumer), explain);
 
     /// <summary>Checks the permission, submits the request, and audits a change.</summary>
     private async ValueTask<OperationResult> SubmitAsync(
@@ -82,6 +83,7 @@ public sealed partial class BrokerSession
         return explain(result) is not { } problem ? null : problem with
         {
             Refusal = result.Reply.Refusal,
+            DifferingSetting = result.Reply.Refusal == Refusal.SettingsDiffer ? (result.Reply.Setting, result.Reply.Limit) : null,
             LeaderAddress = result is { Outcome: RequestOutcome.NotLeader, Leader: { } leader }
                 ? Node.Status.Membership?.Find(leader)?.ClientAddress
                 : null,

@@ -73,13 +73,11 @@ internal static partial class NodeProcess
         ListenLog.Write(logger, plan, plan.Listeners[0]);
 
         var amqp = new AmqpHandler(
-            node,
+            service.Access,
             new AmqpOptions
             {
-                Node = plan.Node.Node,
+                NodeName = $"{plan.Node.Node}",
                 Version = ProgramVersion.Number,
-                Access = service.Access,
-                Clients = service.Clients,
                 MaxConnections = connections.Options.MaxConnections,
                 MaxNodeChannels = MemoryShares.Channels,
                 MaxPublishBytes = plan.Node.MaxRequestBytes / 2,

@@ -1,4 +1,4 @@
-using RaftMQ.Amqp.Connections;
+using RaftMQ.Broker.Publishing;
 
 namespace RaftMQ.Amqp.Tests.Connections;
 

@@ -1,6 +1,6 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
-using RaftMQ.Amqp.Connections;
+using RaftMQ.Broker.Consumers;
 
 namespace RaftMQ.Amqp.Tests.Connections;
 
@@ -10,8 +10,8 @@ public sealed class SessionIdsTests
     [Fact]
     public async Task Ids_that_are_in_use_are_skipped_after_the_counter_has_wrapped()
     {
-        var ids = new SessionIds();
-        await using AmqpCluster cluster = await AmqpCluster.StartAsync(limits: options => options with { Ids = ids });
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        SessionIds ids = cluster.Broker.SessionIds;
         await using IConnection old = await cluster.ConnectAsync();
         IChannel channel = await old.CreateChannelAsync(new CreateChannelOptions(true, true));
         await channel.QueueDeclareAsync("mine", exclusive: true);

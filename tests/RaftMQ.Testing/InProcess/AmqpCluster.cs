@@ -38,6 +38,9 @@ public sealed class AmqpCluster : IAsyncDisposable
     /// <summary>Records and disturbs the requests of the last node.</summary>
     public NodeQueues Queues { get; private set; } = null!;
 
+    /// <summary>The broker of the last node.</summary>
+    public MessageBroker Broker { get; private set; } = null!;
+
     /// <summary>The node ids.</summary>
     public IEnumerable<uint> Nodes => _ports.Keys;
 
@@ -132,13 +135,8 @@ public sealed class AmqpCluster : IAsyncDisposable
     private async Task ListenAsync(uint id, Func<AmqpOptions, AmqpOptions> limits, AccessOptions access)
     {
         Queues = new NodeQueues(_nodes[id]);
-        var options = new AmqpOptions
-        {
-            Node = new NodeId(id),
-            Clients = Clients,
-            Access = new MessageBroker(Queues, access, NullLogger.Instance),
-        };
-        var handler = new AmqpHandler(Queues, limits(options), Logs);
+        Broker = new MessageBroker(Queues, access, NullLogger.Instance) { Clients = Clients };
+        var handler = new AmqpHandler(Broker, limits(new AmqpOptions { NodeName = $"{new NodeId(id)}" }), Logs);
         _handlers.Add(id, handler);
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();

@@ -1,34 +1,32 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.ObjectPool;
-using RaftMQ.Amqp.Connections;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Channels;
+namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
-/// Collects what a client settles, so that many acknowledgements become one request for each queue.
-/// The settlements of one queue keep their order. Nobody needs the result: a late receipt changes
-/// nothing.
+/// Collects the settlements of a client, so that many acknowledgements become one request for each queue. The settlements of one
+/// queue keep their order. A request is retried in the background, and has no result: a late receipt changes nothing.
+/// Thread-safe.
 /// </summary>
-/// <param name="session">The connection.</param>
-internal sealed class Settlements(ClientSession session)
+public sealed class Settlements
 {
     private const int MaxReceipts = 1_000;
     private const int KeptCapacity = 16;
 
-    /// <summary>A group keeps up to 16 KiB, and a node has many more channels than groups in use.</summary>
+    /// <summary>Pooled, because a group keeps up to 16 KiB, and a node has many more channels than groups in use.</summary>
     private static readonly ObjectPool<Group> _groups = ObjectPool.Create<Group>();
 
+    private readonly BrokerSession _session;
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Group> _byQueue = [];
 
-    /// <summary>
-    /// Ends when the messages that were sent back are in their queues. A read before that would
-    /// not find them.
-    /// </summary>
+    internal Settlements(BrokerSession session) => _session = session;
+
+    /// <summary>Ends when the returned messages are back in their queues. An earlier read would not find them.</summary>
     public Task Returned { get; private set; } = Task.CompletedTask;
 
+    /// <summary>Settles a message that this session has received. No permission is checked again.</summary>
     public void Add(uint queue, SettleOutcome outcome, Receipt receipt)
     {
         lock (_gate)
@@ -49,7 +47,7 @@ internal sealed class Settlements(ClientSession session)
         }
     }
 
-    /// <summary>Sends what was collected.</summary>
+    /// <summary>Submits the collected settlements.</summary>
     public void Send()
     {
         lock (_gate)
@@ -71,10 +69,10 @@ internal sealed class Settlements(ClientSession session)
         {
             var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(group.Receipts));
             var settle = new Settle(queue, group.Outcome, receipts);
-            Task done = session.DoOrRepeatAsync(QueueRequest.Of(settle));
+            Task done = _session.ExecuteWithRetryAsync(settle);
             Returned = group.Outcome == SettleOutcome.Accept ? Returned : done;
             group.Receipts.Clear();
-            session.DeadLetters.OnSettled(settle, done);
+            _session.DeadLetters.OnSettled(settle, done);
         }
     }
 

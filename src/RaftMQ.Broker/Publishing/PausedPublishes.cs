@@ -1,17 +1,18 @@
-using RaftMQ.Amqp.Connections;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Channels;
+namespace RaftMQ.Broker.Publishing;
 
-/// <summary>The messages of a channel that wait for space, in their order. They count in the buffer of the connection.</summary>
+/// <summary>The messages of one publisher that wait for space, in order. They count in the connection's pause buffer.</summary>
 internal sealed class PausedPublishes : IDisposable
 {
-    /// <summary>The place of a message in a queue that grows by doubling.</summary>
+    /// <summary>The slot of a message in a queue that grows by doubling.</summary>
     private const int PlaceBytes = 320;
 
-    /// <summary>The channel and its connection. They stay in memory after the client has gone.</summary>
+    /// <summary>
+    /// The objects of the publisher and its connection, which stay in memory after the client has disconnected.
+    /// </summary>
     private const int OwnerBytes = 16 * 1024;
 
     private readonly PublishPause _pause;
@@ -38,7 +39,7 @@ internal sealed class PausedPublishes : IDisposable
         _pause.Count(-OwnerBytes);
     }
 
-    /// <summary>Adds the messages of a list, apart from the first ones.</summary>
+    /// <summary>Adds the messages of a list, except for the first <paramref name="skip"/>.</summary>
     public void Add(in QueueRequest list, int skip, bool isCounted)
     {
         int bytes = BytesOfEach(list);
@@ -50,14 +51,14 @@ internal sealed class PausedPublishes : IDisposable
         _pause.Count(isCounted ? 0 : (long)bytes * (list.ListCount - skip));
     }
 
-    /// <summary>A request with the oldest messages. They stay until <see cref="Remove"/>.</summary>
+    /// <summary>A request with the oldest messages. They stay paused until <see cref="Remove"/>.</summary>
     public QueueRequest First(int maxMessages)
     {
         RequestList list = Publisher.Lists.Get();
         uint epoch = _pause.Epoch;
         foreach ((Publish publish, _) in _messages.Take(maxMessages))
         {
-            if (list.Count > 0 && list.Bytes + publish.Content.EncodedBytes > Publisher.MaxBytes)
+            if (list.Count > 0 && list.Bytes + publish.Content.EncodedBytes > Publisher.MaxListBytes)
             {
                 break;
             }

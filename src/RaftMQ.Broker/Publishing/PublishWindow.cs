@@ -1,14 +1,14 @@
 using RaftMQ.Replica.Requests;
 
-namespace RaftMQ.Amqp.Connections;
+namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
-/// Limits the messages of all connections that are published and not confirmed yet. A client that sends faster is read more
-/// slowly, and no message is refused for that. The messages of a client that is slowed down stay in the window for long. So a
-/// connection with nothing in flight may overtake, with a small reserve of which each virtual host gets a part.
+/// Limits the messages in flight of all connections. Backpressure: a client that sends faster is read more slowly, and no message
+/// is refused. The messages of a throttled client stay in the window for long. So a connection with nothing in flight may
+/// overtake through a small reserve, of which each virtual host gets a part.
 /// </summary>
 /// <param name="maxCount">The most messages, without the reserve.</param>
-/// <param name="maxBytes">The most bytes of them. A single message may be larger. The reserve is half as large.</param>
+/// <param name="maxBytes">The most bytes, but a single message may be larger. The reserve is half as large.</param>
 internal sealed class PublishWindow(int maxCount, long maxBytes)
 {
     private readonly Lock _gate = new();
@@ -20,7 +20,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
     private long _bytes;
     private long _reserved;
 
-    /// <summary>Waits until there is space for messages. All clients get it in turn.</summary>
+    /// <summary>Waits until a list has space in the window. Clients are served in turn.</summary>
     public ValueTask EnterAsync(RequestClient client, int count, int bytes)
     {
         lock (_gate)
@@ -42,7 +42,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
         }
     }
 
-    /// <summary>Messages have their result.</summary>
+    /// <summary>Frees the space of a list that has its result.</summary>
     public void Leave(RequestClient client, int count, int bytes)
     {
         lock (_gate)
@@ -65,7 +65,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
                 WakeFirst(first.Sender);
             }
 
-            // Those who found the reserve full come first. The others can overtake only when their own messages leave.
+            // Senders that found the reserve full come first. Any other sender overtakes only when its own messages leave.
             for (int i = hasOvertaken ? _turnedAway.Count : 0; i > 0; i--)
             {
                 Sender other = _turnedAway.Dequeue();
@@ -138,17 +138,17 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
         first.Value.Entered.SetResult();
     }
 
-    /// <summary>A connection that has lists of messages in the window, or waits for it.</summary>
+    /// <summary>A connection that has lists in the window, or waits for space.</summary>
     private sealed class Sender(uint virtualHost)
     {
         public uint VirtualHost => virtualHost;
 
         public int InFlight { get; set; }
 
-        /// <summary>Whether it waits for the reserve, too.</summary>
+        /// <summary>Whether the sender also waits for the reserve.</summary>
         public bool IsTurnedAway { get; set; }
 
-        /// <summary>Its list in the reserve, if it has one.</summary>
+        /// <summary>The sender's list in the reserve, if any.</summary>
         public (int Count, int Bytes)? Overtaking { get; set; }
 
         public Queue<LinkedListNode<Waiter>> Waiting { get; } = new();

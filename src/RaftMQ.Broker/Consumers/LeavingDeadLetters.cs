@@ -2,26 +2,26 @@ using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 
-namespace RaftMQ.Amqp.Connections;
+namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
-/// Some dead letters leave their queue only with a later log entry, and a queue that is deleted before that takes them with it
-/// (docs/decisions/0034). So a connection waits for them before it does anything that may delete a queue.
+/// Some dead letters leave their queue only with a later log entry. Deleting the queue before that entry would lose them
+/// (docs/decisions/0034). So a connection waits for its dead letters before it does anything that may delete a queue.
 /// </summary>
 internal sealed class LeavingDeadLetters(IQueueService node)
 {
     private const int MaxQueues = 64;
 
-    /// <summary>How often the node looks whether they have left: for about ten seconds.</summary>
+    /// <summary>Limits the wait to about ten seconds.</summary>
     private const int MaxChecks = 1_000;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The last queues to which the client has given messages back.</summary>
+    /// <summary>The last queues in which the client has rejected or returned messages.</summary>
     private uint[] _queues = [];
     private Task _settled = Task.CompletedTask;
 
-    /// <summary>The client has settled messages. The task ends when that is applied.</summary>
+    /// <summary>Records a settlement. <paramref name="done"/> ends when the settlement is applied.</summary>
     public void OnSettled(in Settle settle, Task done)
     {
         if (settle.Outcome is not (SettleOutcome.Accept or SettleOutcome.Unseen))
@@ -31,7 +31,7 @@ internal sealed class LeavingDeadLetters(IQueueService node)
         }
     }
 
-    /// <summary>Waits for the dead letters of those queues, and for those of a queue that is about to be deleted.</summary>
+    /// <summary>Waits for the dead letters of the recorded queues, and of a queue that is about to be deleted.</summary>
     public async Task WaitAsync(QueueName? deleted = null)
     {
         uint[] queues = Interlocked.Exchange(ref _queues, []);

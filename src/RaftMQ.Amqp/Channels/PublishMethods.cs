@@ -1,0 +1,377 @@
+using System.Buffers.Binary;
+using System.Text;
+using RaftMQ.Amqp.Connections;
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Publishing;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Amqp.Channels;
+
+/// <summary>
+/// <c>basic.publish</c> and its confirms. Assembles the method, header and body frames of a message for the
+/// <see cref="Publisher"/>, and turns the results into <c>basic.ack</c>, <c>basic.nack</c> and <c>basic.return</c>.
+/// </summary>
+internal sealed class PublishMethods : IPublishListener
+{
+    private const int SizeAt = 4;
+    private const int PropertiesAt = 12;
+
+    /// <summary>The flags of the properties that the node has to read.</summary>
+    private const int ReadProperties = PropertyBytes.Priority | PropertyBytes.Expiration | PropertyBytes.UserId;
+
+    /// <summary>The size of <see cref="_head"/>. Exchange and routing key always fit.</summary>
+    private const int HeadBytes = 1_024;
+
+    private readonly AmqpChannel _channel;
+    private readonly ChannelTransaction _transaction;
+
+    /// <summary>Exchange, routing key and small properties. The next message reuses the array.</summary>
+    private readonly byte[] _head = new byte[HeadBytes];
+
+    /// <summary>The size of properties that are not in <see cref="_head"/>.</summary>
+    private int _largePropertyBytes;
+    private int _headBytes;
+    private ReadOnlyMemory<byte> _exchange;
+    private ReadOnlyMemory<byte> _routingKey;
+    private ReadOnlyMemory<byte> _properties;
+    private ReadOnlyMemory<byte> _body;
+    private byte[] _parts = [];
+    private int _size;
+    private int _received;
+    private bool _isMandatory;
+    private volatile FrameType _next = FrameType.Method;
+    private int _ticks;
+
+    // Only the publisher's background loop uses the three fields below.
+
+    /// <summary>The tag of the last message that has its result; 0 while the client wants no confirms.</summary>
+    private ulong _lastTag;
+
+    /// <summary>The tag up to which the next <c>basic.ack</c> confirms; 0 if no confirm is due.</summary>
+    private ulong _dueTag;
+
+    /// <summary>Whether a message got neither an ack nor a nack. A later ack would wrongly include that message.</summary>
+    private bool _hasGap;
+
+    public PublishMethods(AmqpChannel channel, ChannelTransaction transaction)
+    {
+        (_channel, _transaction) = (channel, transaction);
+        Publisher = channel.Session.CreatePublisher(this);
+    }
+
+    public Publisher Publisher { get; }
+
+    /// <summary>Whether the client has sent <c>confirm.select</c>.</summary>
+    public bool HasConfirms { get; private set; }
+
+    /// <summary>Whether the client still waits for a confirm. Thread-safe.</summary>
+    public bool HasPendingConfirms => HasConfirms && !Publisher.IsIdle;
+
+    public bool IsClosing => _channel.IsClosing;
+
+    /// <summary>Whether the rest of a message must follow.</summary>
+    public bool IsUnderWay => _next != FrameType.Method;
+
+    /// <summary>Counts a tick of a timer. Thread-safe.</summary>
+    /// <returns>How many ticks the current message has been under way; 0 if none is.</returns>
+    public int CountTick() => IsUnderWay ? Interlocked.Increment(ref _ticks) : 0;
+
+    /// <summary>Handles the method frame. Ends when the publisher has space for the message.</summary>
+    public ValueTask BeginAsync(ref ArgumentReader arguments)
+    {
+        arguments.Short();
+        _headBytes = 0;
+        _exchange = Keep(arguments.ShortBytes().Span);
+        _routingKey = Keep(arguments.ShortBytes().Span);
+        byte flags = arguments.Octet();
+        _isMandatory = (flags & 1) != 0;
+        if ((flags & 2) != 0)
+        {
+            throw new AmqpException(ReplyCode.NotImplemented, "immediate=true");
+        }
+
+        _ticks = 0;
+        _next = FrameType.Header;
+        return Publisher.MustWait ? Publisher.WaitAsync() : ValueTask.CompletedTask;
+    }
+
+    /// <summary>Handles a header frame or a body frame.</summary>
+    public ValueTask AddAsync(Frame frame)
+    {
+        if (frame.Type != _next)
+        {
+            throw new AmqpException(ReplyCode.UnexpectedFrame, $"a {frame.Type} frame came, and the next one must be {_next}");
+        }
+
+        if (frame.Type == FrameType.Header)
+        {
+            BeginBody(frame.Payload);
+        }
+        else
+        {
+            AddToBody(frame.Payload);
+        }
+
+        if (_received < _size)
+        {
+            // Only a client that may publish this message may keep memory for its parts.
+            return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask
+                : _channel.Session.CheckPublishAsync(
+                    new NewMessage(new(_exchange, _routingKey, default)) { VirtualHost = _channel.Session.VirtualHost.Number });
+        }
+
+        _next = FrameType.Method;
+        NewMessage message = ToMessage();
+        ReleaseProperties();
+        (_exchange, _routingKey, _body) = (default, default, default);
+        return _parts.Length == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
+    }
+
+    /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
+    public void Release()
+    {
+        ReleaseProperties();
+        _channel.Memory.Release(_parts.Length);
+        (_body, _parts) = (default, []);
+    }
+
+    public ValueTask SelectConfirmsAsync(ReadOnlyMemory<byte> payload)
+    {
+        HasConfirms = true;
+        bool noWait = new ArgumentReader(payload).Octet() != 0;
+        if (!noWait)
+        {
+            _channel.Reply(AmqpMethod.ConfirmSelectOk);
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    public void OnStored(int count) => _dueTag = _lastTag += HasConfirms ? (ulong)count : 0;
+
+    public void OnUnroutable(in MessageContent message)
+    {
+        _channel.Return(message);
+        OnStored(1);
+    }
+
+    public void OnRefused(in MessageContent message, Problem problem)
+    {
+        Flush();
+        ulong tag = HasConfirms ? ++_lastTag : 0;
+        AmqpConnection connection = _channel.Connection;
+        RefusalCounters.RecordAmqpPublish(problem.Reason);
+        if (problem.Refusal
+            is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge or Refusal.TooMuchWork)
+        {
+            string what = $"exchange '{Encoding.UTF8.GetString(message.Exchange.Span)}'";
+            _channel.Close(connection.RefusalOf(problem, what), AmqpMethod.BasicPublish);
+        }
+        else if (problem.Refusal == Refusal.NoSuchVirtualHost || problem.Reason == Reason.OutcomeUnknown)
+        {
+            // A nack would claim that the message is not stored.
+            _hasGap = true;
+            connection.Close(Refusals.OfLostMessage(problem));
+        }
+        else if (tag != 0 && !IsClosing)
+        {
+            SendResult(AmqpMethod.BasicNack, tag, isMultiple: false);
+            if (Refusals.IsNoLeader(problem))
+            {
+                // Another node may be able to store the message.
+                connection.Close(Refusals.OfLostMessage(problem));
+            }
+        }
+        else if (tag == 0 && problem.Refusal != Refusal.QueueFull)
+        {
+            // Without confirms, only a close can tell the client that a message is lost.
+            connection.Close(Refusals.OfLostMessage(problem));
+        }
+    }
+
+    public void OnDropped() => _hasGap = true;
+
+    /// <summary>Confirms all due messages with one <c>basic.ack</c>. Refused messages have had their nack before.</summary>
+    public void Flush()
+    {
+        if (_dueTag != 0 && !IsClosing && !_hasGap)
+        {
+            SendResult(AmqpMethod.BasicAck, _dueTag, isMultiple: true);
+        }
+
+        _dueTag = 0;
+    }
+
+    private void SendResult(AmqpMethod method, ulong tag, bool isMultiple) => _channel.Reply(method, writer =>
+    {
+        writer.LongLong(tag);
+        writer.Flag(isMultiple);
+    });
+
+    private void ReleaseProperties()
+    {
+        _properties = default;
+        if (_largePropertyBytes > BodyBudget.SmallBytes)
+        {
+            _channel.Memory.Release(_largePropertyBytes);
+        }
+        else if (_largePropertyBytes > 0)
+        {
+            _channel.Memory.Add(-_largePropertyBytes);
+        }
+
+        _largePropertyBytes = 0;
+    }
+
+    private ValueTask PublishAsync(in NewMessage message)
+    {
+        if (_transaction.IsOn)
+        {
+            return _transaction.AddAsync(message);
+        }
+
+        // A client that waits for a direct reply notices if its request or the reply is lost.
+        bool mustWarn = !HasConfirms && !_channel.Connection.PublishesWithoutConfirms && !_channel.Replies.IsOn
+            && !DirectReply.HasPrefix(message.Content.RoutingKey.Span);
+        return mustWarn ? WarnAfterAsync(Publisher.PublishAsync(message)) : Publisher.PublishAsync(message);
+    }
+
+    private async ValueTask WarnAfterAsync(ValueTask published)
+    {
+        await published;
+        _channel.Connection.RecordUnconfirmedPublish();
+    }
+
+    /// <summary>The body counts in the memory of the channel until the publish window counts it.</summary>
+    private async ValueTask SendPartsAsync(ValueTask collected)
+    {
+        await collected;
+
+        // The request has a copy. Only that copy stays in memory while the request waits for the window.
+        int bytes = _parts.Length;
+        _parts = [];
+        await _channel.SendCollectedAsync();
+        _channel.Memory.Release(bytes);
+    }
+
+    private void BeginBody(ReadOnlyMemory<byte> header)
+    {
+        if (header.Length < PropertiesAt + sizeof(ushort))
+        {
+            throw new AmqpException(ReplyCode.SyntaxError, "a content header ends too early");
+        }
+
+        if (BinaryPrimitives.ReadUInt16BigEndian(header.Span) != AmqpClass.Basic)
+        {
+            throw new AmqpException(ReplyCode.UnexpectedFrame, "the content header of basic.publish must have the class 60");
+        }
+
+        ulong size = BinaryPrimitives.ReadUInt64BigEndian(header.Span[SizeAt..]);
+        int max = _channel.Session.Limits.MaxMessageBytes;
+        if (size > (ulong)max)
+        {
+            throw new AmqpException(
+                ReplyCode.PreconditionFailed,
+                $"message size {size} is larger than the maximum of {max} (limits.maxMessageBytes)");
+        }
+
+        ReadOnlySpan<byte> properties = header.Span[PropertiesAt..];
+        _properties = properties.Length <= HeadBytes - _headBytes ? Keep(properties) : KeepLarge(properties);
+        (_size, _received, _next) = ((int)size, 0, FrameType.Body);
+    }
+
+    private ReadOnlyMemory<byte> Keep(ReadOnlySpan<byte> part)
+    {
+        part.CopyTo(_head.AsSpan(_headBytes));
+        _headBytes += part.Length;
+        return _head.AsMemory(_headBytes - part.Length, part.Length);
+    }
+
+    private byte[] KeepLarge(ReadOnlySpan<byte> properties)
+    {
+        // Usual headers are never refused.
+        if (properties.Length > BodyBudget.SmallBytes)
+        {
+            _channel.Memory.Reserve(properties.Length);
+        }
+        else
+        {
+            _channel.Memory.Add(properties.Length);
+        }
+
+        _largePropertyBytes = properties.Length;
+        return properties.ToArray();
+    }
+
+    private void AddToBody(ReadOnlyMemory<byte> part)
+    {
+        if (part.Length > _size - _received)
+        {
+            throw new AmqpException(ReplyCode.FrameError, $"a body is longer than the {_size} bytes of its header");
+        }
+
+        if (part.Length == _size)
+        {
+            (_body, _received) = (part, _size);
+            return;
+        }
+
+        if (part.Length > _parts.Length - _received)
+        {
+            // Allocate for the bytes that have arrived, not for the size that the header announces.
+            int bytes = Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2));
+            _channel.Memory.Reserve(bytes - _parts.Length);
+            Array.Resize(ref _parts, bytes);
+        }
+
+        part.Span.CopyTo(_parts.AsSpan(_received));
+        _received += part.Length;
+        _body = _parts.AsMemory(0, _received);
+    }
+
+    private NewMessage ToMessage()
+    {
+        int flags = BinaryPrimitives.ReadUInt16BigEndian(_properties.Span);
+        var message = new NewMessage(new MessageContent(_exchange, _routingKey, _body)
+        {
+            Properties = _channel.Replies.Address(_properties, flags),
+        })
+        {
+            VirtualHost = _channel.Session.VirtualHost.Number,
+            MustRoute = _isMandatory,
+            MayBePartial = true,
+        };
+        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0
+            || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
+            || _properties.Span.IndexOf(PropertyRules.DeduplicationHeader) >= 0;
+        if (!isSpecial)
+        {
+            return message;
+        }
+
+        if (!MessageProperties.TryRead(_properties, out MessageProperties properties))
+        {
+            throw new AmqpException(ReplyCode.SyntaxError, "the properties of a message are not valid");
+        }
+
+        // RabbitMQ's consumers get the number without a sign and leading zeros.
+        if (properties.Expiration is ['+' or '-' or '0', _, ..] && long.TryParse(properties.Expiration, out long timeToLiveMs))
+        {
+            ReadOnlyMemory<byte> plain = PropertyBytes.With(
+                message.Content.Properties, PropertyBytes.Expiration, FrameWriter.Encode($"{timeToLiveMs}").Span);
+            message = message with { Content = message.Content with { Properties = plain } };
+        }
+
+        string user = _channel.Session.Caller.Login.User;
+        return properties.UserId is null || _channel.Session.Caller.MayPublishAs(properties.UserId)
+            ? PropertyRules.Apply(message, properties)
+            : throw new AmqpException(
+                ReplyCode.PreconditionFailed,
+                $"user_id property set to '{properties.UserId}' but authenticated user was '{user}'");
+    }
+}

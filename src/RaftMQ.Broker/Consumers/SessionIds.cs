@@ -1,0 +1,38 @@
+namespace RaftMQ.Broker.Consumers;
+
+/// <summary>
+/// The 32-bit ids of the sessions and consumers of a node. They wrap, for example after 50 days of 1,000 gets a second. Ids that
+/// a connection still uses are skipped. The cluster also remembers the id of a cancelled consumer with unsettled messages. The
+/// cluster refuses that id, and the request is retried with the next id.
+/// </summary>
+internal sealed class SessionIds
+{
+    private readonly Lock _gate = new();
+    private readonly HashSet<uint> _reserved = [];
+
+    /// <summary>The id that was reserved last. Only tests set it.</summary>
+    public uint Last { get; set; }
+
+    /// <summary>Reserves a free id until <see cref="Release"/>. The id is never 0.</summary>
+    public uint Reserve()
+    {
+        lock (_gate)
+        {
+            do
+            {
+                Last++;
+            }
+            while (Last == 0 || !_reserved.Add(Last));
+
+            return Last;
+        }
+    }
+
+    public void Release(uint id)
+    {
+        lock (_gate)
+        {
+            _reserved.Remove(id);
+        }
+    }
+}

@@ -1,0 +1,149 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Consumers;
+
+namespace RaftMQ.Broker.Consumers;
+
+/// <summary>
+/// Pushes the messages of one queue to a consumer. The object exists before <see cref="StartAsync"/>, because the first
+/// delivery may come before that method returns.
+/// </summary>
+public sealed class Subscription
+{
+    private readonly BrokerSession _session;
+    private readonly IConsumer _consumer;
+    private Target _target;
+    private Task? _stopping;
+
+    internal Subscription(BrokerSession session, IConsumer consumer)
+    {
+        (_session, _consumer) = (session, consumer);
+        _target = new Target(session, consumer);
+    }
+
+    /// <summary>Subscribes to a queue.</summary>
+    /// <param name="priority">Consumers with a higher priority are served first.</param>
+    /// <param name="isExclusive">Whether the queue may have no other consumer.</param>
+    /// <exception cref="ProblemException">The request was refused. The subscription cannot be used any more.</exception>
+    public async Task StartAsync(QueueName queue, Prefetch prefetch, long priority, bool isExclusive)
+    {
+        while (true)
+        {
+            var subscribe = new Subscribe(queue, _target.Number, _session.Id, prefetch.Messages)
+            {
+                Mode = prefetch.Mode,
+                User = _session.UserTag,
+                Priority = priority,
+                Exclusive = isExclusive,
+            };
+            try
+            {
+                await _session.ExecuteForConsumerAsync(subscribe, $"{queue}", _target);
+                return;
+            }
+            catch (ProblemException refused)
+            {
+                _session.ReleaseId(_target.Number);
+                if (refused.Problem.Refusal != Refusal.ConsumerExists)
+                {
+                    throw;
+                }
+
+                _target = new Target(_session, _consumer);
+            }
+        }
+    }
+
+    /// <summary>Changes the prefetch. Does nothing if the queue was deleted.</summary>
+    /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
+    public ValueTask SetPrefetchAsync(Prefetch prefetch) =>
+        ExecuteIfSubscribedAsync(new Credit(_target.Number, prefetch.Messages) { Mode = prefetch.Mode }, null);
+
+    /// <summary>Allows more deliveries under a metered prefetch. Retried in the background. Thread-safe.</summary>
+    public void Grant(int messages) =>
+        _ = _session.ExecuteWithRetryAsync(new Credit(_target.Number, messages) { Mode = CreditMode.More });
+
+    /// <summary>
+    /// Sets the prefetch to 0 before the consumer returns its messages; otherwise it would receive them again. The consumer stays
+    /// subscribed, so that the next single active consumer begins only when all messages are back in order. Idempotent.
+    /// </summary>
+    public Task StopDeliveriesAsync() => _stopping ??= _session.ExecuteWithRetryAsync(new Credit(_target.Number, 0));
+
+    /// <summary>Ends the subscription. The client may still settle the messages that it has.</summary>
+    /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
+    public async ValueTask CancelAsync()
+    {
+        await ExecuteIfSubscribedAsync(new Cancel(_target.Number, ReturnHeld: false), _target);
+        Release();
+    }
+
+    /// <summary>Ends the subscription, and returns its unsettled messages to the queue. Retried in the background.</summary>
+    public async Task EndAsync()
+    {
+        await _session.ExecuteWithRetryAsync(new Cancel(_target.Number, ReturnHeld: true), _target);
+        Release();
+    }
+
+    /// <summary>Frees the id of a subscription after <see cref="IConsumer.OnEnded"/>.</summary>
+    public void Release() => _session.ReleaseId(_target.Number);
+
+    private async ValueTask ExecuteIfSubscribedAsync<T>(T operation, Target? target)
+        where T : IOperation
+    {
+        try
+        {
+            await _session.ExecuteForConsumerAsync(operation, "", target);
+        }
+        catch (ProblemException refused) when (refused.Problem.Refusal is Refusal.NoSuchConsumer or Refusal.NoSuchQueue)
+        {
+            // The consumer has ended with its queue.
+        }
+    }
+
+    /// <summary>The replica's view of the consumer. Nested, so that a protocol needs no reference to the replica.</summary>
+    private sealed class Target(BrokerSession session, IConsumer consumer) : IDeliveryTarget
+    {
+        public uint Number { get; } = session.ReserveId();
+
+        public uint Session => session.Id;
+
+        public void OnSubscribed() => consumer.OnSubscribed();
+
+        public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) => consumer.Deliver(delivery, content);
+
+        public void OnEnded(SubscriptionEnd end)
+        {
+            if (end == SubscriptionEnd.Lost)
+            {
+                session.Client.Close(SessionEnd.Lost);
+            }
+
+            consumer.OnEnded();
+        }
+    }
+}
+
+/// <summary>Limits the deliveries to a consumer.</summary>
+/// <param name="Messages">0 to 65,535.</param>
+/// <param name="IsMetered">False limits the unsettled messages. True limits the deliveries until the next
+/// <see cref="Subscription.Grant"/>; a quorum queue still limits the unsettled messages.</param>
+public readonly record struct Prefetch(int Messages, bool IsMetered)
+{
+    internal CreditMode Mode => IsMetered ? CreditMode.Metered : CreditMode.Held;
+}
+
+/// <summary>Receives the messages of a <see cref="Subscription"/>. Runs on the replica's thread, so it must not block.</summary>
+public interface IConsumer
+{
+    /// <summary>The subscription exists. The first delivery comes after this call.</summary>
+    void OnSubscribed();
+
+    /// <summary>The consumer holds this message until it settles the message, or the session ends.</summary>
+    /// <param name="payload">The encoded payload, which keeps its whole log entry in memory. If it is empty, call
+    /// <see cref="BrokerSession.LoadPayloadsAsync"/>.</param>
+    void Deliver(in Delivery delivery, ReadOnlyMemory<byte> payload);
+
+    /// <summary>The queue was deleted, or the session is lost and was closed.</summary>
+    void OnEnded();
+}

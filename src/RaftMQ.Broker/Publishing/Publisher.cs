@@ -1,0 +1,406 @@
+using System.Text;
+using System.Threading.Channels;
+using Microsoft.Extensions.ObjectPool;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Publishing;
+
+/// <summary>
+/// Publishes a stream of messages in order, without waiting for each result. Messages that arrive together become one list: one
+/// request to the node. Messages that find no space are paused and retried until they are stored (docs/decisions/0036).
+/// The reader of the connection calls the methods. A background loop reports the results to the listener.
+/// </summary>
+public sealed class Publisher
+{
+    /// <summary>The most bytes of a list. A larger message is a list of its own.</summary>
+    internal const int MaxListBytes = 32 * 1024;
+
+    private const int MaxListMessages = 256;
+
+    private readonly BrokerSession _session;
+    private readonly PublishPause _pause;
+    private readonly IPublishListener _listener;
+    private readonly Lock _gate = new();
+    private readonly Channel<PendingList> _pending = Channel.CreateUnbounded<PendingList>(
+        new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
+
+    private RequestList? _collected;
+    private PublishChain _chain = new(0);
+    private TaskCompletionSource? _idle;
+
+    /// <summary>Whether paused messages are being stored. New messages wait meanwhile, or the pause would never end.</summary>
+    private volatile bool _isCatchingUp;
+
+    // Counts of messages. The reader writes the first count, and the background loop the second.
+    private volatile int _added;
+    private volatile int _reported;
+
+    internal Publisher(BrokerSession session, PublishPause pause, IPublishListener listener)
+    {
+        (_session, _pause, _listener) = (session, pause, listener);
+        _ = RunAsync();
+    }
+
+    /// <summary>Whether the listener has the results of all messages. Thread-safe.</summary>
+    public bool IsIdle => _reported == _added;
+
+    /// <summary>Backpressure: whether the next message must stay in the socket until <see cref="WaitAsync"/> ends.</summary>
+    public bool MustWait => _isCatchingUp || _pause.IsBufferFull;
+
+    /// <summary>Pooled, because a list keeps up to 128 KiB, and a node has many more publishers than lists in use.</summary>
+    internal static ObjectPool<RequestList> Lists { get; } = ObjectPool.Create<RequestList>();
+
+    /// <summary>Checks a message, and copies it into the list that <see cref="SendAsync"/> submits.</summary>
+    /// <returns>Ends when there is space for more. The memory of the message must stay valid until then.</returns>
+    /// <inheritdoc cref="BrokerSession.CheckPublishAsync" path="/exception"/>
+    public ValueTask PublishAsync(in NewMessage message)
+    {
+        ValueTask check = _session.CheckPublishAsync(message);
+
+        // Other publishers may have filled the pause buffer since the caller read MustWait.
+        return check.IsCompletedSuccessfully && !_pause.IsBufferFull ? CollectAsync(message) : CollectLaterAsync(check, message);
+    }
+
+    /// <summary>Submits the collected messages as soon as the publish window has space for them.</summary>
+    public ValueTask SendAsync()
+    {
+        if (_collected is not { Count: > 0 } collected)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        QueueRequest list = _session.AsSender(QueueRequest.Of(collected) with { Chain = _chain });
+        _collected = null;
+        Lists.Return(collected);
+        return SubmitAsync(list);
+    }
+
+    /// <summary>Ends when <see cref="MustWait"/> is false, or the client has disconnected.</summary>
+    public async ValueTask WaitAsync()
+    {
+        await SendAsync();
+        bool isFull = _pause.IsBufferFull;
+        if (isFull)
+        {
+            _pause.Block("memory for paused messages");
+        }
+
+        while (MustWait && await _pause.WaitUnreadAsync(IsIdle ? Task.Delay(PublishPause.Tick) : WhenReportedAsync()))
+        {
+            // Each round waits one tick at most.
+        }
+
+        if (isFull)
+        {
+            _pause.Unblock();
+        }
+    }
+
+    /// <summary>Submits the collected messages, and ends when the listener has the results of all messages.</summary>
+    /// <returns>False if the client has disconnected during a pause. Its messages keep waiting for space.</returns>
+    public async ValueTask<bool> FlushAsync()
+    {
+        await SendAsync();
+        while (WhenReportedAsync() is { IsCompleted: false } reported)
+        {
+            if (!_chain.IsBroken)
+            {
+                await reported.WaitAsync(PublishPause.Tick).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            else if (!await _pause.WaitUnreadAsync(reported))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>No more messages follow. The background loop ends after the last result.</summary>
+    public void Complete() => _pending.Writer.TryComplete();
+
+    private async ValueTask CollectLaterAsync(ValueTask check, NewMessage message)
+    {
+        await check;
+        if (_pause.IsBufferFull)
+        {
+            await WaitAsync();
+        }
+
+        await CollectAsync(message);
+    }
+
+    private ValueTask CollectAsync(in NewMessage message)
+    {
+        if (IsIdle && (_chain.IsBroken || _chain.Epoch != _pause.Epoch))
+        {
+            _chain = new PublishChain(_pause.Epoch);
+        }
+
+        _added++;
+        bool isFull = _collected is not null
+            && (_collected.Count == MaxListMessages || _collected.Bytes + message.Content.EncodedBytes > MaxListBytes);
+        ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
+        (_collected ??= Lists.Get()).Add(message.ToOperation(), _chain.Epoch);
+        return sent;
+    }
+
+    private async ValueTask SubmitAsync(QueueRequest list)
+    {
+        if (list.Chain!.IsBroken)
+        {
+            // The list must wait behind the paused messages.
+            _pause.Count((long)PausedPublishes.BytesOfEach(list) * list.ListCount);
+            _pending.Writer.TryWrite(new PendingList(list, default, IsSubmitted: false));
+            return;
+        }
+
+        await _pause.Window.EnterAsync(list.Client, list.ListCount, list.Encoded.Length);
+        _pending.Writer.TryWrite(Submit(list));
+    }
+
+    private PendingList Submit(in QueueRequest list) =>
+        new(list, _session.Node.SubmitAsync(list, null, CancellationToken.None), IsSubmitted: true);
+
+    /// <summary>Call <see cref="SendAsync"/> first: a message that is only collected never gets a result.</summary>
+    private Task WhenReportedAsync()
+    {
+        lock (_gate)
+        {
+            return IsIdle ? Task.CompletedTask
+                : (_idle ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            await ReportAllAsync();
+        }
+        catch (Exception error)
+        {
+            _session.Client.Fail(error);
+        }
+    }
+
+    private async Task ReportAllAsync()
+    {
+        while (await _pending.Reader.WaitToReadAsync())
+        {
+            while (_pending.Reader.TryRead(out PendingList? next))
+            {
+                string? shortage = null;
+                int done = next.IsSubmitted ? Report(next.Request, await ResultOfAsync(next), isRetry: false, out shortage) : 0;
+                bool isPaused = done < next.Request.ListCount;
+                if (isPaused || !_pending.Reader.TryPeek(out PendingList? following) || !following.Result.IsCompleted)
+                {
+                    _listener.Flush();
+                }
+
+                OnReported(done);
+                if (isPaused)
+                {
+                    next.Request.Chain!.Break();
+                    using var paused = new PausedPublishes(_pause);
+                    paused.Add(next.Request, done, isCounted: !next.IsSubmitted);
+                    await RetryAsync(paused, shortage);
+                }
+            }
+        }
+    }
+
+    /// <summary>Publishes the paused messages again, one list at a time. Later messages join them.</summary>
+    /// <param name="shortage">What the broker lacks; null if the messages were only held back because of an old epoch.</param>
+    private async Task RetryAsync(PausedPublishes paused, string? shortage)
+    {
+        (int maxMessages, int backoffMs, bool isBlocked) = (shortage is null ? MaxListMessages : 1, 0, false);
+        bool mustWait = shortage is not null;
+        while (await JoinAsync(paused))
+        {
+            _isCatchingUp = !mustWait;
+            if (shortage is not null && !isBlocked)
+            {
+                isBlocked = true;
+                _pause.Block(shortage);
+            }
+
+            if (mustWait && !await WaitForSpaceAsync(paused, backoffMs))
+            {
+                break;
+            }
+
+            QueueRequest list = _session.AsSender(paused.First(maxMessages));
+            await _pause.Window.EnterAsync(list.Client, list.ListCount, list.Encoded.Length);
+            OperationResult result = await ResultOfAsync(Submit(list));
+            int done = Report(list, result, isRetry: true, out shortage);
+            _listener.Flush();
+            paused.Remove(done);
+            _isCatchingUp &= paused.Count > 0;
+            OnReported(done);
+
+            // A refused message takes space in the log, so an attempt is at most twice as large as the part last stored.
+            // An old epoch means that another publisher has just found no space.
+            mustWait = done < list.ListCount;
+            maxMessages = Math.Clamp(2 * (mustWait ? done : maxMessages), 1, MaxListMessages);
+            bool wasInVain = done == 0 && result.Outcome == RequestOutcome.Replied;
+            backoffMs = !wasInVain ? 0 : shortage is null ? backoffMs : PublishPause.NextBackoffMs(backoffMs);
+        }
+
+        _isCatchingUp = false;
+        if (paused.Count > 0)
+        {
+            _listener.OnDropped();
+        }
+
+        OnReported(paused.Count);
+        if (isBlocked)
+        {
+            _pause.Unblock();
+        }
+    }
+
+    /// <returns>False if the messages must be dropped.</returns>
+    private async ValueTask<bool> WaitForSpaceAsync(PausedPublishes paused, int atLeastMs)
+    {
+        long notBefore = Environment.TickCount64 + atLeastMs;
+        do
+        {
+            await Task.Delay(PublishPause.Tick);
+            if (!await JoinAsync(paused))
+            {
+                return false;
+            }
+        }
+        while (Environment.TickCount64 < notBefore || !await _pause.MayHaveSpaceAsync(paused.FirstBytes));
+        return true;
+    }
+
+    /// <summary>Pauses the later lists, and frees their places in the window. Their chain is broken, so none is stored.</summary>
+    /// <returns>Whether there is something to publish.</returns>
+    private async ValueTask<bool> JoinAsync(PausedPublishes paused)
+    {
+        // After the last paused message, the next list may belong to a new chain.
+        while (_pending.Reader.TryPeek(out PendingList? next) && (paused.Count > 0 || !next.IsSubmitted))
+        {
+            _pending.Reader.TryRead(out _);
+            if (next.IsSubmitted)
+            {
+                await ResultOfAsync(next);
+            }
+
+            paused.Add(next.Request, 0, isCounted: !next.IsSubmitted);
+        }
+
+        return paused.Count > 0 && !_listener.IsClosing && !_pause.HasOverflowed;
+    }
+
+    private async ValueTask<OperationResult> ResultOfAsync(PendingList list)
+    {
+        try
+        {
+            return await list.Result;
+        }
+        finally
+        {
+            _pause.Window.Leave(list.Request.Client, list.Request.ListCount, list.Request.Encoded.Length);
+        }
+    }
+
+    private void OnReported(int messages)
+    {
+        lock (_gate)
+        {
+            _reported += messages;
+            if (IsIdle)
+            {
+                _idle?.SetResult();
+                _idle = null;
+            }
+        }
+    }
+
+    /// <summary>Reports the messages of a list, up to the first message that must be retried.</summary>
+    /// <returns>How many messages were reported.</returns>
+    private int Report(in QueueRequest list, in OperationResult result, bool isRetry, out string? shortage)
+    {
+        shortage = null;
+        if (result.Outcome == RequestOutcome.Replied && result.Reply.Refusal == Refusal.None && result.Published.Count == 0)
+        {
+            _listener.OnStored(list.ListCount);
+            return list.ListCount;
+        }
+
+        // Only a list with a refused message is decoded again.
+        int place = 0;
+        foreach (Request request in RequestList.Read(list.Encoded))
+        {
+            RequestResult reply = result.Published.Count == 0 ? result.Reply : result.Published[place];
+            shortage = isRetry && result.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady ? "nodes"
+                : PublishPause.ShortageOf(result.Outcome, reply);
+            if (shortage is not null || reply.Refusal == Refusal.StaleEpoch)
+            {
+                _pause.Epoch = result.Outcome == RequestOutcome.Replied ? reply.Number : _pause.Epoch;
+                break;
+            }
+
+            Report(((Publish)request.ReadOperation()).Content, result.Outcome, reply);
+            place++;
+        }
+
+        return place;
+    }
+
+    private void Report(in MessageContent message, RequestOutcome outcome, RequestResult reply)
+    {
+        // One full queue makes the message refused, although other queues may have stored it.
+        reply = reply is { Refusal: Refusal.None, FullQueue: not null } ? reply with { Refusal = Refusal.QueueFull } : reply;
+        if (outcome == RequestOutcome.Replied && reply.Refusal == Refusal.None)
+        {
+            _listener.OnStored(1);
+        }
+        else if (outcome == RequestOutcome.Replied && reply.Refusal == Refusal.NoRoute)
+        {
+            _listener.OnUnroutable(message);
+        }
+        else
+        {
+            string exchange = Encoding.UTF8.GetString(message.Exchange.Span);
+            var result = new OperationResult(outcome, null) { Reply = reply };
+            Problem problem = Outcomes.ProblemOfExchange(result, exchange, _session.Node.Status)!;
+            _listener.OnRefused(message, problem with { Refusal = reply.Refusal });
+        }
+    }
+
+    /// <summary>A class: the queue of each publisher has room for 32 lists, and as structs they took 9 KiB.</summary>
+    /// <param name="IsSubmitted">False if the list arrived during a pause. It has no result then.</param>
+    private sealed record PendingList(QueueRequest Request, ValueTask<OperationResult> Result, bool IsSubmitted);
+}
+
+/// <summary>Receives the results of a <see cref="Publisher"/>, in the order of its messages and one call at a time.</summary>
+public interface IPublishListener
+{
+    /// <summary>Whether the client can get no more results. The publisher then drops its paused messages.</summary>
+    bool IsClosing { get; }
+
+    /// <summary>The next messages are on the disks of a majority.</summary>
+    void OnStored(int count);
+
+    /// <summary>The next message had to be routed, and matched no queue.</summary>
+    void OnUnroutable(in MessageContent message);
+
+    /// <summary>
+    /// The next message was refused, or its outcome is unknown. After <see cref="Refusal.QueueFull"/>, other queues may have
+    /// stored the message.
+    /// </summary>
+    void OnRefused(in MessageContent message, Problem problem);
+
+    /// <summary>Paused messages were dropped. They get no result.</summary>
+    void OnDropped();
+
+    /// <summary>No further result is ready, so the listener should send the results that it has combined.</summary>
+    void Flush();
+}

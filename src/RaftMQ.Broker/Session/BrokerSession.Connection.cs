@@ -1,0 +1,213 @@
+using RaftMQ.Broker.Consumers;
+using RaftMQ.Broker.Publishing;
+using RaftMQ.Broker.Security;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Consumers;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+// The life of a client that stays connected: OpenAsync, EndAsync, Close.
+public sealed partial class BrokerSession
+{
+    /// <summary>The largest declaration or binding that may use the reserve of a disk.</summary>
+    private const int SmallDeclarationBytes = 1_024;
+    private const int SmallBindingParts = 10;
+
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(250);
+
+    private PublishPause? _pause;
+    private ServingPeriod? _period;
+    private Timer? _loginWatch;
+
+    /// <summary>
+    /// Whether the node has been cut off since <see cref="CloseWhenCutOff"/>. Other clients may have this client's messages by
+    /// now. True even before the connection is closed for this reason.
+    /// </summary>
+    public bool IsCutOff => _period is { HasEnded: true };
+
+    /// <inheritdoc cref="PublishPause.LastUnreadMs"/>
+    public long LastUnreadMs => Pause.LastUnreadMs;
+
+    internal IConnectedClient Client => (IConnectedClient)_connection;
+
+    private bool IsOpen => _pause is not null;
+
+    private PublishPause Pause => _pause ?? throw new InvalidOperationException("call OpenAsync first");
+
+    /// <summary>
+    /// Opens a virtual host for a client that stays connected. Its connection must be an <see cref="IConnectedClient"/>.
+    /// The session may then publish streams, subscribe, and own queues. It closes the connection when the login ends or the
+    /// virtual host is deleted. A changed password does not end the login, as in RabbitMQ.
+    /// </summary>
+    /// <exception cref="ProblemException">The virtual host is missing, or the user has no permission in it.</exception>
+    public async Task OpenAsync(Utf8Text virtualHost, PublishBudget budget)
+    {
+        Caller = Caller.ForConnection();
+        VirtualHost = await ReadAsync(state => state.FindVirtualHost(virtualHost)) is { IsDeleted: false } host ? host
+            : throw new ProblemException(Outcomes.NoSuchVirtualHost($"{virtualHost}"));
+        await Caller.RequireVirtualHostAsync(host.Number, Aborted);
+        (Id, _consumerIds, _deadLetters) = (_broker.SessionIds.Reserve(), [], new LeavingDeadLetters(Node));
+        _pause = new PublishPause(this, budget) { Epoch = host.Epoch };
+        _loginWatch = new Timer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
+    }
+
+    /// <summary>Closes the connection at the end of the current <see cref="ServingPeriod"/> (docs/decisions/0031).</summary>
+    public CancellationTokenRegistration CloseWhenCutOff()
+    {
+        _period = _broker.Serving!;
+        return _period.Ended.Register(() => Client.Close(SessionEnd.CutOff));
+    }
+
+    /// <summary>Replaces an expiring token. A login that does not expire accepts any secret, as in RabbitMQ.</summary>
+    /// <returns>False if the secret belongs to another user. The login stays unchanged then.</returns>
+    public async Task<bool> RenewLoginAsync(string secret)
+    {
+        if (Caller.Login.Method is LoginMethod.Guest or LoginMethod.Password)
+        {
+            return true;
+        }
+
+        var credentials = new Credentials(Caller.Address) { User = Caller.Login.User, Secret = secret };
+        Caller renewed = (await _broker.LogInAsync(credentials, _connection)).Caller;
+        if (renewed.Login.User != Caller.Login.User)
+        {
+            return false;
+        }
+
+        (Caller, _rightsVersion) = (renewed.ForConnection(), -1);
+        return true;
+    }
+
+    /// <summary>The session's virtual host, with the default queue type that this node knows now.</summary>
+    public async ValueTask<VirtualHostInfo> RefreshedVirtualHostAsync() =>
+        (await Node.ReadLocalAsync(state => state.FindVirtualHost(VirtualHost.Name), Aborted)).Value is { } current
+            ? VirtualHost with { DefaultQueueType = current.DefaultQueueType }
+            : VirtualHost;
+
+    /// <summary>One request returns the unsettled messages and deletes the exclusive queues. Retried in the background.</summary>
+    /// <param name="isLost">Whether the client left without closing. Its deliveries then count as failed.</param>
+    public Task EndAsync(bool isLost) => ExecuteWithRetryAsync(new EndSession(Id, isLost));
+
+    /// <summary>Stops watching the login, and frees the ids. Call it once, as the last method of the session.</summary>
+    public void Close()
+    {
+        _loginWatch?.Dispose();
+        foreach (uint id in _consumerIds?.Append(Id) ?? [])
+        {
+            _broker.SessionIds.Release(id);
+        }
+    }
+
+    /// <summary>Marks a request with this connection and its user. The requests of a connection take effect in order.</summary>
+    internal QueueRequest AsSender(in QueueRequest request) => Caller.AsSender(FromConnection(request));
+
+    /// <summary>
+    /// Executes an idempotent operation on the session's own consumers or messages, without a permission check. It is retried
+    /// until it is applied, because otherwise messages would stay with a disconnected client.
+    /// </summary>
+    /// <param name="cancelled">The consumer that the operation cancels, if any.</param>
+    /// <returns>Ends after the first attempt.</returns>
+    internal Task ExecuteWithRetryAsync<T>(in T operation, IDeliveryTarget? cancelled = null)
+        where T : IOperation => SubmitWithRetryAsync(AsSender(QueueRequest.Of(operation)), cancelled);
+
+    private static bool MustRetry(in OperationResult result) =>
+        result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);
+
+    /// <summary>Consumers declare before they consume, and only consumers can free a full disk.</summary>
+    private QueueRequest AllowSmallDeclaration<T>(in T operation, in QueueRequest request)
+        where T : IOperation =>
+        IsOpen && operation is DeclareQueue or DeclareExchange or Bind { Parts: <= SmallBindingParts }
+            && request.Encoded.Length <= SmallDeclarationBytes ? request with { AddsToQueues = false } : request;
+
+    private async Task SubmitWithRetryAsync(QueueRequest request, IDeliveryTarget? cancelled)
+    {
+        if (MustRetry(await Node.SubmitAsync(request, cancelled, CancellationToken.None)))
+        {
+            _ = RetryAsync(request, cancelled);
+        }
+    }
+
+    private async Task RetryAsync(QueueRequest request, IDeliveryTarget? cancelled)
+    {
+        do
+        {
+            await Task.Delay(_retryInterval);
+        }
+        while (MustRetry(await Node.SubmitAsync(request, cancelled, CancellationToken.None)));
+    }
+
+    private void CheckLogin()
+    {
+        uint id = VirtualHost.Number;
+        VirtualHostInfo host = Node.Status.VirtualHosts.FirstOrDefault(each => each.Number == id);
+        Pause.Epoch = host.Number == id ? host.Epoch : Pause.Epoch;
+        if (id != 0 && (host.Number != id || host.IsDeleted))
+        {
+            _ = CloseIfVirtualHostIsDeletedAsync();
+        }
+        else if (!Caller.MayUse(id))
+        {
+            Client.Close(SessionEnd.LoginEnded);
+        }
+    }
+
+    /// <summary>The node's status may be older than a new virtual host, so the state decides.</summary>
+    private async Task CloseIfVirtualHostIsDeletedAsync()
+    {
+        VirtualHostInfo host = VirtualHost;
+        ReadResult<bool> isDeleted = await Node.ReadLocalAsync(
+            state => state.FindVirtualHost(host.Name) is not { IsDeleted: false } found || found.Number != host.Number, default);
+        if (isDeleted.Value)
+        {
+            Client.Close(SessionEnd.VirtualHostDeleted);
+        }
+    }
+}
+
+/// <summary>The connection of a client that stays connected. The session calls it from any thread.</summary>
+public interface IConnectedClient : IClientConnection
+{
+    /// <summary>Whether either side has begun to close the connection.</summary>
+    bool HasEnded { get; }
+
+    /// <summary>Whether the connection has ended, or its socket is closed or broken.</summary>
+    bool IsDisconnected { get; }
+
+    /// <summary>Closes the connection, and tells the client why. Must not block.</summary>
+    void Close(SessionEnd reason);
+
+    /// <summary>Logs an internal error, and closes the connection.</summary>
+    void Fail(Exception error);
+
+    /// <summary>The client's publishes are paused until <see cref="OnUnblocked"/>.</summary>
+    /// <param name="shortage">What the broker lacks, for example <c>disk</c>.</param>
+    void OnBlocked(string shortage);
+
+    /// <summary>No publish of the client is paused any more.</summary>
+    void OnUnblocked();
+
+    /// <summary>Submits all collected <see cref="Settlements"/>. Called during a pause: they may free the space.</summary>
+    void SendSettlements();
+}
+
+/// <summary>Why a session closes its connection.</summary>
+public enum SessionEnd
+{
+    /// <summary>The cluster took this node for dead, or the node has missed entries. The consumers no longer exist.</summary>
+    Lost,
+
+    /// <summary>No leader has confirmed this node in time.</summary>
+    CutOff,
+
+    /// <summary>The user was removed or has lost the virtual host, or the token or certificate has expired.</summary>
+    LoginEnded,
+
+    /// <summary>The session's virtual host was deleted.</summary>
+    VirtualHostDeleted,
+
+    /// <summary>The node has no memory for the paused messages, and drops them.</summary>
+    PauseBufferOverflow,
+}

@@ -1,0 +1,190 @@
+using System.Security.Cryptography;
+using RaftMQ.Broker.Consumers;
+using RaftMQ.Consensus;
+using RaftMQ.Node.Telemetry;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Consumers;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+// Consuming for clients that stay connected. They hold a message until they settle it or the session ends.
+public sealed partial class BrokerSession
+{
+    private const int ReplyNameBytes = 12;
+
+    /// <summary>Only the reader of the connection uses this set.</summary>
+    private HashSet<uint>? _consumerIds;
+    private LeavingDeadLetters? _deadLetters;
+
+    /// <summary>Names the user whose share the consumers count for.</summary>
+    internal ulong UserTag => User.TagOf(Caller.Login.User);
+
+    internal LeavingDeadLetters DeadLetters => _deadLetters!;
+
+    /// <summary>Creates a subscription. <see cref="Subscription.StartAsync"/> checks the permission and subscribes.</summary>
+    public Subscription CreateSubscription(IConsumer consumer) => new(this, consumer);
+
+    /// <summary>Creates a collector of settlements. An open session may have many.</summary>
+    public Settlements CreateSettlements() => new(this);
+
+    /// <summary>Receives one message without waiting. The client holds the message until it settles it.</summary>
+    /// <param name="autoAck">Whether the protocol settles the message at once.</param>
+    /// <param name="send">Gets the message, and how many messages are still ready. It must copy what it keeps.</param>
+    /// <returns>False if the queue has no ready message.</returns>
+    public async Task<bool> GetAsync(QueueName queue, bool autoAck, Action<TakenMessage, uint> send)
+    {
+        OperationResult received = await ReceiveOneAsync(queue, autoAck ? null : new SessionWatch(this));
+        if (received.Messages.Count == 0)
+        {
+            return false;
+        }
+
+        try
+        {
+            send(received.Messages[0], received.Reply.Left);
+            MessageSpans.RecordDeliveries(queue, received.Messages, _connection.Protocol);
+            return true;
+        }
+        finally
+        {
+            Node.Release(received);
+        }
+    }
+
+    /// <summary>Loads the payloads of deliveries from the disk. Retries until the connection has ended.</summary>
+    /// <returns>One payload for each delivery; null if the consumer no longer holds the message.</returns>
+    public async Task<MessageContent?[]> LoadPayloadsAsync(Delivery[] deliveries)
+    {
+        Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
+
+        ReadResult<IReadOnlyList<TakenMessage>> read;
+        while ((read = await Node.ReadMessagesAsync(Find, isLocal: true, Aborted)).Outcome != RequestOutcome.Replied
+            && !Client.HasEnded)
+        {
+            await Task.Delay(_retryInterval);
+        }
+
+        IReadOnlyList<TakenMessage> found = read.Value ?? [];
+        int next = 0;
+        return Array.ConvertAll(
+            deliveries,
+            delivery => next < found.Count && found[next].Delivery == delivery ? found[next++].Content : (MessageContent?)null);
+    }
+
+    /// <summary>Waits about ten seconds at most until the messages that the client has rejected have left their queues.</summary>
+    /// <remarks>Call it before ending a subscription or the session: an auto-delete queue would lose its dead letters.</remarks>
+    public Task WaitForDeadLettersAsync() => DeadLetters.WaitAsync();
+
+    /// <summary>The consumer timeout of each queue id, as this node knows it; null for none. Empty if the read fails.</summary>
+    public async Task<long?[]> ReadConsumerTimeoutsMsAsync(uint[] queues, CancellationToken cancellation)
+    {
+        long?[] Read(QueueEngine state) => [.. queues.Select(queue => state.SettingsOf(queue)?.ConsumerTimeoutMs)];
+
+        return (await Node.ReadLocalAsync(Read, cancellation)).Value ?? [];
+    }
+
+    /// <summary>Receives direct replies, which need no queue, until the address is disposed.</summary>
+    /// <param name="receive">Runs on the replica's thread. It must not block, and must copy what it keeps.</param>
+    public ReplyAddress BeginReplies(Action<MessageContent> receive)
+    {
+        var name = Utf8Text.Of(Convert.ToHexString(RandomNumberGenerator.GetBytes(ReplyNameBytes)));
+        string routingKey = Node.BeginReplies(name, receive);
+        _broker.Clients.Counts.Add(ReplyCountOf(routingKey), 1);
+        return new ReplyAddress(routingKey, () =>
+        {
+            Node.EndReplies(name);
+            _broker.Clients.Counts.Add(ReplyCountOf(routingKey), -1);
+        });
+    }
+
+    /// <summary>Whether a client of any node has the <see cref="ReplyAddress"/> with this routing key.</summary>
+    public async Task<bool> IsReplyAwaitedAsync(string routingKey) =>
+        _broker.Clients.Counts.OnThisNode(ReplyCountOf(routingKey)).OfUser > 0
+        || (await _broker.Clients.Counts.AskOtherNodes(ReplyCountOf(routingKey))).OfUser > 0;
+
+    /// <summary>An id that no session or consumer of this node has now. It is not reserved.</summary>
+    public uint NextId()
+    {
+        uint id = _broker.SessionIds.Reserve();
+        _broker.SessionIds.Release(id);
+        return id;
+    }
+
+    /// <summary>Reserves an id for a consumer until <see cref="ReleaseId"/> or <see cref="Close"/>.</summary>
+    internal uint ReserveId()
+    {
+        uint id = _broker.SessionIds.Reserve();
+        _consumerIds!.Add(id);
+        return id;
+    }
+
+    internal void ReleaseId(uint id)
+    {
+        if (_consumerIds!.Remove(id))
+        {
+            _broker.SessionIds.Release(id);
+        }
+    }
+
+    /// <summary>Executes an operation that subscribes, changes or cancels a consumer.</summary>
+    internal ValueTask<OperationResult> ExecuteForConsumerAsync<T>(T operation, string queue, IDeliveryTarget? consumer)
+        where T : IOperation => ExecuteAsync(operation, Usual(queue), consumer: consumer);
+
+    /// <summary>The nodes count a routing key like a user, so that they can ask each other for it.</summary>
+    private ClientKey ReplyCountOf(string routingKey) => new(Resource.None, VirtualHost.Number, routingKey);
+
+    private async ValueTask<OperationResult> ReceiveOneAsync(QueueName queue, SessionWatch? watch)
+    {
+        while (true)
+        {
+            try
+            {
+                var take = new Take(queue, 1, 0) { Consumer = NextId(), Session = Id, User = UserTag };
+                return await ExecuteForConsumerAsync(take, $"{queue}", watch);
+            }
+            catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.ConsumerExists)
+            {
+                // The ids have wrapped. The cluster has a limited number of consumers, so a free id follows.
+            }
+        }
+    }
+
+    /// <summary>
+    /// Closes the connection when the cluster has ended the run of this node. The client must learn that its exclusive queues and
+    /// the messages of its gets are gone. The replica treats the watch as a consumer that never gets a message.
+    /// </summary>
+    private sealed class SessionWatch(BrokerSession session) : IDeliveryTarget
+    {
+        public uint Number => session.Id;
+
+        public uint Session => session.Id;
+
+        public void OnSubscribed()
+        {
+        }
+
+        public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) =>
+            throw new InvariantViolatedException("no consumer has the number of a session");
+
+        public void OnEnded(SubscriptionEnd end) => session.Client.Close(SessionEnd.Lost);
+    }
+}
+
+/// <summary>Leads direct replies to one client. Dispose it exactly once.</summary>
+public sealed class ReplyAddress : IDisposable
+{
+    private readonly Action _end;
+
+    internal ReplyAddress(string routingKey, Action end) => (RoutingKey, _end) = (routingKey, end);
+
+    /// <summary>The routing key of the replies, on the default exchange.</summary>
+    public string RoutingKey { get; }
+
+    /// <summary>Stops the replies.</summary>
+    public void Dispose() => _end();
+}

@@ -1,0 +1,107 @@
+using RaftMQ.Broker.Publishing;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+// Pipelined publishing for clients that stay connected. Only the reader of the connection calls these methods.
+public sealed partial class BrokerSession
+{
+    /// <summary>The most entries of each of the two caches.</summary>
+    private const int MaxCachedTargets = 256;
+
+    /// <summary>How long an exchange stays cached. If the exchange is deleted meanwhile, the engine refuses the message.</summary>
+    private const int ExchangeCacheMs = 1_000;
+
+    /// <summary>Valid for <see cref="_rightsVersion"/>, so that most messages need no pattern match and no allocation.</summary>
+    private HashSet<(Utf8Text Exchange, Utf8Text Queue)>? _permitted;
+    private long _rightsVersion = -1;
+    private bool _isAdmin;
+
+    /// <summary>The hashes of the names of existing exchanges. After a collision, the engine refuses the message.</summary>
+    private HashSet<int>? _exchanges;
+    private long _exchangesExpireAtMs;
+
+    /// <summary>Creates an ordered stream of messages. An open session may have many.</summary>
+    public Publisher CreatePublisher(IPublishListener listener) => new(this, Pause, listener);
+
+    /// <summary>
+    /// Checks the permission for a message, and that its exchange exists. So a protocol can refuse the message before a later
+    /// message is stored, or before a large body has arrived. A <see cref="Publisher"/> checks each message by itself.
+    /// </summary>
+    /// <exception cref="ProblemException">The permission is missing, or the exchange is missing or internal.</exception>
+    public ValueTask CheckPublishAsync(in NewMessage message)
+    {
+        // The caches hold for one virtual host.
+        ArgumentOutOfRangeException.ThrowIfNotEqual(message.VirtualHost, VirtualHost.Number);
+        if (Caller.RightsVersion is var version && version != _rightsVersion)
+        {
+            (_rightsVersion, _isAdmin) = (version, Caller.Role == UserRole.Admin);
+            _permitted?.Clear();
+        }
+
+        return _isAdmin || _permitted?.Contains(TargetOf(message)) == true
+            ? RequireExchangeAsync(new Utf8Text(message.Content.Exchange))
+            : CheckNewTargetAsync(message);
+    }
+
+    /// <summary>Empties the cache of <see cref="CheckPublishAsync"/>. Call it when the client may delete an exchange.</summary>
+    public void ForgetExchanges() => _exchanges?.Clear();
+
+    private static (Utf8Text Exchange, Utf8Text Queue) TargetOf(in NewMessage message) =>
+    (
+        new(message.Content.Exchange),
+        new(message.Content.Exchange.IsEmpty && !message.HasMoreKeys ? message.Content.RoutingKey : default));
+
+    private async ValueTask CheckNewTargetAsync(NewMessage message)
+    {
+        await Caller.RequireAsync(message.ToOperation(), Aborted);
+        if ((_permitted ??= []).Count == MaxCachedTargets)
+        {
+            _permitted.Clear();
+        }
+
+        (Utf8Text exchange, Utf8Text queue) = TargetOf(message);
+        _permitted.Add((new(exchange.Bytes.ToArray()), new(queue.Bytes.ToArray())));
+        await RequireExchangeAsync(exchange);
+    }
+
+    private ValueTask RequireExchangeAsync(Utf8Text name)
+    {
+        if (name.IsEmpty)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        _exchanges ??= [];
+        if (Environment.TickCount64 >= _exchangesExpireAtMs)
+        {
+            _exchanges.Clear();
+            _exchangesExpireAtMs = Environment.TickCount64 + ExchangeCacheMs;
+        }
+
+        return _exchanges.Count == MaxCachedTargets || _exchanges.Contains(name.GetHashCode()) ? ValueTask.CompletedTask
+            : LookUpExchangeAsync(name);
+    }
+
+    private async ValueTask LookUpExchangeAsync(Utf8Text name)
+    {
+        uint host = VirtualHost.Number;
+        bool? IsInternal(QueueEngine state) => state.FindExchange(host, name)?.Settings.IsInternal;
+
+        // Only a refusal must be linearizable.
+        ReadResult<bool?> local = await Node.ReadLocalAsync(IsInternal, Aborted);
+        bool? isInternal = local.Outcome != RequestOutcome.Replied || local.Value == false ? false : await ReadAsync(IsInternal);
+        if (isInternal != false)
+        {
+            throw new ProblemException(isInternal is null
+                ? Outcomes.NoSuchExchange($"{name}") with { Refusal = Refusal.NoSuchExchange }
+                : new Problem(Reason.InternalExchange) { Exchange = $"{name}", Refusal = Refusal.InternalExchange });
+        }
+
+        _exchanges!.Add(name.GetHashCode());
+    }
+}
