@@ -3,25 +3,23 @@ using System.Buffers.Binary;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The first entry of every log (index 1, term 1). It contains the cluster's id, its first members
-/// and the settings that the state machine starts with. One server creates it, once. Any member may
-/// pass it on to an uninitialised node, because all members have the same one.
+/// The first entry of every log (index 1, term 1): the cluster's id, its first members and the initial settings of the state
+/// machine. One server creates this entry, once. All members have the same entry, so any member may send it to an uninitialised
+/// node.
 /// </summary>
 /// <param name="Cluster">The random id of the cluster.</param>
-/// <param name="Creator">The server that created the cluster. It leads term 1 without an
-/// election.</param>
+/// <param name="Creator">The server that created the cluster. It leads term 1 without an election.</param>
 /// <param name="Members">The first configuration.</param>
-/// <param name="Settings">The first command for the state machine, in a format that is unknown
-/// here.</param>
+/// <param name="Settings">The first command for the state machine. Raft does not parse the command.</param>
 public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Membership Members, ReadOnlyMemory<byte> Settings)
 {
     /// <summary>The position of this entry in every log.</summary>
     public static readonly LogPosition Position = new(new LogIndex(1), new Term(1));
 
     /// <summary>
-    /// The incarnation of a first voter that had not started when the cluster was created. No
-    /// server has it. When the node starts, it replaces this voter like a node with a new disk
-    /// replaces its previous incarnation (docs/decisions/0016).
+    /// A placeholder incarnation for an initial voter that had not started when the cluster was created. No real server has this
+    /// incarnation. When that node starts, its real incarnation replaces the placeholder, as after a disk replacement
+    /// (docs/decisions/0016).
     /// </summary>
     public const ulong NotStarted = 1;
 
@@ -65,9 +63,7 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
         return new BootstrapEntry(cluster, creator, members, payload[(HeaderBytes + length)..]);
     }
 
-    /// <summary>
-    /// Reads only the cluster's version, because another version may use another format.
-    /// </summary>
+    /// <summary>Reads only the cluster version. The rest of the payload may have the format of another version.</summary>
     internal static int ClusterVersionIn(ReadOnlySpan<byte> payload) =>
         Membership.ClusterVersionIn(payload.Length > HeaderBytes ? payload[HeaderBytes..] : default);
 }

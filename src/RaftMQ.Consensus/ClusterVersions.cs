@@ -1,14 +1,12 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The cluster versions that a program supports (docs/decisions/0014). A cluster's version is part
-/// of its configuration. It rises only when every member supports the new version. New formats are
-/// used only after that. A program refuses to work with a version that it does not support.
+/// The range of cluster versions that a program supports (docs/decisions/0014). The cluster version is part of the configuration.
+/// The version rises only when every member supports the new version, and new formats are used only after that. A program refuses
+/// to work with an unsupported version.
 /// </summary>
-/// <param name="Oldest">The oldest supported version, 1 or more. This program creates clusters with
-/// it.</param>
-/// <param name="Newest">The newest supported version, at most 65,535. It is 0 if the versions are
-/// not known.</param>
+/// <param name="Oldest">The oldest supported version, 1 or more. New clusters start with this version.</param>
+/// <param name="Newest">The newest supported version, at most 65,535; 0 if the versions are unknown.</param>
 public readonly record struct ClusterVersions(int Oldest, int Newest)
 {
     /// <summary>The versions that this program supports.</summary>
@@ -21,8 +19,7 @@ public readonly record struct ClusterVersions(int Oldest, int Newest)
     public ClusterVersions And(ClusterVersions other) => new(Math.Max(Oldest, other.Oldest), Math.Min(Newest, other.Newest));
 
     /// <summary>
-    /// Returns null if a cluster's version is supported. Otherwise returns a line for the user that
-    /// says what is wrong and what to do.
+    /// Returns null if the cluster version is supported, otherwise an error message that tells the user what to do.
     /// </summary>
     public string? Validate(int version) => Include(version)
         ? null
@@ -30,8 +27,8 @@ public readonly record struct ClusterVersions(int Oldest, int Newest)
             + $"run {(version > Newest ? "a newer" : "an older")} raftmq on this node";
 
     /// <summary>
-    /// The cluster's version in an entry that contains a configuration, otherwise null. The rest of
-    /// the entry may have a format that this program does not know.
+    /// Reads the cluster version from a configuration entry; null for any other entry. The rest of the entry is not read, because
+    /// this program may not know its format.
     /// </summary>
     public static int? StatedIn(in LogEntry entry) => entry.Kind switch
     {

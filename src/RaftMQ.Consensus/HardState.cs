@@ -1,8 +1,8 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The term and the vote. They must be durable before any message that depends on them is sent
-/// (Figure 2, "persistent state on all servers").
+/// The term and the vote (Figure 2, "persistent state on all servers"). A message that depends on them is sent only after they
+/// are durable.
 /// </summary>
 /// <param name="CurrentTerm">The latest term this server has seen. It never decreases.</param>
 /// <param name="VotedFor">The server that received the vote in that term, or null.</param>

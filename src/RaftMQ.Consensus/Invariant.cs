@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Checks of conditions that must always hold, in release builds too. A replica with a broken
-/// invariant stops, so that it cannot damage the other replicas.
+/// Assertions that also run in release builds. A replica with a broken invariant stops, so that it cannot damage the other
+/// replicas.
 /// </summary>
 public static class Invariant
 {
@@ -12,7 +12,7 @@ public static class Invariant
     /// Throws an <see cref="InvariantViolatedException"/> if <paramref name="condition"/> is false.
     /// The exception ends the process.
     /// </summary>
-    /// <param name="condition">A single condition.</param>
+    /// <param name="condition">One condition; do not combine several.</param>
     /// <param name="message">The condition as a sentence.</param>
     public static void Require([DoesNotReturnIf(false)] bool condition, string message)
     {

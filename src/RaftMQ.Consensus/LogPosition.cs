@@ -1,8 +1,8 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// An index and the term of the entry there. By the Log Matching Property (§5.3) it identifies one
-/// entry and all entries before it.
+/// The index and the term of an entry. By the Log Matching Property (§5.3), the pair identifies the entry and all entries before
+/// it.
 /// </summary>
 public readonly record struct LogPosition(LogIndex Index, Term Term)
 {
@@ -10,8 +10,7 @@ public readonly record struct LogPosition(LogIndex Index, Term Term)
     public static readonly LogPosition Zero = new(LogIndex.Zero, Term.Zero);
 
     /// <summary>
-    /// Whether a log that ends here is at least as up-to-date as a log that ends at
-    /// <paramref name="other"/> (§5.4.1).
+    /// Whether a log that ends here is at least as up-to-date as a log that ends at <paramref name="other"/> (§5.4.1).
     /// </summary>
     public bool IsAtLeastAsUpToDateAs(LogPosition other) =>
         Term > other.Term || (Term == other.Term && Index >= other.Index);

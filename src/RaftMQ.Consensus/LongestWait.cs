@@ -1,20 +1,20 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The longest of the recent waits. It covers the current time window and the one before, so a wait
-/// is forgotten after one to two windows. A wait is forgotten earlier if all later waits were much
-/// shorter, because then the network has recovered (docs/decisions/0012).
+/// The longest recent wait: the maximum of the current time window and the previous window. So a wait expires after one to two
+/// windows. A wait expires earlier if all later waits were much shorter, because then the network has recovered
+/// (docs/decisions/0012).
 /// </summary>
-/// <param name="previousWindow">The value to start with.</param>
+/// <param name="previousWindow">The initial value, in ticks.</param>
 internal sealed class LongestWait(int previousWindow)
 {
-    /// <summary>A wait is much shorter than the longest one if it fits into it this often.</summary>
+    /// <summary>A wait counts as short if the longest wait is at least this many times as long.</summary>
     private const int ShortWaitsInLongest = 4;
 
     private int _previousWindow = previousWindow;
     private int _currentWindow;
 
-    /// <summary>For how long all waits have been short, and the longest of these waits.</summary>
+    /// <summary>The current period with only short waits: its duration, and its longest wait.</summary>
     private (int Ticks, int Longest) _recovery;
 
     /// <summary>The longest wait in both windows.</summary>
@@ -27,7 +27,6 @@ internal sealed class LongestWait(int previousWindow)
         _recovery = ShortWaitsInLongest * ticks > Ticks ? default : (_recovery.Ticks, Math.Max(_recovery.Longest, ticks));
     }
 
-    /// <summary>Starts a new window.</summary>
     public void BeginWindow() => (_previousWindow, _currentWindow) = (_currentWindow, 0);
 
     /// <param name="recoveryTicks">See <see cref="RaftOptions.RecoveryTicks"/>.</param>

@@ -6,26 +6,21 @@ namespace RaftMQ.Consensus;
 /// <summary>The binary format of a configuration, which is the payload of its log entry.</summary>
 public sealed partial class Membership
 {
-    /// <summary>The format in clusters of version 1. It does not contain the version.</summary>
+    /// <summary>The format that clusters of version 1 use. This format has no field for the cluster version.</summary>
     private const byte FormatOfFirstVersion = 2;
 
     /// <summary>
-    /// Since this format, the two bytes after the format byte are the cluster's version. This is
-    /// true for all later formats too. So an old program can always say which version is needed.
+    /// In this format and all later formats, the cluster version is in the two bytes after the format byte. So an old program can
+    /// always report which version is needed.
     /// </summary>
     private const byte FormatWithVersion = 3;
 
     private const int MaxAddressBytes = 255;
 
-    /// <summary>
-    /// Rejects invalid bytes. Replacement characters could make an address longer than its limit.
-    /// </summary>
+    /// <summary>Rejects invalid bytes. Replacement characters could make an address longer than its limit.</summary>
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>
-    /// Returns the format, the cluster's version unless it is 1, the number of members, and each
-    /// member.
-    /// </summary>
+    /// <summary>Encodes the format byte, the cluster version (omitted if 1), the number of members, and each member.</summary>
     public byte[] Encode()
     {
         List<byte> bytes = Version == FirstVersion
@@ -45,9 +40,7 @@ public sealed partial class Membership
         return [.. bytes];
     }
 
-    /// <summary>
-    /// Reads the result of <see cref="Encode"/> from the start of <paramref name="bytes"/>.
-    /// </summary>
+    /// <summary>Reads the result of <see cref="Encode"/> from the start of <paramref name="bytes"/>.</summary>
     /// <param name="bytes">The payload. More data may follow the configuration.</param>
     /// <param name="length">The number of bytes that were read.</param>
     /// <exception cref="FormatException">The bytes are not a valid configuration.</exception>
@@ -84,8 +77,8 @@ public sealed partial class Membership
     }
 
     /// <summary>
-    /// Reads only the cluster's version, because another version may use another format. Returns 1
-    /// if the payload is too short. Such a payload is invalid anyway.
+    /// Reads only the cluster version. The rest of the payload may have the format of another version. Returns 1 for a payload
+    /// that is too short, which is invalid anyway.
     /// </summary>
     internal static int ClusterVersionIn(ReadOnlySpan<byte> bytes) =>
         bytes.Length >= 3 && bytes[0] >= FormatWithVersion ? BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]) : FirstVersion;

@@ -19,18 +19,15 @@ public sealed partial class Membership
     /// <summary>Changes the cluster's version.</summary>
     public Membership WithVersion(int version) => new(_members, version);
 
-    /// <summary>
-    /// Returns the joint configuration of the current voters and the new ones (thesis §4.3).
-    /// </summary>
-    /// <param name="incoming">The servers that become voters. Each is a learner, or it replaces the
-    /// previous incarnation of its node.</param>
-    /// <param name="outgoing">The voters that leave, apart from previous incarnations.</param>
+    /// <summary>Returns the joint configuration of the current voters and the new ones (thesis §4.3).</summary>
+    /// <param name="incoming">
+    /// The servers that become voters. Each server is a learner or replaces the previous incarnation of its node.
+    /// </param>
+    /// <param name="outgoing">The voters that leave. Replaced incarnations need not be listed.</param>
     public Membership Joint(IReadOnlyCollection<ServerId> incoming, IReadOnlyCollection<NodeId> outgoing) =>
         new([.. JointMembers(incoming, outgoing)], Version);
 
-    /// <summary>
-    /// Returns the final configuration after a joint one. It contains only the new voters.
-    /// </summary>
+    /// <summary>Returns the final configuration that follows this joint configuration. The outgoing voters are removed.</summary>
     public Membership AfterJoint()
     {
         Member[] stay = [.. _members.Where(member => member.Suffrage != Suffrage.Outgoing)];
@@ -42,11 +39,13 @@ public sealed partial class Membership
     }
 
     /// <summary>
-    /// Whether <paramref name="next"/> may follow this configuration. Every majority of one must
-    /// share a server with every majority of the other. Four steps are allowed. (1) A learner is
-    /// added or removed. (2) The addresses of a member change. (3) A joint configuration begins or
-    /// ends (thesis §4.3). It needs majorities of the old and of the new voters. (4) Only the
-    /// cluster's version rises. A joint configuration is followed only by its end.
+    /// Whether <paramref name="next"/> may follow this configuration. Every majority of this configuration must overlap every
+    /// majority of the next. Four steps are allowed:
+    /// (1) A learner is added or removed.
+    /// (2) The addresses of a member change.
+    /// (3) A joint configuration begins or ends (thesis §4.3). It needs majorities of the old and of the new voters.
+    /// (4) The cluster version rises, and nothing else changes.
+    /// After a joint configuration, only its final configuration is allowed.
     /// </summary>
     public bool MayBeFollowedBy(Membership next)
     {

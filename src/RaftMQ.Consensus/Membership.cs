@@ -1,27 +1,22 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// A configuration: the members of the cluster and which of them vote. It is in force as soon as
-/// it is in the log (thesis §4.1). In a joint configuration every decision needs a majority of the
-/// old voters and a majority of the new ones (thesis §4.3). Only a joint configuration changes who
-/// votes: <see cref="MayBeFollowedBy"/> says which configuration may follow another. A node that
-/// lost its disk is a new server. It replaces its previous incarnation like any other voter
-/// (docs/decisions/0002). So a joint configuration may contain a node twice.
+/// A configuration: the members of the cluster and which of them vote. A configuration is in force as soon as it is in the log
+/// (thesis §4.1).
+/// Only a joint configuration changes the voters (see <see cref="MayBeFollowedBy"/>). There, every decision needs a majority of
+/// the old voters and a majority of the new voters (thesis §4.3).
+/// A node that lost its disk is a new server. Replacing its previous incarnation is an ordinary change of voters
+/// (docs/decisions/0002), so a joint configuration may contain a node twice.
 /// </summary>
 public sealed partial class Membership
 {
-    /// <summary>
-    /// The largest number of voters. In a joint configuration it applies to the old and to the new
-    /// voters.
-    /// </summary>
+    /// <summary>The largest number of voters. A joint configuration may have this many old and this many new voters.</summary>
     public const int MaxVoters = 9;
 
-    /// <summary>
-    /// The largest number of members. It allows every voter to be replaced at the same time.
-    /// </summary>
+    /// <summary>The largest number of members: enough to replace all voters at the same time.</summary>
     public const int MaxMembers = 2 * MaxVoters;
 
-    /// <summary>The version of a cluster if its configuration contains none.</summary>
+    /// <summary>The cluster version of a configuration that states no version.</summary>
     private const int FirstVersion = 1;
 
     private readonly Member[] _members;
@@ -29,10 +24,7 @@ public sealed partial class Membership
     private readonly ServerId[] _newVoters;
     private readonly ServerId[] _oldVoters;
 
-    /// <summary>
-    /// Creates a configuration. The limits are <see cref="MaxMembers"/> and
-    /// <see cref="MaxVoters"/>.
-    /// </summary>
+    /// <summary>Creates a configuration. The limits are <see cref="MaxMembers"/> and <see cref="MaxVoters"/>.</summary>
     /// <param name="members">The members in any order. A node id may occur twice only in a joint
     /// configuration: once incoming, and once outgoing with another incarnation.</param>
     /// <param name="version">The version of the cluster, 1 to 65,535.</param>
@@ -48,15 +40,10 @@ public sealed partial class Membership
         _oldVoters = ServersWith(member => member.Suffrage is Suffrage.Voter or Suffrage.Outgoing);
     }
 
-    /// <summary>
-    /// All members, ordered by node id. Of two incarnations of a node the incoming one is first.
-    /// </summary>
+    /// <summary>All members, ordered by node id. If a node occurs twice, its incoming incarnation is first.</summary>
     public IReadOnlyList<Member> Members => _members;
 
-    /// <summary>
-    /// The version of the cluster. Every member supports it (docs/decisions/0014). It never
-    /// decreases.
-    /// </summary>
+    /// <summary>The cluster version, which every member supports (docs/decisions/0014). The version never decreases.</summary>
     public int Version { get; }
 
     /// <summary>Whether this is a joint configuration (thesis §4.3).</summary>
@@ -65,30 +52,20 @@ public sealed partial class Membership
     /// <summary>The old and new voters, ordered by node id.</summary>
     public IReadOnlyList<ServerId> Voters => _voters;
 
-    /// <summary>
-    /// The voters after the joint configuration. All voters if this configuration is not joint.
-    /// </summary>
+    /// <summary>The voters after the joint configuration. All voters if this configuration is not joint.</summary>
     public IReadOnlyList<ServerId> NewVoters => _newVoters;
 
-    /// <summary>
-    /// The voters before the joint configuration. All voters if this configuration is not joint.
-    /// </summary>
+    /// <summary>The voters before the joint configuration. All voters if this configuration is not joint.</summary>
     public IReadOnlyList<ServerId> OldVoters => _oldVoters;
 
-    /// <summary>
-    /// The number of servers in a majority. In a joint configuration it is that of the larger set
-    /// of voters.
-    /// </summary>
+    /// <summary>The size of a majority. A joint configuration uses the larger of its two sets of voters.</summary>
     public int Majority => (Math.Max(_newVoters.Length, _oldVoters.Length) / 2) + 1;
 
-    /// <summary>
-    /// Whether this server is an old or a new voter, so that its votes and acknowledgements count.
-    /// </summary>
+    /// <summary>Whether the server's votes and acknowledgements count: true for an old or a new voter.</summary>
     public bool Counts(ServerId server) => Array.IndexOf(_voters, server) >= 0;
 
     /// <summary>
-    /// Returns the member with this node id, or null. Of two incarnations it returns the incoming
-    /// one, which stays.
+    /// Returns the member with this node id, or null. If the node occurs twice, returns the incoming incarnation.
     /// </summary>
     public Member? Find(NodeId node)
     {

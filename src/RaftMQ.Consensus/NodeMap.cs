@@ -4,10 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// A small map from node ids to values. It is enumerated in every step, in the order of the ids and
-/// without allocation.
+/// A small map from node ids to values. Enumeration is in id order and does not allocate, because every step enumerates the map.
 /// </summary>
-/// <typeparam name="T">The type of the values.</typeparam>
 public sealed class NodeMap<T> : IReadOnlyCollection<T>
 {
     private readonly List<NodeId> _nodes = [];

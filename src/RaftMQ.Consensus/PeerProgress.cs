@@ -3,23 +3,18 @@ namespace RaftMQ.Consensus;
 /// <summary>How a leader replicates its log to another server.</summary>
 public enum PeerMode
 {
-    /// <summary>
-    /// It sends one message at a time, to find the last entry that both logs have in common.
-    /// </summary>
+    /// <summary>The leader sends one message at a time, to find the last entry that both logs have in common.</summary>
     Probe,
 
-    /// <summary>It sends entries without waiting for acknowledgements.</summary>
+    /// <summary>The leader sends entries without waiting for acknowledgements.</summary>
     Replicate,
 
-    /// <summary>
-    /// It sends a snapshot, because the log no longer contains the next entry (§7).
-    /// </summary>
+    /// <summary>The leader sends a snapshot, because its log no longer contains the next entry (§7).</summary>
     Snapshot,
 }
 
 /// <summary>
-/// What a leader knows about another server (Figure 2, "volatile state on leaders"), and which
-/// messages are on the way to it.
+/// What a leader knows about a peer (Figure 2, "volatile state on leaders"), and which messages to the peer are in flight.
 /// </summary>
 public sealed class PeerProgress
 {
@@ -32,9 +27,8 @@ public sealed class PeerProgress
     private LogIndex? _undurableEntry;
     private int _undurableEntryTicks;
 
-    /// <param name="server">The server.</param>
     /// <param name="next">The first entry to try.</param>
-    /// <param name="wait">The assumed response time in ticks, until it has been measured.</param>
+    /// <param name="wait">The assumed response time in ticks, used until the first measurement.</param>
     internal PeerProgress(ServerId server, LogIndex next, int wait)
     {
         Waits = new LongestWait(wait);
@@ -42,140 +36,115 @@ public sealed class PeerProgress
         NextIndex = next;
         _roundEnd = next.Previous;
 
-        // A client there may wait for an entry of an earlier leader. The first entry of this leader
-        // commits it.
+        // A client of the peer may be waiting for an entry of an earlier leader. This leader's first entry commits that entry.
         AwaitedCommit = next;
     }
 
     /// <summary>The server, with the incarnation that receives the messages.</summary>
     public ServerId Server { get; }
 
-    /// <summary>The highest index that is known to be durable there.</summary>
+    /// <summary>The highest index that is known to be durable on the peer.</summary>
     public LogIndex MatchIndex { get; private set; }
 
-    /// <summary>
-    /// The next entry to send. It is always greater than <see cref="MatchIndex"/>.
-    /// </summary>
+    /// <summary>The next entry to send. Always greater than <see cref="MatchIndex"/>.</summary>
     public LogIndex NextIndex { get; private set; }
 
-    /// <summary>
-    /// Ticks since its last answer, or since the election if it has not answered yet.
-    /// </summary>
+    /// <summary>Ticks since the peer's last response, or since the election if the peer has not responded yet.</summary>
     public int SilentTicks { get; private set; }
 
     /// <summary>
-    /// The longest recent response times: until it answered a heartbeat, and until entries were
-    /// durable there. A vote takes about as long.
+    /// The peer's longest recent response time, measured for heartbeats and for making entries durable. A vote takes about as
+    /// long.
     /// </summary>
     internal LongestWait Waits { get; }
 
-    /// <summary>
-    /// How long the leader has been waiting for the oldest answer that is still missing.
-    /// </summary>
+    /// <summary>How long the leader has been waiting for the oldest outstanding response.</summary>
     public int WaitingTicks => Math.Max(
         _unansweredRound is null ? 0 : _unansweredRoundTicks, _undurableEntry is null ? 0 : _undurableEntryTicks);
 
     /// <summary>
-    /// The duration of the last round of catching up, or of the current one if that is longer. In
-    /// each round a server receives the entries that the leader's log contained when the round
-    /// started (thesis §4.2.1). It is int.MaxValue until the first round has ended.
+    /// The duration of the last catch-up round or of the current round, whichever is longer; int.MaxValue until the first round
+    /// has ended. In each round the peer receives the entries that the leader had at the start of the round (thesis §4.2.1).
     /// </summary>
     public int LongestRoundTicks => Math.Max(_roundTicks, _lastRoundTicks);
 
-    /// <summary>
-    /// The index of the configuration that removed this server, or null while it is a member.
-    /// </summary>
+    /// <summary>The index of the configuration that removed the peer, or null while the peer is a member.</summary>
     internal LogIndex? RemovedAt { get; set; }
 
-    /// <summary>Ticks since this server was removed.</summary>
     internal int TicksSinceRemoval { get; set; }
 
-    /// <summary>Whether it has answered this leader at all.</summary>
+    /// <summary>Whether the peer has ever responded to this leader.</summary>
     internal bool HasAnswered { get; private set; }
 
-    /// <summary>
-    /// How the log is replicated to it. This starts with <see cref="PeerMode.Probe"/>.
-    /// </summary>
+    /// <summary>How the log is replicated to the peer. The initial mode is <see cref="PeerMode.Probe"/>.</summary>
     public PeerMode Mode { get; private set; }
 
     /// <summary>Whether entries are sent without waiting for acknowledgements.</summary>
     public bool IsReplicating => Mode == PeerMode.Replicate;
 
     /// <summary>
-    /// The snapshot that is being sent. Null if the mode is not <see cref="PeerMode.Snapshot"/> or
-    /// if the server is unreachable.
+    /// The snapshot that is being sent. Null if the mode is not <see cref="PeerMode.Snapshot"/> or if the server is unreachable.
     /// </summary>
     public SnapshotTransfer? Transfer { get; internal set; }
 
     /// <summary>
-    /// The snapshot that this server has installed, while it still needs the log between that and a
-    /// newer snapshot.
+    /// The snapshot that the peer has installed. Set only while the peer still needs the log between this snapshot and a newer
+    /// snapshot.
     /// </summary>
     internal LogPosition? CatchesUpFrom { get; set; }
 
-    /// <summary>How many more ticks that log is kept for it.</summary>
+    /// <summary>For how many more ticks the leader keeps the log after <see cref="CatchesUpFrom"/>.</summary>
     internal int CatchUpTicks { get; set; }
 
-    /// <summary>
-    /// Ticks since <see cref="MatchIndex"/> last rose. It is 0 if the server already has all
-    /// entries of the newest snapshot.
-    /// </summary>
+    /// <summary>Ticks since <see cref="MatchIndex"/> last rose; 0 if the peer has all entries of the newest snapshot.</summary>
     internal int StalledTicks { get; set; }
 
     /// <summary>Ticks until the next snapshot transfer may start.</summary>
     internal int PauseTicks { get; set; }
 
-    /// <summary>The number of the last InstallSnapshot that was sent to it.</summary>
+    /// <summary>The sequence number of the last InstallSnapshot that was sent to the peer.</summary>
     internal ulong SentNumber { get; set; }
 
     internal ulong AnsweredNumber { get; set; }
 
     /// <summary>
-    /// Whether it has refused to become the leader because it is shutting down. A new connection
-    /// resets this, because the server may have restarted.
+    /// Whether the peer refused a leadership transfer because it is shutting down. A new connection resets this flag, because the
+    /// peer may have restarted.
     /// </summary>
     internal bool IsStopping { get; set; }
 
-    /// <summary>Whether it takes no part because its data folder is an old copy.</summary>
+    /// <summary>Whether the peer has stopped voting and acknowledging because its data folder is an old copy.</summary>
     public bool HasOlderCopy { get; internal set; }
 
-    /// <summary>Whether its disk has space for publishes.</summary>
+    /// <summary>Whether the peer's disk has space for publishes.</summary>
     public bool AcceptsPublishes { get; internal set; } = true;
 
-    /// <summary>
-    /// The latest round of leadership confirmation that it has answered (thesis §6.4).
-    /// </summary>
+    /// <summary>The latest round of leadership confirmation that the peer has acknowledged (thesis §6.4).</summary>
     internal ulong AckedRound { get; private set; }
 
-    /// <summary>The last round that was sent to it.</summary>
+    /// <summary>The last round of leadership confirmation that was sent to the peer.</summary>
     internal ulong SentRound { get; set; }
 
     internal LogIndex SentCommit { get; set; }
 
     /// <summary>
-    /// A client there waits until this index is committed. The leader then reports the commit at
-    /// once. Otherwise the next entries or heartbeat report it (§5.3).
+    /// The index that a client of the peer is waiting for. The leader tells the peer at once when this index is committed. Other
+    /// commits are reported with the next entries or heartbeat (§5.3).
     /// </summary>
     internal LogIndex AwaitedCommit { get; set; }
 
     internal bool HeartbeatDue { get; set; }
 
-    /// <summary>Whether a probe is unanswered. Then only heartbeats are sent.</summary>
+    /// <summary>Whether a probe is in flight. Until the response arrives, the leader sends only heartbeats.</summary>
     internal bool IsProbeUnanswered { get; set; }
 
-    /// <summary>Whether entries for it are being loaded from disk.</summary>
+    /// <summary>Whether entries for the peer are being loaded from disk.</summary>
     internal bool IsLoading { get; set; }
 
-    /// <summary>
-    /// The number of unanswered AppendEntries with entries, at most
-    /// <see cref="RaftOptions.MaxInFlightAppends"/>.
-    /// </summary>
+    /// <summary>The number of non-empty AppendEntries in flight, at most <see cref="RaftOptions.MaxInFlightAppends"/>.</summary>
     public int InFlightAppends => _inFlight.Count;
 
-    /// <summary>
-    /// The payload bytes in these messages. They exceed <see cref="RaftOptions.MaxInFlightBytes"/>
-    /// by at most one message.
-    /// </summary>
+    /// <summary>The payload bytes in flight. May exceed <see cref="RaftOptions.MaxInFlightBytes"/> by one message.</summary>
     public long InFlightBytes { get; private set; }
 
     internal bool HasWindow(RaftOptions options) =>
@@ -208,7 +177,7 @@ public sealed class PeerProgress
         _undurableEntryTicks++;
     }
 
-    /// <summary>A heartbeat is due. The answer will contain this round or a later one.</summary>
+    /// <summary>Marks a heartbeat as due. The response will contain this round or a later round.</summary>
     internal void OnHeartbeat(ulong round)
     {
         HeartbeatDue = true;
@@ -218,9 +187,11 @@ public sealed class PeerProgress
         }
     }
 
-    /// <param name="round">The round that the answer contains.</param>
-    /// <param name="timeoutTicks">The election timeout. Longer waits are shortened to it, because
-    /// the server was probably down.</param>
+    /// <param name="round">The round in the response.</param>
+    /// <param name="timeoutTicks">
+    /// The election timeout. The recorded wait is capped at this value, because a longer wait probably means that the peer was
+    /// down.
+    /// </param>
     internal void OnAnswered(ulong round, int timeoutTicks)
     {
         HasAnswered = true;
@@ -233,7 +204,7 @@ public sealed class PeerProgress
         }
     }
 
-    /// <param name="match">The highest index that is durable there.</param>
+    /// <param name="match">The highest index that is durable on the peer.</param>
     /// <param name="last">The last index of the leader's log.</param>
     /// <param name="timeoutTicks">The election timeout.</param>
     internal void OnMatched(LogIndex match, LogIndex last, int timeoutTicks)
@@ -265,9 +236,7 @@ public sealed class PeerProgress
         NextIndex = LogIndex.Max(NextIndex, MatchIndex.Next);
     }
 
-    /// <summary>
-    /// Sends the entries after <see cref="MatchIndex"/> without waiting for acknowledgements.
-    /// </summary>
+    /// <summary>Switches to sending the entries after <see cref="MatchIndex"/> without waiting for acknowledgements.</summary>
     internal void Replicate()
     {
         Mode = PeerMode.Replicate;
@@ -276,7 +245,7 @@ public sealed class PeerProgress
         NextIndex = MatchIndex.Next;
     }
 
-    /// <summary>The server needs entries that only a snapshot still contains.</summary>
+    /// <summary>Switches to snapshot mode, because the peer needs compacted entries.</summary>
     internal void AwaitSnapshot()
     {
         StopReplicating();
@@ -285,8 +254,8 @@ public sealed class PeerProgress
     }
 
     /// <summary>
-    /// The logs differ before <see cref="NextIndex"/>. The next probe uses a lower index, but never
-    /// one that is known to match.
+    /// Handles a rejection: the logs differ before <see cref="NextIndex"/>. The next probe starts at a lower index, but always
+    /// after <see cref="MatchIndex"/>.
     /// </summary>
     internal void OnRejected(LogIndex candidate)
     {
@@ -295,17 +264,16 @@ public sealed class PeerProgress
         LogIndex highest = LogIndex.Max(MatchIndex.Next, before.Previous);
         NextIndex = LogIndex.Max(MatchIndex.Next, LogIndex.Min(candidate, highest));
 
-        // An unchanged index means that the rejection was old. Only a new index is probed at once.
+        // An unchanged index means that the rejection was stale. Only a new index is probed at once.
         IsProbeUnanswered = NextIndex == before;
     }
 
     /// <summary>
-    /// Messages may have been lost with the old connection, so the leader probes again. A snapshot
-    /// transfer continues.
+    /// Messages may have been lost with the old connection, so the leader probes again. A snapshot transfer continues.
     /// </summary>
     internal void OnLinkUp()
     {
-        // The answer may be lost, and the time without a connection is not a response time.
+        // The response may be lost, and the time without a connection must not count as response time.
         _unansweredRound = null;
         IsLoading = false;
         IsStopping = false;

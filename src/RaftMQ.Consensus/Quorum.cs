@@ -1,17 +1,16 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Counts votes and acknowledgements. In a joint configuration a majority of the old voters and a
-/// majority of the new ones are needed (thesis §4.3). A voter is one incarnation of a node. What
-/// its previous incarnation confirmed does not count for it (docs/decisions/0002).
+/// Counts votes and acknowledgements. A joint configuration needs a majority of the old voters and a majority of the new voters
+/// (thesis §4.3). A voter is one incarnation of a node: the votes and acknowledgements of a previous incarnation do not count
+/// (docs/decisions/0002).
 /// </summary>
 /// <remarks>Source: Ongaro, "Consensus: Bridging Theory and Practice", chapters 3 and 4.</remarks>
 public static class Quorum
 {
     /// <summary>
-    /// The highest value that a majority has reached. For match indexes this is what a leader may
-    /// commit, if that entry is of its own term (§5.4.2). For read rounds it is the latest
-    /// confirmed round (thesis §6.4).
+    /// The highest value that a majority has reached. For match indexes, the result is the index that the leader may commit, if
+    /// that entry is from the leader's term (§5.4.2). For read rounds, the result is the latest confirmed round (thesis §6.4).
     /// </summary>
     /// <param name="membership">The configuration in force.</param>
     /// <param name="valueOf">The value that a voter has reached.</param>

@@ -1,29 +1,26 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>
-/// Commitment (§5.3, §5.4.2). A leader commits only entries of its own term by counting.
-/// </summary>
+/// <summary>Commitment (§5.3, §5.4.2). A leader commits by counting replicas only for entries of its own term.</summary>
 public sealed partial class RaftCore
 {
     private Func<ServerId, ulong>? _matchOf;
     private bool _commitMoved;
 
     /// <summary>
-    /// Whether this leader has committed an entry of its own term. Only then does it know which
-    /// entries are committed (§8).
+    /// Whether this leader has committed an entry of its own term. Until then, the leader does not know which entries are
+    /// committed (§8).
     /// </summary>
     public bool HasCommittedInOwnTerm => Role == Role.Leader && _log.TermAt(CommitIndex) == CurrentTerm;
 
     /// <summary>
-    /// The commit index of the leader, from its last AppendEntries. It is higher than
-    /// <see cref="CommitIndex"/> while this server is behind. It is null until the first
-    /// AppendEntries arrives after a start or after a message about a snapshot.
+    /// The leader's commit index, from the last AppendEntries. Higher than <see cref="CommitIndex"/> while this server is behind.
+    /// Null after a start or an InstallSnapshot, until the next AppendEntries arrives.
     /// </summary>
     public LogIndex? LeaderCommit { get; private set; }
 
     /// <summary>
-    /// While leading: a client of another server waits for this index. As soon as it is committed,
-    /// the leader tells that server, without waiting for the next entries or heartbeat.
+    /// While leading: records that a client of another server is waiting for this index. When the index is committed, the leader
+    /// tells that server at once, without waiting for the next entries or heartbeat.
     /// </summary>
     public void AwaitCommit(ServerId server, LogIndex index)
     {
@@ -40,8 +37,8 @@ public sealed partial class RaftCore
             : PeerFor(server)?.MatchIndex.Value ?? 0;
         var index = new LogIndex(Quorum.ReachedByMajority(Membership!, _matchOf));
 
-        // Figure 8 (§5.4.2): an entry of an earlier term can be overwritten even if a majority has
-        // it. It is committed with the first entry of this term, the no-op of BecomeLeader.
+        // Figure 8 (§5.4.2): an entry of an earlier term can be overwritten even if a majority has stored it. That entry is
+        // committed together with the first entry of this term, the no-op of BecomeLeader.
         if (index > CommitIndex && _log.TermAt(index) == CurrentTerm)
         {
             AdvanceCommit(index);
@@ -66,8 +63,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// An entry counts as uncommitted until it is also durable on the leader's own disk. Otherwise
-    /// the other servers could commit entries without end while the leader's disk hangs.
+    /// An entry counts against the limit of uncommitted entries until it is also durable on the leader's own disk. Otherwise the
+    /// followers could commit an unbounded number of entries while the leader's disk hangs.
     /// </summary>
     private void ReleaseUncommitted()
     {

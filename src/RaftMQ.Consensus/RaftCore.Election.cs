@@ -9,8 +9,8 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// How often a server repeats its pre-vote after the connection to its leader broke, one to two
-    /// heartbeats apart. The other servers may detect the failure a little later.
+    /// How many times a server retries its pre-vote after the connection to its leader broke. The retries are one to two
+    /// heartbeats apart. They are needed because the other servers may detect the failure a little later.
     /// </summary>
     private const int PreVoteRetries = 4;
 
@@ -26,8 +26,8 @@ public sealed partial class RaftCore
     private bool _isPreVote;
 
     /// <summary>
-    /// Whether this server has refused a pre-vote that cannot win without it, since it last heard a
-    /// leader. Then it does not wait for that candidate.
+    /// Whether this server has refused a pre-vote to a candidate that cannot win without it. If so, this server does not delay
+    /// its own campaign for that candidate. A message from a leader resets the flag.
     /// </summary>
     private bool _hasStoppedCandidate;
 
@@ -38,27 +38,25 @@ public sealed partial class RaftCore
     public int ElectionTimeoutTicks => _timeout.Ticks;
 
     /// <summary>
-    /// For display: the ticks until this server campaigns, whether its connection to the leader
-    /// broke, and the votes or pre-votes of a candidate.
+    /// For status output: the ticks until this server campaigns, whether the connection to the leader broke, and the number of
+    /// votes or pre-votes that this server has as a candidate.
     /// </summary>
     public (int TicksLeft, bool SuspectsLeader, bool IsPreVote, int Votes) Election => (
         Math.Min(_electionTimeoutTicks - _electionElapsedTicks, _campaignInTicks < 0 ? int.MaxValue : _campaignInTicks + 1),
         _suspectsLeader, _isPreVote, _votes.Count);
 
     /// <summary>
-    /// Whether this server may become the leader. It must be a voter, or the configuration in force
-    /// removed it and is not committed yet. In the second case only this server may have a complete
-    /// log, so it may have to lead to commit its own removal. It does not count its own vote then
-    /// (thesis §4.2.2, figure 4.6). Once it knows that the removal is committed, it no longer
-    /// campaigns.
+    /// Whether this server may become the leader. True for a voter, and for a removed voter whose removal is not committed yet.
+    /// The removed voter may be the only server with a complete log, so it may have to lead to commit its own removal. It does
+    /// not count its own vote (thesis §4.2.2, figure 4.6), and it stops campaigning when it learns that the removal is committed.
     /// </summary>
     private bool MayCampaign => Membership is { } membership && !KnowsItWasRemoved
         && (membership.Counts(_options.Self)
             || (!IsMembershipCommitted && _memberships.Count > 1 && _memberships[^2].Membership.Counts(_options.Self)));
 
     /// <summary>
-    /// Whether this server may assume that there is no leader: it has heard none for an election
-    /// timeout, or the connection to the leader broke.
+    /// Whether this server may assume that there is no leader: no leader has sent a message for an election timeout, or the
+    /// connection to the leader broke.
     /// </summary>
     private bool BelievesLeaderDead =>
         Leader is null || _suspectsLeader || (Role != Role.Leader && _electionElapsedTicks >= _timeout.Ticks);
@@ -69,9 +67,8 @@ public sealed partial class RaftCore
         bool ownVoteIsPending = Role == Role.Candidate && !_isPreVote && _durableTerm != CurrentTerm;
         if (!MayCampaign || ownVoteIsPending || IsInstallingSnapshot)
         {
-            // A disk that is slower than the election timeout could otherwise never store a vote
-            // before the next campaign begins. While a snapshot replaces the log, the end of the
-            // log is unknown, so this server cannot ask for votes.
+            // Wait until the own vote is durable: otherwise, on a disk slower than the election timeout, every campaign would
+            // time out first. Also wait while a snapshot replaces the log: a vote request needs the last entry, which is unknown.
             return;
         }
 
@@ -109,11 +106,10 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// How long this server waits before it campaigns after its leader failed. Servers that detect
-    /// the failure at the same moment would otherwise split the vote (§5.2). They campaign in the
-    /// order of their node ids, starting after the failed leader, and each gets about the time of
-    /// one election. This only saves time. If the first server loses because its log is behind, the
-    /// next one campaigns.
+    /// How long this server waits before it campaigns after its leader failed. Without the delay, servers that detect the failure
+    /// at the same moment would split the vote (§5.2). The servers campaign in the order of their node ids, starting after the
+    /// failed leader, about one election apart. The order is only an optimisation: if the first server loses because its log is
+    /// behind, the next server campaigns.
     /// </summary>
     private int CampaignDelayTicks
     {
@@ -128,8 +124,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether every reachable voter has answered and this candidate has not won. Then there is no
-    /// reason to wait for the election timer. The previous leader is not expected to answer.
+    /// Whether every reachable voter has responded and this candidate has not won. If so, the candidate need not wait for the
+    /// election timer. No response is expected from the previous leader.
     /// </summary>
     private bool HasLostElection => Role == Role.Candidate && !_isPreVote && AllReachableHaveAnswered(except: _leaderBefore);
 
@@ -195,10 +191,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A server does not check its own configuration before it votes (thesis §4.1). The candidate
-    /// addressed exactly this incarnation, so the candidate's log has the entry that made it a
-    /// voter. This server's own log may still be too short to contain that entry. Nobody asks a
-    /// wiped server for a vote before that entry exists.
+    /// A server votes without checking that its own configuration makes it a voter (thesis §4.1), because its log may lack that
+    /// entry. The request is addressed to this exact incarnation, which proves that the candidate's log has the entry. No
+    /// candidate asks a wiped server for a vote before the entry exists.
     /// </summary>
     private void OnRequestVote(RequestVote request)
     {
@@ -242,8 +237,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Without the leader, a candidate among three voters needs this server. In larger clusters it
-    /// may still win, and several servers that began at once would split the vote.
+    /// With three voters and no leader, the refused candidate cannot win, so this server skips its campaign delay. In a larger
+    /// cluster the candidate may still win, and several servers that campaign at once would split the vote.
     /// </summary>
     private void OnPreVoteRefused()
     {
@@ -302,15 +297,13 @@ public sealed partial class RaftCore
         SetLeader(leader);
         if (hasLed)
         {
-            // The election timer did not run while this server led. Any other server keeps its
-            // timer: only a message from a leader or a granted vote resets it (§5.2).
+            // Only a former leader resets the election timer here, because the timer did not run while it led. On any other
+            // server, only a message from a leader or a granted vote resets the timer (§5.2).
             ResetElectionTimer();
         }
     }
 
-    /// <summary>
-    /// Follows the sender of a message that only a leader sends, in this term or in a newer one.
-    /// </summary>
+    /// <summary>Accepts the sender as leader. The request is of a type that only leaders send, in this term or later.</summary>
     private void Follow(Message request)
     {
         Invariant.Require(request.Term > CurrentTerm || Role != Role.Leader, "a term has one leader (§5.2)");
@@ -344,8 +337,6 @@ public sealed partial class RaftCore
         _suspectsLeader = false;
     }
 
-    /// <summary>
-    /// Sends a reply now if the current term is durable, otherwise after the disk has stored it.
-    /// </summary>
+    /// <summary>Sends a reply now if the current term is durable, otherwise after the term is persisted.</summary>
     private void Reply(Message message) => (_durableTerm == CurrentTerm ? _sendNow : _sendAfterPersist).Add(message);
 }

@@ -3,44 +3,37 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Installing a snapshot on a follower (§7, Figure 13). The disk stores one piece after the other.
-/// After the last piece it replaces the log and the state, and only then does the log change here.
-/// Until then this server does not campaign, and it acknowledges no entry of the old log.
+/// Installing a snapshot on a follower (§7, Figure 13). The disk stores the pieces one by one. After the last piece, the snapshot
+/// replaces the log and the state on disk, and only then the log in memory. During that replacement, this server does not
+/// campaign and acknowledges no entry of the old log.
 /// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>
-    /// Limits how often the pause after a refused piece doubles: to about 30 election timeouts.
-    /// </summary>
+    /// <summary>Caps the exponential backoff after a refused piece at about 30 election timeouts.</summary>
     private const int MaxRefusedPieces = 6;
 
     private readonly List<SnapshotPiece> _snapshotPieces = [];
     private SnapshotReception? _reception;
     private int _refusedPieces;
 
-    /// <summary>
-    /// Whether a transfer to this server is in progress. If not, the owner may delete the pieces
-    /// that it stored.
-    /// </summary>
+    /// <summary>Whether a snapshot transfer to this server is in progress. If not, the caller may delete stored pieces.</summary>
     public bool IsReceivingSnapshot => _reception is not null;
 
     /// <summary>
-    /// Whether a leader is sending a snapshot to this server right now. Then this server is far
-    /// behind and does not know which entries are committed.
+    /// Whether a leader is actively sending a snapshot to this server. If so, this server is far behind and does not know which
+    /// entries are committed.
     /// </summary>
     public bool IsCatchingUpBySnapshot => _reception is { } reception && reception.StalledTicks < _timeout.Ticks;
 
-    /// <summary>
-    /// Whether the disk is replacing the log and the state with a complete snapshot.
-    /// </summary>
+    /// <summary>Whether the disk is replacing the log and the state with a complete snapshot.</summary>
     public bool IsInstallingSnapshot => _reception is { IsInstalling: true };
 
     private void OnInstallSnapshot(InstallSnapshot request)
     {
         if (request.Term < CurrentTerm)
         {
-            // The reply carries the newer term, so that a deposed leader steps down. The round and
-            // the number are 0, because the sender may count from 1 again (see OnAppendEntries).
+            // The reply carries the newer term, so that a deposed leader steps down. The round and the sequence number are 0,
+            // because the sender may restart and count from 1 again (see OnAppendEntries).
             Reply(AnswerTo(request with { ReadRound = 0, Number = 0 }, nextOffset: 0, isInstalled: false, isBusy: false));
             return;
         }
@@ -75,8 +68,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The log already contains the last entry of the snapshot. Installing it would only remove the
-    /// entries after that one (§7, step 6 of Figure 13).
+    /// Reports success without installing, because the log already contains the last entry of the snapshot. Installing would only
+    /// remove the later entries (§7, step 6 of Figure 13).
     /// </summary>
     private void AnswerInstalled(InstallSnapshot request)
     {
@@ -89,8 +82,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether to store a piece. The leader may restart a transfer with the first piece. A late
-    /// copy of the first piece does not restart it.
+    /// Whether to store a piece. The leader may restart a transfer by sending the first piece again. A delayed duplicate of the
+    /// first piece does not restart the transfer.
     /// </summary>
     private bool MayStore(InstallSnapshot request, bool isCurrentTransfer, bool restarts) => isCurrentTransfer
         ? (restarts || request.Offset == _reception!.NextOffset) && !_reception!.IsBusy
@@ -107,7 +100,7 @@ public sealed partial class RaftCore
         _snapshotPieces.Add(_reception!.StartWriting(request));
     }
 
-    /// <summary>A piece is durable. It is not the last one.</summary>
+    /// <summary>Call this when a piece other than the last piece is durable.</summary>
     public void OnSnapshotPieceSaved(SnapshotPiece piece)
     {
         Invariant.Require(!piece.IsLast, "the last piece of a snapshot is installed, not saved");
@@ -119,9 +112,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The disk has refused a piece, because the data is damaged or the disk is full, and has
-    /// deleted the earlier pieces. The transfer restarts after an election timeout. The pause
-    /// doubles with each refusal in a row, so that a full disk is not filled again and again.
+    /// Call this when the disk has refused a piece (damaged data or a full disk) and has deleted the earlier pieces. The transfer
+    /// restarts after an election timeout. The pause doubles with each consecutive refusal, so that a nearly full disk is not
+    /// filled again and again.
     /// </summary>
     public void OnSnapshotPieceFailed(SnapshotPiece piece)
     {
@@ -133,11 +126,9 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>
-    /// The last piece is durable, and the snapshot has replaced the log and the state.
-    /// </summary>
+    /// <summary>Call this when the last piece is durable and the snapshot has replaced the log and the state.</summary>
     /// <param name="last">The last entry that the snapshot covers.</param>
-    /// <param name="time">The time of that entry.</param>
+    /// <param name="time">The time of the snapshot's last entry.</param>
     /// <param name="configurations">The first entry of the cluster and the configuration in force
     /// at <paramref name="last"/>, in this order.</param>
     public void OnSnapshotInstalled(LogPosition last, LogTime time, IReadOnlyList<LogEntry> configurations)
@@ -169,7 +160,7 @@ public sealed partial class RaftCore
         (_reception, _refusedPieces) = (null, 0);
     }
 
-    /// <summary>A leader that has been replaced needs no answer.</summary>
+    /// <summary>Responds to the sender of the snapshot, unless a newer term has begun.</summary>
     private void AnswerForReception(bool isInstalled)
     {
         if (_reception!.Term == CurrentTerm)
@@ -182,10 +173,7 @@ public sealed partial class RaftCore
         new(_options.Self, request.From, CurrentTerm, request.Snapshot, nextOffset, isInstalled, request.ReadRound,
             AcceptsPublishes, request.Number, isBusy);
 
-    /// <summary>
-    /// Gives up a transfer from which no more pieces arrive, so that the stored pieces can be
-    /// deleted.
-    /// </summary>
+    /// <summary>Aborts a stalled transfer, so that the stored pieces can be deleted.</summary>
     private void TickReception()
     {
         _reception?.Tick();

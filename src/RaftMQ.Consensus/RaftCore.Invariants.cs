@@ -1,9 +1,6 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>
-/// Invariants that are checked after every step, in release builds too (Figure 3 and
-/// docs/internals).
-/// </summary>
+/// <summary>Invariants that are checked after every step, in release builds too (Figure 3 and docs/internals).</summary>
 public sealed partial class RaftCore
 {
     private Term _highestTermSeen;

@@ -3,8 +3,7 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The leader: proposals (§5.3), stepping down without a majority (thesis §6.2), and leadership
-/// transfer (thesis §3.10).
+/// The leader: proposals (§5.3), stepping down without a majority (thesis §6.2), and leadership transfer (thesis §3.10).
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -20,9 +19,9 @@ public sealed partial class RaftCore
     private int _heartbeatsInWindow;
 
     /// <summary>
-    /// While leading: the number and payload bytes of the leader's own entries that are not
-    /// committed or not durable here. Commands are limited. A no-op and a configuration are always
-    /// accepted, because the leader needs them.
+    /// While leading: the count and the payload bytes of the leader's own entries that are not yet both committed and durable on
+    /// this server. Only commands are refused at the limit. No-ops and configurations are always accepted, because the leader
+    /// needs them.
     /// </summary>
     public (int Entries, long Bytes) Uncommitted => (_uncommitted.Count, _uncommittedBytes);
 
@@ -30,33 +29,30 @@ public sealed partial class RaftCore
     public NodeMap<PeerProgress> Peers => _peers;
 
     /// <summary>
-    /// While leading: whether a majority, including this server, is reachable and has disk space
-    /// for publishes.
+    /// While leading: whether a majority, including this server, is reachable and has disk space for publishes.
     /// </summary>
     public bool MajorityAcceptsPublishes =>
         Role == Role.Leader
         && Quorum.IsMajority(Membership!, _isWritable ??= server =>
             server == _options.Self ? AcceptsPublishes : PeerFor(server) is { AcceptsPublishes: true } peer && IsActive(peer));
 
-    /// <summary>
-    /// While leading: whether a server has answered within the last election timeout.
-    /// </summary>
+    /// <summary>While leading: whether the peer has responded within the last election timeout.</summary>
     public bool IsActive(PeerProgress peer) => peer.SilentTicks < _timeout.Ticks;
 
     /// <summary>
-    /// Whether this server's disk has space for publishes. Every acknowledgement tells the leader.
+    /// Whether this server's disk has space for publishes. Every acknowledgement reports this flag to the leader.
     /// </summary>
     public bool AcceptsPublishes { get; set; } = true;
 
     /// <summary>
-    /// Whether this server's disk has space for any new entries. If not, it still acknowledges and
-    /// commits the entries that it has, and the leader keeps the others.
+    /// Whether this server's disk has space for any new entries. If not, this server still acknowledges and commits the entries
+    /// that it has. The leader keeps the remaining entries.
     /// </summary>
     public bool HasSpaceForEntries { get; set; } = true;
 
     /// <summary>
-    /// Whether this server is shutting down. It still votes and refuses leadership transfers. It
-    /// campaigns only if no other server wins within an election timeout.
+    /// Whether this server is shutting down. A stopping server still votes, but refuses leadership transfers. It campaigns only
+    /// if no other server wins within an election timeout.
     /// </summary>
     public bool IsStopping { get; set; }
 
@@ -88,8 +84,9 @@ public sealed partial class RaftCore
     /// Transfers leadership to another voter (thesis §3.10). The leader refuses proposals until the
     /// other voter leads or an election timeout has passed.
     /// </summary>
-    /// <param name="target">The voter that shall lead, or null for the one with the most complete
-    /// log. A voter that needs a snapshot is never chosen.</param>
+    /// <param name="target">
+    /// The next leader, or null for the voter with the most complete log. A voter that needs a snapshot is never chosen.
+    /// </param>
     /// <returns>False if this server does not lead or no voter can take over.</returns>
     public bool TransferLeadership(NodeId? target)
     {
@@ -106,14 +103,14 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// While leading: whether a server can become the leader now. It must be a voter that stays, it
-    /// must have answered recently, and it must not need a snapshot.
+    /// While leading: whether the peer can become the leader now. The peer must be a voter that is not being removed, must have
+    /// responded recently, and must not need a snapshot.
     /// </summary>
     public bool CanLeadNow(PeerProgress peer) => MayCampaignWhenAsked(peer) && IsActive(peer);
 
     /// <summary>
-    /// While leading: whether another voter is connected and not shutting down. It may still have
-    /// to catch up before it can lead.
+    /// While leading: whether another voter is connected and not shutting down. That voter may still have to catch up before it
+    /// can lead.
     /// </summary>
     public bool HasPossibleSuccessor => _peers.Any(IsPossibleLeader);
 
@@ -175,10 +172,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A leader that hears no majority for an election timeout steps down (thesis §6.2). Its own
-    /// messages may still arrive, for example when only one direction of the network fails. It
-    /// therefore tells the best follower to campaign at once. Without that, the followers would
-    /// believe in this leader for one or two more timeouts.
+    /// A leader steps down if no majority has responded for an election timeout (thesis §6.2). The leader's own messages may
+    /// still arrive, for example when the network fails in only one direction. So the leader tells the most up-to-date follower
+    /// to campaign at once. Otherwise the followers would wait for one or two more timeouts.
     /// </summary>
     private void CheckQuorum()
     {
@@ -202,8 +198,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Adapts the election timeout to twice the time in which a majority answers. Slow servers
-    /// outside that majority do not make it longer (docs/decisions/0012).
+    /// Adapts the election timeout to twice the response time of a majority. Slow servers outside that majority do not increase
+    /// the timeout (docs/decisions/0012).
     /// </summary>
     private void AdaptTimeout()
     {
@@ -230,9 +226,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The wait in progress counts only up to the current timeout. So it can keep the timeout from
-    /// becoming shorter, but cannot make it longer. Otherwise a leader without a majority would
-    /// extend its own leadership.
+    /// The peer's response time. An unfinished wait is capped, so it can keep the timeout from shrinking but cannot increase the
+    /// timeout. Otherwise a leader without a majority would extend its own leadership.
     /// </summary>
     private int WaitOf(PeerProgress peer) => Math.Max(peer.Waits.Ticks, Math.Min(peer.WaitingTicks, _timeout.WaitTicks));
 

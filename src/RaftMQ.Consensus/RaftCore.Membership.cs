@@ -1,15 +1,13 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Membership changes (thesis chapter 4, docs/decisions/0002 and 0010). A configuration is in force
-/// as soon as it is in the log. It is reverted when its entry is truncated. Only one may be
-/// uncommitted.
+/// Membership changes (thesis chapter 4, docs/decisions/0002 and 0010). A configuration is in force as soon as it is in the log,
+/// and is reverted when its entry is truncated. At most one configuration may be uncommitted.
 /// </summary>
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// How many election timeouts long a leader still sends the log to a removed server, so that
-    /// the server learns of its removal.
+    /// For how many election timeouts a leader keeps replicating to a removed server, so that the server learns of its removal.
     /// </summary>
     private const int RemovedPeerTimeouts = 10;
 
@@ -19,8 +17,7 @@ public sealed partial class RaftCore
     private LogPosition _reportedRemoval;
 
     /// <summary>
-    /// The configuration in force: the latest one in the log, committed or not. Null on an
-    /// uninitialised server.
+    /// The configuration in force: the latest one in the log, committed or not. Null on an uninitialised server.
     /// </summary>
     public Membership? Membership => _memberships.Count > 0 ? _memberships[^1].Membership : null;
 
@@ -34,27 +31,23 @@ public sealed partial class RaftCore
     private bool IsMembershipSettled =>
         _memberships.Count > 0 && _memberships[^1].Index <= LogIndex.Min(CommitIndex, _durableIndex);
 
-    /// <summary>
-    /// The latest committed configuration and all later ones in the log. Each of them may turn out
-    /// to be the one in force.
-    /// </summary>
+    /// <summary>The latest committed configuration and all later configurations. Any of them may end up in force.</summary>
     public IEnumerable<Membership> MembershipsThatMayBeInForce =>
         _memberships.Skip(_memberships.FindLastIndex(configuration => configuration.Index <= CommitIndex))
             .Select(configuration => configuration.Membership);
 
     /// <summary>
-    /// Whether this incarnation is or was a voter, according to this log. Configurations that were
-    /// compacted since the process started count too.
+    /// Whether this incarnation is or was a voter, according to this log. Includes configurations that were compacted since the
+    /// process started.
     /// </summary>
     public bool WasEverVoter =>
         _wasVoterBeforeLog || _memberships.Exists(configuration => configuration.Membership.Counts(_options.Self));
 
     /// <summary>
-    /// Whether this incarnation was a voter and knows that its removal is committed. There are two
-    /// cases. Its own log has a committed configuration without it, and no later one adds it again.
-    /// Or another server has reported such a configuration, and it is at least as new as the latest
-    /// one in this log. Terms are compared before indexes, because a later leader may have
-    /// overwritten an entry with a high index.
+    /// Whether this incarnation was a voter and knows that its removal is committed. There are two cases:
+    /// (1) This log has a committed configuration without this server, and no later configuration adds the server again.
+    /// (2) Another server has reported a committed configuration without this server, at least as new as the latest configuration
+    /// in this log. Terms are compared before indexes, because a later leader may have overwritten an entry with a high index.
     /// </summary>
     public bool KnowsItWasRemoved
     {
@@ -74,32 +67,32 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// While leading: whether a server has answered within an election timeout, and its last round
-    /// of catching up was shorter than <see cref="LongestRoundOf"/>.
+    /// While leading: whether the peer has responded within an election timeout, and its last catch-up round was shorter than
+    /// <see cref="LongestRoundOf"/>.
     /// </summary>
     public bool HasCaughtUp(PeerProgress peer) => IsActive(peer) && peer.LongestRoundTicks < LongestRoundOf(peer);
 
     /// <summary>
-    /// While leading: the longest time, in ticks, that a round may take for a server that has
-    /// caught up. The thesis (§4.2.1) requires an election timeout. The measured delay of the
-    /// server is added, up to another election timeout. The election timeout follows a majority
-    /// (docs/decisions/0012), so a distant server would otherwise never qualify.
+    /// While leading: the peer has caught up when a catch-up round takes fewer ticks than this limit. The thesis (§4.2.1) uses
+    /// one election timeout. This limit adds the peer's measured response time, up to another election timeout. Otherwise a
+    /// distant server would never qualify, because the election timeout adapts only to the fastest majority
+    /// (docs/decisions/0012).
     /// </summary>
     public int LongestRoundOf(PeerProgress peer) => _timeout.Ticks + Math.Min(peer.Waits.Ticks, _timeout.Ticks);
 
     /// <summary>
-    /// While leading: whether a majority of a configuration has answered within an election
-    /// timeout. This leader counts if it is a voter there.
+    /// While leading: whether a majority of the given configuration has responded within an election timeout. This leader counts
+    /// if it is a voter in that configuration.
     /// </summary>
     public bool HearsMajorityOf(Membership membership) =>
         Quorum.IsMajority(membership, server =>
             server == _options.Self || (PeerFor(server) is { HasAnswered: true } peer && IsActive(peer)));
 
     /// <summary>
-    /// Proposes a configuration that is one step away from the one in force
-    /// (<see cref="Consensus.Membership.MayBeFollowedBy"/>). When a joint configuration is
-    /// committed, this leader or a later one appends the final configuration. A configuration
-    /// without a reachable majority is refused, because it could not commit anything.
+    /// Proposes a configuration that is one step away from the configuration in force
+    /// (<see cref="Consensus.Membership.MayBeFollowedBy"/>). When a joint configuration is committed, this leader or a later
+    /// leader appends the final configuration. A configuration without a reachable majority is refused, because it could not
+    /// commit anything.
     /// </summary>
     public ProposeResult ProposeMembership(LogTime time, Membership target)
     {
@@ -129,9 +122,8 @@ public sealed partial class RaftCore
             "the first entry of a cluster is entry 1 of term 1");
         ServerId creator = BootstrapEntry.Decode(firstEntry.Payload).Creator;
 
-        // A torn write may have stored a term without this entry. It was the term of this entry, or
-        // a later one from the same step. No message that depends on it was sent, and a term never
-        // decreases (§5.1).
+        // A torn write may have stored a term but not this entry. That term is the term of this entry, or a later term from the
+        // same step. No message that depends on the term was sent. Keep a later term, because terms never decrease (§5.1).
         if (CurrentTerm <= firstEntry.Term)
         {
             CurrentTerm = firstEntry.Term;
@@ -148,9 +140,7 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>
-    /// A server has connected. From now on messages reach this incarnation of the node.
-    /// </summary>
+    /// <summary>Call this when a server has connected. From now on, messages to its node reach this incarnation.</summary>
     public void OnLinkUp(ServerId server)
     {
         _linked[server.Node] = server;
@@ -173,7 +163,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A connection closed and the server refused a new one. The server is probably dead. This only
+    /// Call this when a connection has closed and the server refuses to reconnect, so the server is probably down. This hint only
     /// speeds up elections and never affects safety.
     /// </summary>
     public void OnLinkDown(ServerId server)
@@ -222,8 +212,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Stops sending the log to a removed server when it knows of its removal or after a time
-    /// limit. Nothing else tells it about the removal.
+    /// Stops replicating to a removed server once the server knows of its removal, or after a timeout. Until then, replication is
+    /// how the server learns of the removal.
     /// </summary>
     private void TickRemovedPeers()
     {
@@ -247,16 +237,13 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>
-    /// Entries up to the log's base are committed, so truncation never removes their
-    /// configurations.
-    /// </summary>
+    /// <summary>Entries up to the log's base are committed, so truncation never removes their configurations.</summary>
     private void RevertMemberships(LogIndex truncatedFrom) =>
         _memberships.RemoveAll(configuration => configuration.Index >= truncatedFrom);
 
     /// <summary>
-    /// Keeps the last removed configuration, because it is still in force. The snapshot contains it
-    /// too.
+    /// Drops the configurations of compacted entries, except the latest: that configuration is still in force. The snapshot
+    /// contains it too.
     /// </summary>
     private void ReleaseMemberships(LogIndex upTo)
     {
@@ -266,9 +253,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Creates the progress of each other member: of the connected incarnation, or of the one in
-    /// the configuration if none has ever connected. Removed members that are still connected stay
-    /// for a while.
+    /// Starts tracking the progress of every other member. Tracks the connected incarnation, or the incarnation in the
+    /// configuration if the node has never connected. Removed members that are still connected are tracked for a while.
     /// </summary>
     private void UpdatePeers()
     {

@@ -3,32 +3,32 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Detection of a data folder that was restored from an old copy (docs/decisions/0004). Such a
-/// folder has lost votes and entries that this incarnation had confirmed. Every server remembers,
-/// for each other server, the highest term in which that server confirmed something durable. A
-/// leader also remembers which entries it acknowledged. When a server connects, the others send it
-/// what they remember. If its folder holds less, it stops voting and acknowledging. An old copy
-/// stays undetected while the servers that remember are down.
+/// Detection of a data folder that was restored from an old copy (docs/decisions/0004). A restored folder has lost votes and
+/// entries that this incarnation had confirmed.
+/// Every server remembers the highest term in which each peer confirmed something durable. A leader also remembers which entries
+/// each peer acknowledged. When a peer connects, the server sends these values to the peer. If the peer's folder contains less,
+/// the peer stops voting and acknowledging.
+/// An old copy stays undetected while all servers that remember more are down.
 /// </summary>
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// What each server has confirmed as durable. For each node this holds the last incarnation
-    /// that sent a message, and the member of the configuration at that time. Somebody may restore
-    /// an old copy of that member while its replacement is still catching up.
+    /// What each server has confirmed as durable. Up to two incarnations of a node are kept: the last incarnation that sent a
+    /// message, and the incarnation that was in the configuration at that time. The second is needed because its folder may be
+    /// restored from an old copy while the replacement is still catching up.
     /// </summary>
     private readonly Dictionary<ServerId, (Term Term, LogIndex Match)> _claims = [];
 
     /// <summary>
-    /// The evidence that the data folder is an old copy, otherwise null. Such a server has lost
-    /// votes or entries that others rely on. It only applies entries that it knows to be committed,
-    /// and it tells leaders why it does not take part.
+    /// The evidence that the data folder is an old copy, otherwise null. A server with an old copy has lost votes or entries that
+    /// others rely on. The server only applies entries that it knows to be committed, and tells leaders why it does not
+    /// participate.
     /// </summary>
     public OlderCopy? OlderCopy { get; private set; }
 
     /// <summary>
-    /// The cluster has accepted a later process of this server, while this one runs. So there is
-    /// another copy of its data folder, and this one takes no part any more.
+    /// Call this when the cluster has accepted a newer process of this server while this process still runs. Another copy of the
+    /// data folder must exist, so this process stops participating.
     /// </summary>
     public void OnReplaced()
     {
@@ -40,8 +40,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Handles a notice about this server's own past. An uninitialised server handles it too: its
-    /// folder may be a copy from before it was initialised.
+    /// Compares this server's state with what a peer remembers about it. An uninitialised server compares too, because its folder
+    /// may be a copy from before the initialisation.
     /// </summary>
     private void OnHistoryNotice(HistoryNotice notice)
     {
@@ -70,10 +70,7 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>
-    /// Drops the messages that were queued before this server learned that its folder is an old
-    /// copy.
-    /// </summary>
+    /// <summary>Drops the messages that were queued before this server learned that its folder is an old copy.</summary>
     private void DropMessagesAsOlderCopy()
     {
         if (OlderCopy is not null)
@@ -92,8 +89,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Remembers what a message confirms. Its sender sends these messages only after its term is
-    /// durable. Read requests and pre-votes do not confirm anything.
+    /// Remembers the term and the match index that a message confirms. Only message types that are sent after the sender's term
+    /// is durable count. Read requests and pre-votes confirm nothing.
     /// </summary>
     private void RecordClaim(Message message)
     {
@@ -129,8 +126,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Tells a connected server that the latest committed configuration lacks it. The notice at the start of the connection may
-    /// have named an older configuration than the server has in its log, and that one proves nothing to it.
+    /// Tells a connected server that it is not in the latest committed configuration. The notice at the start of the connection
+    /// may not have been enough: a server ignores a reported configuration that is older than the latest in its own log.
     /// </summary>
     public void SendRemovalNotice(ServerId server)
     {
@@ -141,8 +138,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Tells a server that has connected what this server remembers about it, and whether it was
-    /// removed.
+    /// Tells a newly connected peer what this server remembers about the peer, and whether the peer was removed.
     /// </summary>
     private void SendHistoryNotice(ServerId server)
     {
@@ -157,9 +153,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The position of the latest committed configuration if that does not contain the node;
-    /// otherwise zero. Later configurations do not matter: a leader still sends the log to the
-    /// members of those.
+    /// The position of the latest committed configuration if the node is not in it; otherwise zero. Later configurations do not
+    /// matter, because a leader still replicates to their members.
     /// </summary>
     private LogPosition RemovalOf(NodeId node)
     {

@@ -1,8 +1,8 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Which state is durable on this server (Figure 2, "persistent state"). Writes complete in order.
-/// A truncation limits what the writes in progress will make durable.
+/// Tracks which state is durable on this server (Figure 2, "persistent state"). Writes complete in order. After a truncation, a
+/// pending write counts only up to the truncation point.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -13,13 +13,12 @@ public sealed partial class RaftCore
 
     /// <param name="Term">The current term when the write was created.</param>
     /// <param name="Last">The end of the log when the write was created.</param>
-    /// <param name="DurableUpTo">The last entry of the current log that this write makes durable.
-    /// It is lower than <see cref="Last"/> after a truncation.</param>
+    /// <param name="DurableUpTo">
+    /// The last entry of the current log that this write makes durable. Lower than <see cref="Last"/> after a truncation.
+    /// </param>
     private readonly record struct PendingWrite(Term Term, LogPosition Last, LogIndex DurableUpTo);
 
-    /// <summary>
-    /// The write with this term and this last entry is durable, and so are all writes before it.
-    /// </summary>
+    /// <summary>Call this when the write with this term and last entry is durable. All earlier writes are durable too.</summary>
     public void OnPersisted(Term term, LogPosition last)
     {
         bool found = false;
@@ -46,8 +45,8 @@ public sealed partial class RaftCore
     public LogIndex DurableIndex => _durableIndex;
 
     /// <summary>
-    /// The owner has applied the entries up to this index. They may leave memory when they are
-    /// durable and <see cref="RaftOptions.TailBytes"/> is exceeded.
+    /// Call this when the entries up to this index are applied. Applied and durable entries may be evicted from memory when
+    /// <see cref="RaftOptions.TailBytes"/> is exceeded.
     /// </summary>
     public void OnApplied(LogIndex index) => _log.EvictUpTo(LogIndex.Min(index, _durableIndex), _options.TailBytes);
 

@@ -3,12 +3,11 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Linearizable reads with ReadIndex (thesis §6.4). The leader first commits an entry of its own
-/// term. It then records its commit index and starts a round of heartbeats. When a majority has
-/// answered that round, the read may use the recorded index. All reads between two calls of
-/// <see cref="Drain"/> share one round. A follower asks the leader for the index. One request
-/// covers all reads that wait there, because an index for the latest read is also valid for the
-/// earlier ones.
+/// Linearizable reads with ReadIndex (thesis §6.4). The leader first commits an entry of its own term. For a read, the leader
+/// records its commit index and starts a round of heartbeats. When a majority has acknowledged that round, the read may use the
+/// recorded index. All reads between two calls of <see cref="Drain"/> share one round.
+/// A follower asks the leader for the index. One request covers all waiting reads of the follower, because an index for the
+/// latest read is also valid for the earlier reads.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -26,17 +25,16 @@ public sealed partial class RaftCore
     private readonly record struct PendingRead(ReadId Read, ServerId From, ulong Round, LogIndex Index);
 
     /// <summary>
-    /// The number of reads that wait for a confirmation of leadership, on this server and at the
-    /// leader. Each is at most <see cref="RaftOptions.MaxPendingReads"/>.
+    /// The number of reads that wait for a confirmation of leadership: on this server, and forwarded to the leader. Each count is
+    /// at most <see cref="RaftOptions.MaxPendingReads"/>.
     /// </summary>
     public (int Here, int AtTheLeader) PendingReads => (_confirming.Count + _parked.Count, _forwardedReads.Count);
 
-    /// <summary>The newest round of heartbeats that this server has begun. It never falls.</summary>
+    /// <summary>The newest round of heartbeats that this server has begun. The round never decreases.</summary>
     public ulong Round => _readRound;
 
     /// <summary>
-    /// While leading: the newest round that a majority has answered. No later leader was elected
-    /// before that round began.
+    /// While leading: the newest round that a majority has acknowledged. No later leader was elected before that round began.
     /// </summary>
     public ulong ConfirmedRound => Quorum.ReachedByMajority(
         Membership!, _roundOf ??= server =>
@@ -44,12 +42,11 @@ public sealed partial class RaftCore
             : PeerFor(server)?.AckedRound ?? 0);
 
     /// <summary>
-    /// Requests an index to read at (thesis §6.4). A follower asks the leader. The answer appears
-    /// in <see cref="RaftOutput.ReadsReady"/> or <see cref="RaftOutput.ReadsLost"/>.
+    /// Requests a read index (thesis §6.4). A follower asks the leader. The result appears in <see cref="RaftOutput.ReadsReady"/>
+    /// or <see cref="RaftOutput.ReadsLost"/>.
     /// </summary>
-    /// <param name="read">Higher than every earlier number.</param>
-    /// <returns>False if no leader is known or too many reads are waiting. Then nothing was
-    /// requested.</returns>
+    /// <param name="read">Must be higher than every earlier read id.</param>
+    /// <returns>False if nothing was requested, because no leader is known or too many reads are waiting.</returns>
     public bool RequestRead(ReadId read)
     {
         if (Role == Role.Leader)
@@ -156,10 +153,7 @@ public sealed partial class RaftCore
         _forwardedReads.Clear();
     }
 
-    /// <summary>
-    /// Requests and answers may be lost. Waiting reads are requested again once per heartbeat
-    /// interval.
-    /// </summary>
+    /// <summary>Retries the waiting reads once per heartbeat interval, because requests and responses may be lost.</summary>
     private void TickForwardedReads()
     {
         if (++_ticksSinceForwarding >= _options.HeartbeatTicks)
@@ -189,8 +183,7 @@ public sealed partial class RaftCore
 
     private void OnReadIndexResponse(ReadIndexResponse response)
     {
-        // A higher number than the latest request belongs to a request of this server's previous
-        // process.
+        // A read id higher than that of the latest request was sent by this server's previous process.
         bool isAwaited = response.Term == CurrentTerm && Leader == response.From
             && response.Read.Value <= _latestForwardedRead.Value;
         while (isAwaited && _forwardedReads.TryPeek(out ReadId read) && read.Value <= response.Read.Value)

@@ -2,15 +2,10 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Consensus;
 
-/// <summary>
-/// Log replication (§5.3). Followers check, append and truncate their log only here. Leaders send
-/// entries.
-/// </summary>
+/// <summary>Log replication (§5.3). Followers check, append and truncate their log only here. Leaders send entries.</summary>
 public sealed partial class RaftCore
 {
-    /// <summary>
-    /// A follower with a full disk repeats its rejection only every 100 heartbeats.
-    /// </summary>
+    /// <summary>A follower with a full disk repeats its rejection only every 100 heartbeats.</summary>
     private const int RejectionIntervalHeartbeats = 100;
 
     private readonly NodeMap<PeerProgress> _peers = new();
@@ -21,10 +16,9 @@ public sealed partial class RaftCore
     {
         if (request.Term < CurrentTerm)
         {
-            // The reply carries the newer term, so that a deposed leader steps down. It does not
-            // repeat the read round: after a restart the sender may lead the newer term and count
-            // its rounds from 1 again. It would mistake this reply for an answer to one of the new
-            // rounds.
+            // The reply carries the newer term, so that a deposed leader steps down. The reply does not echo the read round:
+            // after a restart, the sender may lead the newer term and count its rounds from 1 again. The sender would then
+            // mistake this reply for the acknowledgement of a new round.
             RejectEntries(request, readRound: 0);
             return;
         }
@@ -55,19 +49,15 @@ public sealed partial class RaftCore
         Acknowledge(request, lastNew);
     }
 
-    /// <summary>
-    /// Reports that the entry before the new ones is missing or has another term.
-    /// </summary>
+    /// <summary>Reports that the entry before the new ones is missing or has another term.</summary>
     private void RejectPrevious(AppendEntries request)
     {
         bool mayCommitMore = request.LeaderCommit > CommitIndex && _log.Last.Index > CommitIndex;
         if (!HasSpaceForEntries && _rejectionPauseTicks > 0 && (!mayCommitMore || CommitIndex == _rejectedAtCommit))
         {
-            // After a conflict the leader would send the missing entries again, and the full disk
-            // could not store them. So this reply names no conflict, and the leader waits. There is
-            // one exception: if the leader has committed more entries, some that are already here
-            // may be committed too. Then this follower names the conflict once, so that the leader
-            // checks them.
+            // The disk is full and could not store the entries that the leader resends after a conflict. So this reply has no
+            // conflict hint, and the leader waits. One exception: if the leader's commit index is ahead, some entries in this log
+            // may be committed too. Then this follower sends the hint once, so that the leader checks those entries.
             RejectEntries(request, request.ReadRound);
             return;
         }
@@ -78,10 +68,8 @@ public sealed partial class RaftCore
         RejectEntries(request, request.ReadRound, ConflictAt(request.Previous.Index));
     }
 
-    /// <param name="request">The request that is answered.</param>
-    /// <param name="readRound">The read round that the answer confirms; 0 for none.</param>
-    /// <param name="conflict">Where the logs differ. If it is zero, the leader sends nothing
-    /// else.</param>
+    /// <param name="readRound">The read round that the response confirms; 0 for none.</param>
+    /// <param name="conflict">Where the logs differ. Zero means that the leader must not retry with other entries.</param>
     private void RejectEntries(AppendEntries request, ulong readRound, LogPosition conflict = default) =>
         Reply(new AppendEntriesResponse(
             _options.Self, request.From, CurrentTerm, Success: false, LogIndex.Zero, conflict, readRound, AcceptsPublishes));
@@ -174,8 +162,8 @@ public sealed partial class RaftCore
         _peers.TryGetValue(server.Node, out PeerProgress? peer) && peer.Server == server ? peer : null;
 
     /// <summary>
-    /// Records what every answer to a leader contains. Returns null if the answer is not for this
-    /// leader, or if its newer term makes this server step down.
+    /// Records the fields that all responses to a leader have. Returns null if the response is not for this leader, or if the
+    /// response has a newer term, which makes this server step down.
     /// </summary>
     private PeerProgress? RecordAnswer(Message response, ulong readRound, bool acceptsPublishes)
     {
@@ -208,8 +196,7 @@ public sealed partial class RaftCore
         }
         else if (peer.Transfer is { } transfer && transfer.Snapshot.Index <= peer.MatchIndex)
         {
-            // The leader has removed more of its log since then, so this server needs a newer
-            // snapshot.
+            // The leader has compacted more of its log during the transfer, so the peer needs a newer snapshot.
             peer.Transfer = null;
         }
 
@@ -217,9 +204,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The next index to try after a rejection (§5.3): the one after this log's last entry of the
-    /// conflicting term. If this log has no entry of that term, it is the follower's first entry of
-    /// that term.
+    /// The next index to try after a rejection (§5.3): the index after the leader's last entry of the conflicting term. If the
+    /// leader has no entry of that term, returns the follower's first index of that term.
     /// </summary>
     private LogIndex NextIndexAfterConflict(LogPosition conflict)
     {
@@ -323,8 +309,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Continues with entries that were loaded from disk for a <see cref="LoadRequest"/>. If there
-    /// are none, the log has been compacted and the follower needs a snapshot (§7).
+    /// Call this with the entries that were loaded from disk for a <see cref="LoadRequest"/>. No entries means that the log has
+    /// been compacted and the follower needs a snapshot (§7).
     /// </summary>
     public void OnEntriesLoaded(LoadRequest request, ReadOnlyMemory<LogEntry> entries)
     {

@@ -3,9 +3,8 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Log compaction on the leader (§7). The owner saves snapshots of its state and then removes the
-/// log before them. If a follower needs removed entries, the leader sends it the newest snapshot in
-/// pieces. The content of a snapshot is unknown here.
+/// Log compaction on the leader (§7). The caller saves snapshots of the state machine and then removes the entries that they
+/// cover. If a follower needs removed entries, the leader sends the newest snapshot in pieces. Raft does not parse snapshots.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -19,13 +18,14 @@ public sealed partial class RaftCore
     private LogPosition _newestSnapshot;
 
     /// <summary>
-    /// While leading: the snapshots that are being sent, and those that followers have installed
-    /// while they still need the log after them. The owner must keep these snapshots and the log
-    /// after them.
+    /// While leading: collects the snapshots that the caller must keep, together with the log after them. A snapshot is in use
+    /// while it is being sent, and while a follower that installed it is still catching up.
     /// </summary>
     /// <param name="into">Receives each snapshot once.</param>
-    /// <param name="isShortOfSpace">Whether the disk is too full to keep the log for followers that
-    /// catch up. They may need another snapshot then.</param>
+    /// <param name="isShortOfSpace">
+    /// Whether the disk is too full to keep the log for followers that are catching up. Those followers may then need another
+    /// snapshot.
+    /// </param>
     public void CollectSnapshotsInUse(List<LogPosition> into, bool isShortOfSpace)
     {
         if (Role != Role.Leader)
@@ -44,9 +44,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// While leading: whether a follower still needs the log before the newest snapshot. The next
-    /// snapshot would remove that log, so the owner waits. A follower without progress for
-    /// <see cref="RaftOptions.SnapshotPatienceTicks"/> does not count.
+    /// While leading: whether a follower still needs the log before the newest snapshot. If so, the caller delays the next
+    /// snapshot, which would remove that part of the log. A follower without progress for
+    /// <see cref="RaftOptions.SnapshotPatienceTicks"/> is ignored.
     /// </summary>
     public bool FollowerNeedsOlderLog
     {
@@ -66,8 +66,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The owner has a durable snapshot up to this entry. Also call this after a start, for the
-    /// newest snapshot on disk. An older snapshot than the last one has no effect.
+    /// Call this when a snapshot up to this entry is durable, and after a start for the newest snapshot on disk. A snapshot older
+    /// than the newest known snapshot is ignored.
     /// </summary>
     public void OnSnapshotSaved(LogPosition last)
     {
@@ -76,8 +76,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The owner is about to remove the log up to this index, at most up to the newest snapshot. An
-    /// index at or before the log's base has no effect.
+    /// Call this before removing the log up to this index from disk. The newest snapshot must cover the index. An index at or
+    /// before the log's base has no effect.
     /// </summary>
     public void CompactLog(LogIndex upTo)
     {
@@ -93,10 +93,7 @@ public sealed partial class RaftCore
         ReleaseMemberships(upTo);
     }
 
-    /// <summary>
-    /// Continues with the bytes that <see cref="RaftOutput.SnapshotLoads"/> asked for.
-    /// </summary>
-    /// <param name="request">The request.</param>
+    /// <summary>Call this with the bytes that <see cref="RaftOutput.SnapshotLoads"/> requested.</summary>
     /// <param name="data">The bytes from the requested offset on, at most as many as requested.
     /// Empty only at the end of the snapshot.</param>
     /// <param name="isLast">Whether the snapshot ends here.</param>
@@ -111,31 +108,24 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>
-    /// The owner no longer has the requested snapshot. The transfer restarts with the newest one.
-    /// </summary>
+    /// <summary>Call this when the requested snapshot no longer exists. The transfer restarts with the newest snapshot.</summary>
     public void OnSnapshotGone(SnapshotLoad request)
     {
         if (PeerWaitingFor(request) is { } peer)
         {
-            // If the newest snapshot itself is missing, an immediate retry would repeat without
-            // end.
+            // If the newest snapshot itself is missing, an immediate retry would loop forever.
             peer.PauseTicks = request.Snapshot == _newestSnapshot ? _options.HeartbeatTicks : 0;
             peer.Transfer = null;
         }
     }
 
-    /// <summary>
-    /// Returns null for an outdated request: the transfer has restarted or continued at another
-    /// offset.
-    /// </summary>
+    /// <summary>Returns null for an outdated request: the transfer has restarted or continued at another offset.</summary>
     private PeerProgress? PeerWaitingFor(SnapshotLoad request) =>
         Role == Role.Leader && PeerFor(request.For) is { } peer && peer.Transfer?.Loading == request ? peer : null;
 
     private void SendSnapshot(PeerProgress peer)
     {
-        // An unreachable server gets only heartbeats. A transfer to it would keep the snapshot on
-        // disk for nothing.
+        // An unreachable server gets only heartbeats. A transfer would needlessly keep the snapshot on disk.
         bool isThere = peer.HasAnswered && IsActive(peer);
         if (peer.Transfer is null && peer.PauseTicks == 0 && isThere)
         {
@@ -148,8 +138,8 @@ public sealed partial class RaftCore
             _snapshotLoads.Add(transfer.Loading.Value);
         }
 
-        // Heartbeats are sent besides the pieces. A follower answers a piece only when it is
-        // durable, and that can take long.
+        // Heartbeats continue during a transfer, because a follower acknowledges a piece only when the piece is durable, which
+        // can take a long time.
         if (peer.HeartbeatDue || peer.SentRound < _readRound)
         {
             SendPiece(peer, ReadOnlyMemory<byte>.Empty, isLast: false);
@@ -178,8 +168,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        // The numbers restart when a removed server is added again. A number that was not used yet
-        // belongs to an old message.
+        // Sequence numbers restart when a removed server is added again. So a number that was not sent yet is stale too.
         bool isLate = response.Number < peer.AnsweredNumber || response.Number > peer.SentNumber;
         peer.AnsweredNumber = isLate ? peer.AnsweredNumber : response.Number;
         if (response.IsInstalled)
@@ -196,9 +185,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Newer snapshots remove the entries that were appended during a transfer. The follower would
-    /// then need another snapshot, again and again. So the log is kept for as long as the transfer
-    /// took, within limits, and only while the follower answers.
+    /// Keeps the entries that were appended during a transfer. If a newer snapshot removed them, the follower would need another
+    /// snapshot, again and again. The entries are kept for as long as the transfer took (within limits), and only while the
+    /// follower responds.
     /// </summary>
     private void KeepLogAfterTransfer(PeerProgress peer)
     {
@@ -210,10 +199,7 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>
-    /// Gives up a transfer without progress, so that a dead follower does not keep a snapshot on
-    /// disk.
-    /// </summary>
+    /// <summary>Aborts a stalled transfer, so that the leader does not keep a snapshot on disk for a dead follower.</summary>
     private void TickSnapshotTransfer(PeerProgress peer)
     {
         peer.PauseTicks = Math.Max(0, peer.PauseTicks - 1);

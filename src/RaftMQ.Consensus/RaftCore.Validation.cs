@@ -3,22 +3,18 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Checks that compare a message with the state of this server. <see cref="MessageRules"/> checks a
-/// message by itself. A message that fails either check is dropped: it would break an invariant,
-/// and no message from a peer may end this process.
+/// Validates a message against the state of this server; <see cref="MessageRules"/> has the stateless checks. A message that
+/// fails either check is dropped, because it would break an invariant. A message from a peer must never end this process.
 /// </summary>
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The most terms by which one message raises the term of this server. Otherwise one wrong
-    /// message could use up all terms, and no election would be possible ever again.
+    /// The largest increase of this server's term that one message can cause. Without the limit, one wrong message could exhaust
+    /// all terms and make elections impossible forever.
     /// </summary>
     public const ulong MaxTermStep = 1 << 20;
 
-    /// <summary>
-    /// Whether a message comes from the leader of this term or of a later one, as far as this
-    /// server can tell.
-    /// </summary>
+    /// <summary>Whether a message comes from the leader of this term or of a later one, as far as this server can tell.</summary>
     public bool IsFromLeader(AppendEntries message) =>
         message.To == _options.Self && Membership is not null && OlderCopy is null
         && message.Term >= CurrentTerm && Validate(message) is null;
@@ -42,9 +38,9 @@ public sealed partial class RaftCore
     private Term HighestNextTerm => new(CurrentTerm.Value + MaxTermStep);
 
     /// <summary>
-    /// Moves one step towards the term of a message that is too far ahead. Other servers may have
-    /// accepted such terms while this one was down, so it must be able to reach them. A higher term
-    /// is always safe (§5.1).
+    /// Raises the term by <see cref="MaxTermStep"/> after a message whose term is too far ahead. This server must be able to
+    /// reach that term, because the other servers may have accepted it while this server was down. A higher term is always safe
+    /// (§5.1).
     /// </summary>
     private void ApproachTerm(Message dropped)
     {
@@ -61,8 +57,8 @@ public sealed partial class RaftCore
         : null;
 
     /// <summary>
-    /// Leader Completeness (§5.4.3): a leader has every committed entry, so its entries match the
-    /// committed ones here. Time never decreases along the log.
+    /// Leader Completeness (§5.4.3): a leader has every committed entry, so the leader's entries must match this server's
+    /// committed entries. Also, time must not decrease along the log.
     /// </summary>
     private string? ValidateEntries(AppendEntries append)
     {
@@ -77,8 +73,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Compares the first new entry with the stored entry before it. The message may give another
-    /// time for that one.
+    /// Checks that the first new entry is not older than the entry before it. The time of that previous entry is read from the
+    /// log, because the message may state a different time.
     /// </summary>
     private string? ValidateTime(LogPosition previous, ReadOnlySpan<LogEntry> entries)
     {

@@ -2,12 +2,10 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Consensus;
 
-/// <summary>
-/// The role of a server (§5.1). A server that asks for pre-votes is a <see cref="Candidate"/> too.
-/// </summary>
+/// <summary>The role of a server (§5.1). A server that asks for pre-votes is a <see cref="Candidate"/> too.</summary>
 public enum Role
 {
-    /// <summary>Answers leaders and candidates.</summary>
+    /// <summary>Responds to leaders and candidates.</summary>
     Follower,
 
     /// <summary>Asks for votes to become the leader.</summary>
@@ -37,15 +35,13 @@ public enum ProposeOutcome
 }
 
 /// <summary>The result of a proposal.</summary>
-/// <param name="Outcome">Whether the proposal was accepted.</param>
 /// <param name="Position">The position of the new entry, if the proposal was accepted.</param>
 public readonly record struct ProposeResult(ProposeOutcome Outcome, LogPosition Position);
 
 /// <summary>
-/// Raft on one server, as in Figure 2 of the paper and in the thesis. It is a deterministic state
-/// machine without I/O, threads or a clock. One caller at a time passes inputs to it: ticks,
-/// messages, proposals and completed disk writes. <see cref="Drain"/> then returns everything that
-/// must be done as a result. Each partial file implements one section of the paper or the thesis.
+/// Raft on one server, as in Figure 2 of the paper and in the thesis. The class is a deterministic state machine without I/O,
+/// threads or a clock. One caller at a time passes in the inputs: ticks, messages, proposals and completed disk writes.
+/// <see cref="Drain"/> then returns the resulting actions. Each partial file implements one section of the paper or the thesis.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -93,7 +89,7 @@ public sealed partial class RaftCore
         ResetElectionTimer();
     }
 
-    /// <summary>The current role.</summary>
+    /// <summary>Whether this server is a follower, a candidate or the leader.</summary>
     public Role Role { get; private set; }
 
     /// <summary>The latest term this server has seen.</summary>
@@ -102,18 +98,13 @@ public sealed partial class RaftCore
     /// <summary>The server that received this server's vote in the current term.</summary>
     public ServerId? VotedFor { get; private set; }
 
-    /// <summary>
-    /// The leader of the current term, if known. It is this server itself while it leads.
-    /// </summary>
+    /// <summary>The leader of the current term, if known. May be this server.</summary>
     public ServerId? Leader { get; private set; }
 
     /// <summary>The highest index known to be committed.</summary>
     public LogIndex CommitIndex { get; private set; }
 
-    /// <summary>
-    /// The log: its last position, the term of every entry, and the entries that are still in
-    /// memory.
-    /// </summary>
+    /// <summary>The log: its last position, the term of every entry, and the entries that are still in memory.</summary>
     public RaftLog Log => _log;
 
     /// <summary>Call this once per tick.</summary>
@@ -141,8 +132,7 @@ public sealed partial class RaftCore
     /// Handles a message from another server. A message for another incarnation of this node is
     /// dropped. The caller has already checked the message with <see cref="MessageRules"/>.
     /// </summary>
-    /// <returns>The reason if the message was dropped because it contradicts what this server
-    /// knows. Otherwise null.</returns>
+    /// <returns>The reason if the message was dropped because it contradicts what this server knows. Otherwise null.</returns>
     public string? Receive(Message message)
     {
         if (message.To != _options.Self)
@@ -218,8 +208,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Moves the results of all inputs since the last call into <paramref name="output"/>, which
-    /// must be empty.
+    /// Moves the results of all inputs since the last call into <paramref name="output"/>, which must be empty.
     /// </summary>
     public void Drain(RaftOutput output)
     {
@@ -258,11 +247,11 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A server with a wiped disk is a new server. Messages that its previous incarnation sent are
-    /// ignored, and so are their terms. Four kinds of message need no check, because only an
-    /// elected leader sends them. A candidate may be missing from this server's configuration: its
-    /// own log may be longer and already name it (thesis §4.1). A server that is being removed
-    /// answers its leader until the end.
+    /// A server with a wiped disk is a new server. Messages from its previous incarnation are ignored, including their terms.
+    /// Some senders need not be voters in this server's configuration:
+    /// (1) The sender of one of the four message types that only an elected leader sends.
+    /// (2) A candidate, because the candidate's log may be longer and already make it a voter (thesis §4.1).
+    /// (3) A server that is being removed, which responds to its leader until the end.
     /// </summary>
     private bool IsFromCurrentIncarnation(Message message)
     {

@@ -1,17 +1,14 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The log in memory: its first and last position, the terms of all entries, and the most recent
-/// entries. Storage keeps the log on disk. Entries up to <see cref="Base"/> are committed and
-/// compacted; only a snapshot contains their effect (§7).
+/// The log in memory: its first and last position, the terms of all entries, and the most recent entries. Storage keeps the log
+/// on disk. Entries up to <see cref="Base"/> are committed and compacted; only a snapshot contains their effect (§7).
 /// </summary>
 public sealed class RaftLog
 {
     private const int FirstCapacity = 1_024;
 
-    /// <summary>
-    /// The memory that an entry needs besides its payload: its slot and the array of the payload.
-    /// </summary>
+    /// <summary>The memory that an entry needs besides its payload: its slot and the array of the payload.</summary>
     private const int EntryBytes = 96;
 
     private readonly List<TermRange> _terms;
@@ -21,8 +18,8 @@ public sealed class RaftLog
     private long _bytes;
 
     /// <summary>
-    /// Whether the last entry may be older than <see cref="LastTime"/>. This is the case after
-    /// later entries were truncated, if the last entry is not in memory.
+    /// Whether the last entry may be older than <see cref="LastTime"/>. True after a truncation if the new last entry is not in
+    /// memory.
     /// </summary>
     private bool _lastTimeIsUpperBound;
 
@@ -50,36 +47,27 @@ public sealed class RaftLog
     }
 
     /// <summary>
-    /// The last compacted entry, or zero if the log is complete. This entry and all before it are
-    /// committed and in a snapshot.
+    /// The last compacted entry, or zero if the log is complete. This entry and all before it are committed and in a snapshot.
     /// </summary>
     public LogPosition Base { get; private set; }
 
-    /// <summary>
-    /// The position of the last entry. It equals <see cref="Base"/> if there are no entries after
-    /// that.
-    /// </summary>
+    /// <summary>The position of the last entry; <see cref="Base"/> if no entries follow the base.</summary>
     public LogPosition Last { get; private set; }
 
     /// <summary>
-    /// The time of the last entry, or that of a later entry that was truncated. It never decreases
-    /// while the log grows.
+    /// The time of the last entry, or of a later entry that was truncated. Never decreases while the log grows.
     /// </summary>
     public LogTime LastTime { get; private set; }
 
     /// <summary>The approximate memory of the cached entries.</summary>
     public long MemoryBytes => _bytes;
 
-    /// <summary>
-    /// The first index whose entry is in memory. If there is none, it is the index after
-    /// <see cref="Last"/>.
-    /// </summary>
+    /// <summary>The first index whose entry is in memory; the index after <see cref="Last"/> if no entry is in memory.</summary>
     public LogIndex FirstInMemory => new(Last.Index.Value - (ulong)_count + 1);
 
     /// <summary>
-    /// The term of the entry at an index. Null after the end and before <see cref="Base"/>, where
-    /// the term is not known. Null before the base does not mean a conflict. The term at the base
-    /// is known. It is 0 for index 0.
+    /// The term of the entry at an index; 0 for index 0. Null after the end of the log and before <see cref="Base"/>. Null before
+    /// the base means "unknown", not a conflict. The term of the base itself is known.
     /// </summary>
     public Term? TermAt(LogIndex index)
     {
@@ -96,15 +84,12 @@ public sealed class RaftLog
         TryGet(index, out LogEntry entry) ? entry.Time : index == Last.Index && !_lastTimeIsUpperBound ? LastTime : null;
 
     /// <summary>
-    /// Whether the log contains the entry at a position. By the Log Matching Property (§5.3) it
-    /// then contains all entries before it too. False before the base, where nothing is known.
+    /// Whether the log contains the entry at a position. If so, the log also contains all earlier entries (Log Matching Property,
+    /// §5.3). False before the base, where the terms are unknown.
     /// </summary>
     public bool Holds(LogPosition position) => TermAt(position.Index) == position.Term;
 
-    /// <summary>
-    /// The first index after the base with the same term as this index. The index must be after the
-    /// base.
-    /// </summary>
+    /// <summary>The first index after the base with the same term as this index. The index must be after the base.</summary>
     public LogIndex FirstOfTermAt(LogIndex index)
     {
         Invariant.Require(index > Base.Index && index <= Last.Index, "the entry is in the log");
@@ -112,8 +97,7 @@ public sealed class RaftLog
     }
 
     /// <summary>
-    /// The last index whose term is at most <paramref name="term"/>. Zero if there is none or if it
-    /// is before the base.
+    /// The last index whose term is at most <paramref name="term"/>; zero if no such index is at or after the base.
     /// </summary>
     public LogIndex LastWithTermAtMost(Term term)
     {
@@ -141,7 +125,6 @@ public sealed class RaftLog
         return true;
     }
 
-    /// <summary>Appends the next entry.</summary>
     internal void Append(in LogEntry entry)
     {
         Invariant.Require(entry.Index == Last.Index.Next, "the log has no gaps");
@@ -156,7 +139,7 @@ public sealed class RaftLog
         Add(entry);
     }
 
-    /// <summary>Removes the entries from an index on.</summary>
+    /// <summary>Removes the entry at this index and all later entries.</summary>
     internal void TruncateFrom(LogIndex index)
     {
         Invariant.Require(index > Base.Index && index <= Last.Index, "only entries that exist are truncated");
@@ -185,8 +168,7 @@ public sealed class RaftLog
     }
 
     /// <summary>
-    /// Removes the oldest entries up to an index from memory while they need more than
-    /// <paramref name="keepBytes"/>.
+    /// Evicts the oldest entries from memory, up to an index, until at most <paramref name="keepBytes"/> are in use.
     /// </summary>
     internal void EvictUpTo(LogIndex index, long keepBytes)
     {
@@ -199,9 +181,7 @@ public sealed class RaftLog
         }
     }
 
-    /// <summary>
-    /// Compacts the log up to an index (§7). Only the term of that entry is kept.
-    /// </summary>
+    /// <summary>Compacts the log up to an index (§7). Only the term of that entry is kept.</summary>
     internal void CompactTo(LogIndex index)
     {
         Invariant.Require(index > Base.Index && index <= Last.Index, "only entries that exist are compacted");

@@ -6,83 +6,65 @@ public sealed record RaftOptions
     /// <summary>This server.</summary>
     public required ServerId Self { get; init; }
 
-    /// <summary>
-    /// The seed for random election timeouts. Use a different one for each start.
-    /// </summary>
+    /// <summary>The seed for random election timeouts. Use a different seed for each start.</summary>
     public required ulong Seed { get; init; }
 
-    /// <summary>
-    /// The duration of a tick in milliseconds, 1 to 1,000. It is needed for the times in messages.
-    /// </summary>
+    /// <summary>The duration of a tick in milliseconds, 1 to 1,000. Messages state times in milliseconds.</summary>
     public int TickMilliseconds { get; init; } = 10;
 
     /// <summary>
-    /// The smallest value of <see cref="RaftCore.ElectionTimeoutTicks"/>. At least 4 times
-    /// <see cref="HeartbeatTicks"/>.
+    /// The smallest value of <see cref="RaftCore.ElectionTimeoutTicks"/>. At least 4 times <see cref="HeartbeatTicks"/>.
     /// </summary>
     public int ElectionTimeoutTicks { get; init; } = 20;
 
     /// <summary>
-    /// The largest election timeout that this server announces as a leader. At least
-    /// <see cref="ElectionTimeoutTicks"/>.
+    /// The largest election timeout that this server announces as a leader. At least <see cref="ElectionTimeoutTicks"/>.
     /// </summary>
     public int MaxElectionTimeoutTicks { get; init; } = 500;
 
     /// <summary>
-    /// How long a leader remembers response times. It keeps each for one to two times this value.
-    /// At least 1.
+    /// The time window of the leader's response times. A measurement expires after one to two windows. At least 1.
     /// </summary>
     public int WaitWindowTicks { get; init; } = 3_000;
 
     /// <summary>
-    /// A leader forgets a long response time earlier if all responses were four times faster for
-    /// this long. At least 1.
+    /// A long response time expires early if all responses were four times faster for this many ticks. At least 1.
     /// </summary>
     public int RecoveryTicks { get; init; } = 400;
 
     /// <summary>Ticks between the leader's heartbeats. At least 1.</summary>
     public int HeartbeatTicks { get; init; } = 5;
 
-    /// <summary>
-    /// The largest payload of one AppendEntries in bytes. A larger entry is sent alone.
-    /// </summary>
+    /// <summary>The largest payload of one AppendEntries in bytes. A larger entry is sent alone.</summary>
     public int MaxAppendBytes { get; init; } = 256 * 1024;
 
     /// <summary>The largest number of entries in one AppendEntries.</summary>
     public int MaxAppendEntries { get; init; } = 1024;
 
-    /// <summary>The largest number of unanswered AppendEntries with entries per follower.</summary>
+    /// <summary>The largest number of non-empty AppendEntries in flight per follower.</summary>
     public int MaxInFlightAppends { get; init; } = 16;
 
-    /// <summary>The largest number of unanswered payload bytes per follower.</summary>
+    /// <summary>The largest number of payload bytes in flight per follower.</summary>
     public long MaxInFlightBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>
-    /// The largest number of uncommitted payload bytes on a leader. Above it, proposals are
-    /// refused.
-    /// </summary>
+    /// <summary>The largest number of uncommitted payload bytes on a leader. At this limit, proposals are refused.</summary>
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>The largest number of uncommitted entries on a leader.</summary>
     public int MaxUncommittedEntries { get; init; } = 65_536;
 
     /// <summary>
-    /// How many bytes of applied and durable entries are kept in memory for followers that are a
-    /// little behind. An entry needs about 100 bytes besides its payload. Older entries are loaded
-    /// from disk.
+    /// How many bytes of applied and durable entries are kept in memory for followers that are a little behind. An entry needs
+    /// about 100 bytes besides its payload. Older entries are loaded from disk.
     /// </summary>
     public long TailBytes { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>
-    /// The largest piece of a snapshot in bytes, 1 to
-    /// <see cref="Messages.InstallSnapshot.MaxDataBytes"/>.
-    /// </summary>
+    /// <summary>The largest piece of a snapshot in bytes, 1 to <see cref="Messages.InstallSnapshot.MaxDataBytes"/>.</summary>
     public int MaxSnapshotPieceBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// How long a snapshot transfer may make no progress before it is given up. At least 1. The
-    /// disk must be able to write a piece, or to replace the log and the state by a snapshot, in
-    /// this time. The default is 50 of the shortest election timeouts.
+    /// How long a snapshot transfer may stall before it is aborted. At least 1; the default is 50 times the shortest election
+    /// timeout. The disk must be able to write a piece, or to install a whole snapshot, in this time.
     /// </summary>
     public int SnapshotPatienceTicks
     {

@@ -2,25 +2,22 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Consensus;
 
-/// <summary>
-/// A read may use the state of any server that has applied <paramref name="Index"/>.
-/// </summary>
+/// <summary>A read may use the state of any server that has applied <paramref name="Index"/>.</summary>
 public readonly record struct ReadReady(ReadId Read, LogIndex Index);
 
 /// <summary>
-/// Asks for log entries that are no longer in memory. A follower needs them. Answer with
+/// Requests log entries that a follower needs and that are no longer in memory. Complete the request with
 /// <see cref="RaftCore.OnEntriesLoaded"/>.
 /// </summary>
 /// <param name="For">The follower.</param>
 /// <param name="First">The first entry needed.</param>
-/// <param name="Last">The last entry that may be loaded. It exists and is durable.</param>
-/// <param name="MaxBytes">The largest payload in total. The first entry is loaded even if it is
-/// larger.</param>
+/// <param name="Last">The last entry that may be loaded. This entry exists and is durable.</param>
+/// <param name="MaxBytes">The limit for the sum of the payloads. The first entry is loaded even if it exceeds the limit.</param>
 public readonly record struct LoadRequest(ServerId For, LogIndex First, LogIndex Last, int MaxBytes);
 
 /// <summary>
-/// Asks for a piece of a snapshot. A follower needs it. Answer with
-/// <see cref="RaftCore.OnSnapshotLoaded"/> or <see cref="RaftCore.OnSnapshotGone"/>.
+/// Requests a piece of a snapshot for a follower. Complete the request with <see cref="RaftCore.OnSnapshotLoaded"/> or
+/// <see cref="RaftCore.OnSnapshotGone"/>.
 /// </summary>
 /// <param name="For">The follower.</param>
 /// <param name="Snapshot">The last entry that the snapshot covers.</param>
@@ -29,29 +26,26 @@ public readonly record struct LoadRequest(ServerId For, LogIndex First, LogIndex
 public readonly record struct SnapshotLoad(ServerId For, LogPosition Snapshot, long Offset, int MaxBytes);
 
 /// <summary>
-/// A received piece of a snapshot that must be written to disk. A piece with offset 0 starts a new
-/// transfer, and the disk deletes the pieces of any other. Answer with
-/// <see cref="RaftCore.OnSnapshotPieceSaved"/> or <see cref="RaftCore.OnSnapshotPieceFailed"/>. For
-/// the last piece answer with <see cref="RaftCore.OnSnapshotInstalled"/> instead of the first.
+/// A received piece of a snapshot that must be written to disk. A piece with offset 0 starts a new transfer: delete the pieces of
+/// any other transfer. After the write, call <see cref="RaftCore.OnSnapshotPieceSaved"/>, or
+/// <see cref="RaftCore.OnSnapshotInstalled"/> for the last piece. If the write fails, call
+/// <see cref="RaftCore.OnSnapshotPieceFailed"/>.
 /// </summary>
-/// <param name="From">The leader. A transfer is identified by the leader, the term and the
-/// snapshot.</param>
+/// <param name="From">The leader. A transfer is identified by the leader, the term and the snapshot.</param>
 /// <param name="Term">The leader's term.</param>
 /// <param name="Snapshot">The last entry that the snapshot covers.</param>
 /// <param name="Offset">The first byte of the piece.</param>
-/// <param name="Data">The bytes.</param>
-/// <param name="IsLast">Whether this is the last piece. The disk then replaces the log and the
-/// state by the snapshot.</param>
+/// <param name="IsLast">Whether this is the last piece. If so, the snapshot must then replace the log and the state.</param>
 public sealed record SnapshotPiece(
     ServerId From, Term Term, LogPosition Snapshot, long Offset, ReadOnlyMemory<byte> Data, bool IsLast);
 
 /// <summary>
-/// Everything that must be done as a result of the inputs since the last
-/// <see cref="RaftCore.Drain"/>. The caller owns this object and reuses it. The order matters.
-/// <see cref="HardState"/>, <see cref="TruncateFrom"/> and <see cref="Append"/> are written to disk
-/// as one write, in this order, and <see cref="SnapshotPieces"/> after it. <see cref="SendNow"/>
-/// may be sent at once. <see cref="SendAfterPersist"/> may be sent only when this write and all
-/// earlier ones are durable.
+/// The actions that result from the inputs since the last <see cref="RaftCore.Drain"/>. The caller owns and reuses this object.
+/// The order matters:
+/// Write <see cref="HardState"/>, <see cref="TruncateFrom"/> and <see cref="Append"/> to disk as one write, in this order, and
+/// then <see cref="SnapshotPieces"/>.
+/// <see cref="SendNow"/> may be sent at once.
+/// <see cref="SendAfterPersist"/> may be sent only when this write and all earlier writes are durable.
 /// </summary>
 public sealed class RaftOutput
 {
@@ -73,12 +67,10 @@ public sealed class RaftOutput
     /// <summary>The new commit index, if it changed. Entries up to it may be applied.</summary>
     public LogIndex? CommitIndex { get; set; }
 
-    /// <summary>Reads that may be answered.</summary>
+    /// <summary>Reads whose read index is confirmed.</summary>
     public List<ReadReady> ReadsReady { get; } = [];
 
-    /// <summary>
-    /// Reads that will not be answered because the leader changed. They may be requested again.
-    /// </summary>
+    /// <summary>Reads that failed because the leader changed. The caller may retry them.</summary>
     public List<ReadId> ReadsLost { get; } = [];
 
     /// <summary>Log entries to load from disk.</summary>
@@ -87,10 +79,7 @@ public sealed class RaftOutput
     /// <summary>Pieces of snapshots to load from disk.</summary>
     public List<SnapshotLoad> SnapshotLoads { get; } = [];
 
-    /// <summary>
-    /// Received pieces of a snapshot, in order, to store after the write. No message waits for
-    /// them.
-    /// </summary>
+    /// <summary>Received snapshot pieces, to be stored in order after the log write. No message waits for the pieces.</summary>
     public List<SnapshotPiece> SnapshotPieces { get; } = [];
 
     /// <summary>Whether there is anything to write.</summary>

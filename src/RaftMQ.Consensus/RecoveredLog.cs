@@ -1,9 +1,9 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>A sequence of entries with the same term. It ends where the next range starts.</summary>
+/// <summary>Consecutive entries with the same term. A range ends where the next range starts.</summary>
 public readonly record struct TermRange(LogIndex First, Term Term);
 
-/// <summary>What storage has found on disk after a start. All of it is durable.</summary>
+/// <summary>The durable state that storage has recovered from disk after a start.</summary>
 public sealed record RecoveredLog
 {
     /// <summary>The term and the vote.</summary>
@@ -15,15 +15,11 @@ public sealed record RecoveredLog
     /// </summary>
     public LogPosition Base { get; init; }
 
-    /// <summary>
-    /// The index of the last entry. It equals that of <see cref="Base"/> if there are no entries
-    /// after that.
-    /// </summary>
+    /// <summary>The index of the last entry; the index of <see cref="Base"/> if no entries follow the base.</summary>
     public LogIndex LastIndex { get; init; }
 
     /// <summary>
-    /// The highest index that is known to be committed, from the newest snapshot. At least that of
-    /// <see cref="Base"/>.
+    /// The highest index that is known to be committed, from the newest snapshot. Never before <see cref="Base"/>.
     /// </summary>
     public LogIndex CommittedIndex { get; init; }
 
@@ -34,14 +30,12 @@ public sealed record RecoveredLog
     public IReadOnlyList<TermRange> Terms { get; init; } = [];
 
     /// <summary>
-    /// All entries that contain a configuration: the first entry of the cluster, the last one up to
-    /// <see cref="Base"/>, and all after that.
+    /// The configuration entries: the first entry of the cluster, the latest configuration at or before <see cref="Base"/>, and
+    /// all configurations after the base.
     /// </summary>
     public IReadOnlyList<LogEntry> Configurations { get; init; } = [];
 
-    /// <summary>
-    /// The last entries of the log, up to <see cref="LastIndex"/>. There may be none.
-    /// </summary>
+    /// <summary>The last entries of the log, up to <see cref="LastIndex"/>. There may be none.</summary>
     public IReadOnlyList<LogEntry> Tail { get; init; } = [];
 
     /// <summary>The state of an empty disk.</summary>

@@ -2,10 +2,7 @@ using System.Globalization;
 
 namespace RaftMQ.Consensus;
 
-/// <summary>
-/// The number of a node, 1 or more. The operator chooses it. It stays the same when the node gets a
-/// new disk.
-/// </summary>
+/// <summary>The id of a node, 1 or more, chosen by the operator. The id stays the same when the node gets a new disk.</summary>
 public readonly record struct NodeId(uint Value) : IComparable<NodeId>
 {
     /// <inheritdoc/>
@@ -20,9 +17,7 @@ public readonly record struct NodeId(uint Value) : IComparable<NodeId>
 /// names incarnations, and only their votes and acknowledgements count. So a node with a wiped disk
 /// cannot contradict what its previous incarnation has confirmed.
 /// </summary>
-/// <param name="Node">The node.</param>
-/// <param name="Incarnation">The incarnation of the data folder, or 0 if it is not known
-/// yet.</param>
+/// <param name="Incarnation">The incarnation of the data folder, or 0 if it is not known yet.</param>
 public readonly record struct ServerId(NodeId Node, ulong Incarnation)
 {
     /// <summary>Returns <c>node/incarnation</c>, with the incarnation in hexadecimal.</summary>

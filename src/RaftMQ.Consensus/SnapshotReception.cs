@@ -3,9 +3,8 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The state of a snapshot transfer on the follower (§7). The leader, the term and the snapshot
-/// identify the transfer. Pieces of other transfers and pieces with an unexpected offset are
-/// ignored.
+/// The state of a snapshot transfer on the follower (§7). The leader, the term and the snapshot identify the transfer. Pieces of
+/// other transfers and pieces with an unexpected offset are ignored.
 /// </summary>
 internal sealed class SnapshotReception
 {
@@ -27,35 +26,28 @@ internal sealed class SnapshotReception
     public long NextOffset { get; private set; }
 
     /// <summary>
-    /// Ticks without a new message of this transfer, while the disk had nothing to write.
+    /// Ticks since the last message of this transfer. Time during which the disk writes a piece does not count.
     /// </summary>
     public int StalledTicks { get; private set; }
 
     /// <summary>The piece that the disk is writing.</summary>
     public SnapshotPiece? Writing { get; private set; }
 
-    /// <summary>
-    /// Whether the disk is writing the last piece. It then replaces the log and the state.
-    /// </summary>
+    /// <summary>Whether the disk is writing the last piece, after which the snapshot replaces the log and the state.</summary>
     public bool IsInstalling => Writing is { IsLast: true };
 
     /// <summary>
-    /// Whether no piece is accepted now. The disk is writing one, or has refused one a short time
-    /// ago.
+    /// Whether pieces are rejected for now, because the disk is writing a piece or has recently refused a piece.
     /// </summary>
     public bool IsBusy => Writing is not null || _pauseTicks > 0;
 
     public bool Matches(InstallSnapshot request) =>
         request.From == _leader && request.Term == Term && request.Snapshot == _snapshot;
 
-    /// <summary>
-    /// Whether the leader sent this message after all the others that have arrived.
-    /// </summary>
+    /// <summary>Whether the leader sent this request after all other requests that have arrived.</summary>
     public bool IsLatest(InstallSnapshot request) => request.Number > _latestNumber;
 
-    /// <summary>
-    /// Whether the leader has started to send a later snapshot since it sent this message.
-    /// </summary>
+    /// <summary>Whether this transfer is of a newer snapshot than the request, from the same leader and term.</summary>
     public bool IsNewerThan(InstallSnapshot request) =>
         request.From == _leader && request.Term == Term && request.Snapshot.Index < _snapshot.Index;
 
@@ -64,7 +56,7 @@ internal sealed class SnapshotReception
         Writing is { } writing && (writing.From, writing.Term) == (piece.From, piece.Term)
             && (writing.Snapshot, writing.Offset, writing.IsLast) == (piece.Snapshot, piece.Offset, piece.IsLast);
 
-    /// <summary>Records the latest message, because a later answer refers to it.</summary>
+    /// <summary>Records the sequence number and the read round of a request, for the next response.</summary>
     public void Record(InstallSnapshot request)
     {
         StalledTicks = 0;
@@ -84,7 +76,7 @@ internal sealed class SnapshotReception
         Writing = null;
     }
 
-    /// <summary>The disk has deleted all pieces.</summary>
+    /// <summary>Resets the transfer after the disk has deleted all pieces.</summary>
     public void OnFailed(int pauseTicks)
     {
         NextOffset = 0;
@@ -98,7 +90,7 @@ internal sealed class SnapshotReception
         StalledTicks = Writing is null ? StalledTicks + 1 : 0;
     }
 
-    /// <summary>Creates the answer to the latest message of this transfer.</summary>
+    /// <summary>Creates the response to the latest request of this transfer.</summary>
     public InstallSnapshotResponse Answer(ServerId self, bool isInstalled, bool acceptsPublishes) =>
         new(self, _leader, Term, _snapshot, NextOffset, isInstalled, _readRound, acceptsPublishes, _latestNumber, IsBusy);
 }

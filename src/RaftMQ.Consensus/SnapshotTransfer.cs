@@ -3,10 +3,9 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The state of a snapshot transfer on the leader (§7). The snapshot stays the same during the
-/// transfer. One piece at a time is on the way. The follower's answers say at which offset to
-/// continue. Each answer contains the number of the message that it answers. So the leader can
-/// ignore late answers and detect a lost piece.
+/// The state of a snapshot transfer on the leader (§7). The snapshot stays the same during the transfer. One piece at a time is
+/// in flight. Each response has the offset to continue with and the sequence number of its request. The sequence number lets the
+/// leader ignore stale responses and detect a lost piece.
 /// </summary>
 public sealed class SnapshotTransfer
 {
@@ -18,13 +17,10 @@ public sealed class SnapshotTransfer
     /// <summary>The last entry that the snapshot covers.</summary>
     public LogPosition Snapshot { get; }
 
-    /// <summary>
-    /// The number of bytes that the follower has stored, as far as known. The next piece starts
-    /// here.
-    /// </summary>
+    /// <summary>The number of bytes that the follower is known to have stored. The next piece starts at this offset.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>Whether a piece is unanswered.</summary>
+    /// <summary>Whether a piece is in flight.</summary>
     public bool IsPieceUnanswered { get; private set; }
 
     /// <summary>Ticks since the start of the transfer.</summary>
@@ -33,7 +29,7 @@ public sealed class SnapshotTransfer
     /// <summary>Ticks since the last progress.</summary>
     internal int StalledTicks { get; set; }
 
-    /// <summary>The request to load the next piece, until the owner answers it.</summary>
+    /// <summary>The pending request to load the next piece, or null.</summary>
     internal SnapshotLoad? Loading { get; set; }
 
     internal bool WantsPiece => !IsPieceUnanswered && Loading is null;
@@ -44,9 +40,8 @@ public sealed class SnapshotTransfer
         IsPieceUnanswered = true;
     }
 
-    /// <summary>Handles an answer that is not older than the last one.</summary>
-    /// <returns>False if the follower does not know this transfer. Then the transfer must
-    /// restart.</returns>
+    /// <summary>Handles a response. The caller has already dropped stale responses.</summary>
+    /// <returns>False if the follower does not know this transfer. Then the transfer must restart.</returns>
     internal bool OnAnswered(InstallSnapshotResponse answer)
     {
         if (answer.IsBusy)
@@ -57,9 +52,9 @@ public sealed class SnapshotTransfer
 
         if (answer.NextOffset == Offset || answer.NextOffset > _lastPieceEnd)
         {
-            // No progress. An offset after the last sent byte belongs to an earlier transfer of the
-            // same snapshot, so it is no progress either. If the follower answered a message that
-            // was sent after the piece, the piece is lost and must be sent again.
+            // No progress. An offset after the last sent byte is no progress either: it belongs to an earlier transfer of the
+            // same snapshot. If this response is to a message that was sent after the piece, the piece is lost and must be
+            // resent.
             IsPieceUnanswered &= answer.Number <= _lastPieceNumber;
             return true;
         }

@@ -1,8 +1,6 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>
-/// Raft's logical clock (§5.1). Terms are numbered consecutively, and each has at most one leader.
-/// </summary>
+/// <summary>Raft's logical clock (§5.1). Terms are numbered consecutively, and each has at most one leader.</summary>
 public readonly record struct Term(ulong Value) : IComparable<Term>
 {
     /// <summary>The term before any election.</summary>

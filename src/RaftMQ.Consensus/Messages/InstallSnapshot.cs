@@ -1,9 +1,9 @@
 namespace RaftMQ.Consensus.Messages;
 
 /// <summary>
-/// The leader sends a piece of a snapshot to a follower that needs compacted entries (§7). The
-/// content of a snapshot is unknown here. A message without data that is not the last piece is a
-/// heartbeat. It asks at which offset to continue and never starts a transfer.
+/// The leader sends a piece of a snapshot to a follower that needs compacted entries (§7). Raft does not parse the data. With no
+/// data and <paramref name="IsLast"/> false, the message is a heartbeat. A heartbeat asks at which offset to continue, and never
+/// starts a transfer.
 /// </summary>
 /// <param name="From">The leader.</param>
 /// <param name="To">The follower.</param>
@@ -11,30 +11,30 @@ namespace RaftMQ.Consensus.Messages;
 /// <param name="Snapshot">The last entry that the snapshot covers. The leader, the term and the
 /// snapshot identify the transfer.</param>
 /// <param name="Offset">The offset of the data in the snapshot, in bytes. Not negative.</param>
-/// <param name="Data">The data, at most <see cref="MaxDataBytes"/>.</param>
+/// <param name="Data">At most <see cref="MaxDataBytes"/> bytes of the snapshot.</param>
 /// <param name="IsLast">Whether this is the end of the snapshot.</param>
-/// <param name="ReadRound">The latest round of leadership confirmation (thesis §6.4). The answer
-/// repeats it.</param>
-/// <param name="Number">The number of this message. The leader counts these messages per follower
-/// and term, from 1. The answer repeats it.</param>
+/// <param name="ReadRound">The latest round of leadership confirmation (thesis §6.4). The response echoes the round.</param>
+/// <param name="Number">
+/// The sequence number of this message, counted from 1 per follower and term. The response echoes the number.
+/// </param>
 public sealed record InstallSnapshot(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long Offset, ReadOnlyMemory<byte> Data, bool IsLast,
     ulong ReadRound, ulong Number = 0)
     : Message(From, To, Term)
 {
     /// <summary>
-    /// The largest amount of data in one message. It equals the largest payload of an entry, so
-    /// that one limit is enough for a connection. It is the same on every node.
+    /// The largest amount of data in one message, the same on every node. The limit equals the largest payload of an entry, so
+    /// that a connection needs only one limit.
     /// </summary>
     public const int MaxDataBytes = LogEntry.MaxPayloadBytes;
 
-    /// <summary>Whether this message contains a piece. Otherwise it is a heartbeat.</summary>
+    /// <summary>True for a piece of the snapshot, false for a heartbeat.</summary>
     public bool IsPiece => IsLast || Data.Length > 0;
 }
 
 /// <summary>
-/// The answer to <see cref="InstallSnapshot"/>. A piece is answered when it is durable, a heartbeat
-/// at once.
+/// The response to <see cref="InstallSnapshot"/>. The follower responds to a heartbeat at once, and to a piece when the piece is
+/// durable.
 /// </summary>
 /// <param name="From">The follower.</param>
 /// <param name="To">The leader.</param>
@@ -44,14 +44,13 @@ public sealed record InstallSnapshot(
 /// the transfer is not known.</param>
 /// <param name="IsInstalled">Whether the follower's log is durable up to the snapshot's last entry
 /// and matches the leader's.</param>
-/// <param name="ReadRound">The round of the request, or of a later request of the same
-/// transfer.</param>
-/// <param name="AcceptsPublishes">Whether the follower's disk has space for publishes
-/// (docs/decisions/0009).</param>
-/// <param name="Number">The number of the request, or of a later request of the same
-/// transfer.</param>
-/// <param name="IsBusy">Whether the follower accepts no piece now, because its disk is writing one
-/// or has refused one. <paramref name="NextOffset"/> may rise without another piece.</param>
+/// <param name="ReadRound">The round of the request, or of a later request of the same transfer.</param>
+/// <param name="AcceptsPublishes">Whether the follower's disk has space for publishes (docs/decisions/0009).</param>
+/// <param name="Number">The sequence number of the request, or of a later request of the same transfer.</param>
+/// <param name="IsBusy">
+/// Whether the follower rejects pieces for now, because its disk is writing a piece or has refused a piece.
+/// <paramref name="NextOffset"/> may still rise without another piece.
+/// </param>
 public sealed record InstallSnapshotResponse(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long NextOffset, bool IsInstalled, ulong ReadRound,
     bool AcceptsPublishes, ulong Number = 0, bool IsBusy = false)

@@ -1,42 +1,34 @@
 namespace RaftMQ.Consensus.Messages;
 
 /// <summary>
-/// Rules for every message, independent of any server's state. A message that breaks a rule is
-/// dropped and its sender is reported. Without these checks it could end the process, or reach the
-/// disk and end the process at every start.
+/// Validates a message without looking at any server's state. An invalid message is dropped and its sender is reported. Otherwise
+/// the message could end the process, or be stored and then end the process at every start.
 /// </summary>
 public static class MessageRules
 {
-    /// <summary>
-    /// The longest election timeout that a leader may announce. A wrong number could otherwise
-    /// prevent all elections.
-    /// </summary>
+    /// <summary>The longest election timeout that a leader may announce. A huge value would prevent all elections.</summary>
     public const int MaxElectionTimeoutMs = 60_000;
 
     /// <summary>
-    /// The largest payload of an entry with a configuration. The largest configuration has 9,526
-    /// bytes, and two of them must fit into the header of a snapshot.
+    /// The largest payload of a configuration entry. The largest configuration has 9,526 bytes, and two configurations must fit
+    /// into the header of a snapshot.
     /// </summary>
     public const int MaxConfigurationBytes = 16 * 1024;
 
     /// <summary>No log ever reaches this index. The limit prevents an overflow.</summary>
     private static readonly LogIndex MaxIndex = new(ulong.MaxValue >> 8);
 
-    /// <summary>
-    /// No cluster ever reaches this term. A wrong number could otherwise prevent all elections.
-    /// </summary>
+    /// <summary>No cluster ever reaches this term. Without a limit, one wrong term could prevent all elections.</summary>
     private static readonly Term MaxTerm = new(ulong.MaxValue >> 8);
 
-    /// <summary>
-    /// No snapshot is ever this large. The limit prevents an overflow of offsets.
-    /// </summary>
+    /// <summary>No snapshot is ever this large. The limit prevents an overflow of offsets.</summary>
     private const long MaxSnapshotBytes = long.MaxValue >> 8;
 
     /// <summary>Returns the rule that a message breaks, or null.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="understands">The cluster versions that this program supports. A configuration
-    /// of a newer version is not read, because it may have another format. The caller must refuse
-    /// it.</param>
+    /// <param name="understands">
+    /// The cluster versions that this program supports. A configuration of a newer version is not parsed, because its format may
+    /// differ. The caller must refuse that configuration.
+    /// </param>
     public static string? Broken(Message message, ClusterVersions understands)
     {
         if (message.Term > MaxTerm)
@@ -97,7 +89,6 @@ public static class MessageRules
     }
 
     /// <summary>Returns the rule that an entry breaks, or null.</summary>
-    /// <param name="entry">The entry.</param>
     /// <param name="understands">The cluster versions that this program supports.</param>
     public static string? Broken(in LogEntry entry, ClusterVersions understands) =>
         entry.Payload.Length > LogEntry.MaxPayloadBytes

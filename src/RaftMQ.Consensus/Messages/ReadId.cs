@@ -1,4 +1,4 @@
 namespace RaftMQ.Consensus.Messages;
 
-/// <summary>The number of a read. Each process counts its own reads.</summary>
+/// <summary>The id of a read, counted separately by each process.</summary>
 public readonly record struct ReadId(ulong Value);
