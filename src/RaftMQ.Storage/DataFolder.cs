@@ -5,22 +5,20 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage;
 
 /// <summary>
-/// Empties a data folder, or sets a damaged one aside. A mark file records that this has begun, so
-/// that the next start continues after a crash, and never uses the remaining files as a log.
+/// Empties a data folder, or sets a damaged folder aside. A marker file records that the operation has begun. So after a crash,
+/// the next start finishes the operation and never uses the remaining files as a log.
 /// </summary>
 public static class DataFolder
 {
     internal const string DiscardMark = "discard";
 
     /// <summary>
-    /// The folder is damaged and is to be set aside. The file says what is damaged. Files that were
-    /// set aside earlier are deleted first.
+    /// Marker for step 1 of setting a damaged folder aside: delete the files that were set aside earlier. The marker file
+    /// contains a description of the damage.
     /// </summary>
     internal const string DamagedMark = "damaged";
 
-    /// <summary>
-    /// The files set aside earlier are deleted, and the others are being renamed.
-    /// </summary>
+    /// <summary>Marker for step 2 of setting a damaged folder aside: rename the current files.</summary>
     internal const string AsideMark = "setting-aside";
 
     private const string UnfinishedMark = "damaged.tmp";
@@ -36,17 +34,15 @@ public static class DataFolder
     }
 
     /// <summary>
-    /// Renames every file except the lock to <c>aside.NAME</c>, durably. The folder is then empty
-    /// for the node, but its data is still there. Temporary files and files that were set aside
-    /// earlier are deleted.
+    /// Renames every file except the lock to <c>aside.NAME</c>, durably. The node then sees an empty folder, but the data is
+    /// still on the disk. Temporary files and files that were set aside earlier are deleted.
     /// </summary>
-    /// <param name="files">The folder.</param>
     /// <param name="damage">A description of the damage, stored in <c>aside.damaged</c>.</param>
-    /// <exception cref="DiskFullException">There is no space for the description. Nothing has
-    /// changed.</exception>
-    /// <exception cref="StorageFailedException">The disk became full after some files were renamed.
-    /// The next start continues.</exception>
-    /// <exception cref="IOException">The disk failed. The next start continues.</exception>
+    /// <exception cref="DiskFullException">There is no space for the description. Nothing has changed.</exception>
+    /// <exception cref="StorageFailedException">
+    /// The disk became full after some files were renamed. The next start finishes the operation.
+    /// </exception>
+    /// <exception cref="IOException">The disk failed. The next start finishes the operation.</exception>
     public static void SetAside(IFileSystem files, string damage)
     {
         try
@@ -82,8 +78,7 @@ public static class DataFolder
     }
 
     /// <summary>
-    /// Completes a change that a crash interrupted. Must be called before anything else is read
-    /// from the folder.
+    /// Completes a change that a crash interrupted. Must be called before anything else is read from the folder.
     /// </summary>
     public static void FinishInterrupted(IFileSystem files)
     {
@@ -103,23 +98,19 @@ public static class DataFolder
         }
     }
 
-    /// <summary>
-    /// Whether a file belongs to a folder that was set aside. The node never reads it.
-    /// </summary>
+    /// <summary>Whether a file was set aside. The node never reads these files.</summary>
     public static bool IsAside(string name) => name.StartsWith(AsidePrefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether a file does not count against the budget: files that were set aside, and the marks
-    /// for it. Setting a folder aside must be possible even if its budget is used up.
+    /// Whether a file is exempt from the budget. True for the files that were set aside and for the markers of that operation,
+    /// because setting a folder aside must work even if the budget is used up.
     /// </summary>
     internal static bool IsOutsideBudget(string name) => IsAside(name) || name is UnfinishedMark or DamagedMark or AsideMark;
 
-    /// <summary>
-    /// Whether the folder is being set aside. The next start then continues with an empty folder.
-    /// </summary>
+    /// <summary>Whether the folder is being set aside. If so, the next start continues with an empty folder.</summary>
     public static bool IsBeingSetAside(IFileSystem files) => files.List().Any(name => name is DamagedMark or AsideMark);
 
-    /// <summary>Whether the folder is being emptied. Its files are then no longer valid.</summary>
+    /// <summary>Whether the folder is being emptied. If so, the files in the folder are no longer valid.</summary>
     public static bool IsBeingDiscarded(IFileSystem files) => files.List().Contains(DiscardMark);
 
     /// <summary>Deletes the files that were set aside.</summary>
@@ -153,7 +144,7 @@ public static class DataFolder
     public static bool CanBeDeleted(string name) =>
         IsAside(name) || SpareSegments.IsSpare(name) || name.EndsWith(".tmp", StringComparison.Ordinal);
 
-    /// <summary>Returns the name of a file after it was set aside.</summary>
+    /// <summary>Returns the name that a file gets when it is set aside.</summary>
     public static string AsideOf(string name) => AsidePrefix + name;
 
     private static void FinishDiscard(IFileSystem files)
@@ -172,8 +163,8 @@ public static class DataFolder
     }
 
     /// <summary>
-    /// Deletes the files that were set aside earlier. Otherwise their names could not be
-    /// distinguished from those of the current files.
+    /// Deletes the files that were set aside earlier. Otherwise they could not be told apart from the files that are set aside
+    /// now.
     /// </summary>
     private static void DeleteFilesSetAsideEarlier(IFileSystem files)
     {

@@ -1,19 +1,15 @@
 namespace RaftMQ.Storage;
 
-/// <summary>
-/// A write or sync failed. It is no longer known what is durable, so the process ends.
-/// </summary>
+/// <summary>A write or sync failed. The process must exit, because it no longer knows which data is durable.</summary>
 public sealed class StorageFailedException(string message, Exception? cause = null) : Exception(message, cause);
 
 /// <summary>
-/// The data folder is damaged, and the node does not start with it. The message says which file, at
-/// which offset, and what to do.
+/// The data folder is damaged, so the node does not start. The message names the file and the offset, and says what to do.
 /// </summary>
 public sealed class StorageDamagedException(string message) : Exception(message);
 
 /// <summary>
-/// This node cannot use the data folder: it is locked, belongs to another node or cluster, or has a
-/// newer format.
+/// This node cannot use the data folder: the folder is locked, belongs to another node or cluster, or has a newer format.
 /// </summary>
 public sealed class StorageRefusedException(string message) : Exception(message);
 

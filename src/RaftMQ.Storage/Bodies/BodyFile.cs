@@ -5,17 +5,15 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// A file with messages that are still needed and whose log entries were deleted: a former segment
-/// of the log, or a copy of the needed parts of entries. It has the format of a segment. It is
-/// never changed.
+/// An immutable file with the live message bodies of deleted log entries. The file is either a former log segment or a copy of
+/// the live parts of entries. Both kinds have the format of a segment.
 /// </summary>
 internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last, WalOptions sizes)
 {
     private SparseIndex? _index;
 
     /// <summary>
-    /// The first entry of the range that the file replaces. Parts of these entries that are not in
-    /// the file are no longer needed.
+    /// The first entry of the log range that the file replaces. Data that is missing from this range is no longer needed.
     /// </summary>
     public LogIndex First { get; } = first;
 
@@ -28,9 +26,7 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
 
     public bool Covers(LogIndex index) => First <= index && index <= Last;
 
-    /// <summary>
-    /// Reads parts of entries, up to the first one whose entry is not in the range of this file.
-    /// </summary>
+    /// <summary>Reads the wanted parts, and stops at the first part that is outside the range of this file.</summary>
     public void ReadParts(PartSearch search)
     {
         using IFile file = files.Open(Name);
@@ -45,10 +41,7 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
         }
     }
 
-    /// <summary>
-    /// Reads forward until all parts are found, or until the index has a later point from which to
-    /// continue.
-    /// </summary>
+    /// <summary>Reads forward until all parts are found, or until the index allows skipping ahead to the next part.</summary>
     private void ReadFrom(SegmentReader reader, PartSearch search)
     {
         while (search.Next is { } next && Covers(next.Entry) && !_index!.Before(next.Entry)!.Value.IsAfter(0, reader.End))
@@ -79,7 +72,7 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
         ulong last = 0;
         while (reader.TryNext(out RecordHeader record, out _))
         {
-            // Reading starts with the first part of an entry.
+            // Index only the first part of an entry, because a read must start there.
             if (record.Type is RecordType.Entry or RecordType.Part && record.Index != last)
             {
                 index.AddIfFar(new IndexPoint(new LogIndex(record.Index), 0, reader.RecordOffset, previousCrc, record.UnitStart));

@@ -4,13 +4,12 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// Names a body file by the range of the log that it replaces, for example
-/// <c>00000000000000000001-00000000000000000042.bodies</c>. So nothing has to be read to find an
-/// entry.
+/// Names a body file by the log range that it replaces, for example <c>00000000000000000001-00000000000000000042.bodies</c>. So
+/// the file of an entry can be found without reading any file.
 /// </summary>
 internal static class BodyFileName
 {
-    /// <summary>The name of a file that is not complete. A start deletes it.</summary>
+    /// <summary>The name of an unfinished file, which is deleted at startup.</summary>
     public const string Temporary = "bodies.tmp";
 
     private const string Ending = ".bodies";
@@ -22,8 +21,8 @@ internal static class BodyFileName
     public static bool IsBodyFile(string name) => TryRead(name, out _, out _);
 
     /// <summary>
-    /// Returns the body files of a folder, in the order of their ranges. Two ranges are separate,
-    /// or one contains the other. Then the larger one is valid.
+    /// Returns the body files of a folder, ordered by range. Two ranges are either disjoint or nested. Of two nested ranges, the
+    /// larger one is valid.
     /// </summary>
     /// <param name="names">The names of all files.</param>
     public static IReadOnlyList<NamedBodies> FindIn(IReadOnlyList<string> names)
@@ -37,8 +36,7 @@ internal static class BodyFileName
             }
         }
 
-        // Sort by the beginning, longest first. A range inside a previous one belongs to a file
-        // that was copied.
+        // Sort by first index, longest range first. A range inside an earlier range belongs to a file that was already copied.
         found.Sort((a, b) => a.First != b.First ? a.First.CompareTo(b.First) : b.Last.CompareTo(a.Last));
         NamedBodies? outermost = null;
         for (int i = 0; i < found.Count; i++)
@@ -78,10 +76,10 @@ internal static class BodyFileName
     }
 }
 
-/// <summary>A body file, as its name and the names of the others show.</summary>
-/// <param name="Name">The name of the file.</param>
-/// <param name="First">The first entry of its range.</param>
-/// <param name="Last">The last entry of its range.</param>
-/// <param name="Within">The name of the file that has replaced it, so that a start deletes it. Null
-/// if it is valid.</param>
+/// <summary>What the file names in a folder say about one body file.</summary>
+/// <param name="First">The first entry of the file's range.</param>
+/// <param name="Last">The last entry of the file's range.</param>
+/// <param name="Within">
+/// The name of the file that replaced this file, or null if this file is valid. A replaced file is deleted at startup.
+/// </param>
 internal readonly record struct NamedBodies(string Name, LogIndex First, LogIndex Last, string? Within);

@@ -4,27 +4,23 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// Writes a body file in small steps. Each step is durable when it returns. All of it is one write
-/// unit, because the file becomes valid only when it is complete and renamed.
+/// Writes a body file in small steps. Each step is durable when it returns. The whole file is one write unit, because the file
+/// becomes valid only when it is complete and renamed.
 /// </summary>
 internal sealed class BodyFileWriter : IDisposable
 {
-    /// <summary>
-    /// The sequence number in the header of a copy. That of a segment is at least 1, also after it
-    /// was renamed.
-    /// </summary>
+    /// <summary>The sequence number in the header of a copy. A segment has 1 or more, even after it became a body file.</summary>
     public const ulong SequenceOfCopy = 0;
 
     private readonly IFileSystem _files;
     private readonly string _temporary;
     private readonly SegmentWriter _writer;
 
-    /// <param name="files">The folder.</param>
     /// <param name="maxBytes">A limit for the size of the file. No space is allocated.</param>
     /// <param name="id">A random number on which all checksums of the file depend.</param>
-    /// <param name="writeAheadBytes">How much is collected before it is written.</param>
+    /// <param name="writeAheadBytes">How many bytes are buffered before a write to the file.</param>
     /// <param name="temporary">The name until the file is complete.</param>
-    /// <exception cref="DiskFullException">There is no space. No file is left.</exception>
+    /// <exception cref="DiskFullException">There is no space. No file is left behind.</exception>
     public BodyFileWriter(
         IFileSystem files, int maxBytes, ulong id, int writeAheadBytes, string temporary = BodyFileName.Temporary)
     {
@@ -47,15 +43,13 @@ internal sealed class BodyFileWriter : IDisposable
         _writer = new SegmentWriter(file, header, 0, Page.Bytes, header.Seed, writeAheadBytes);
     }
 
-    /// <summary>Adds a part of an entry. It comes after the previous one.</summary>
+    /// <summary>Adds a part of an entry. Parts must be added in ascending order.</summary>
     public void Add(in EntryPart part, ReadOnlySpan<byte> bytes) => _writer.Add(RecordHeader.Of(part), bytes);
 
-    /// <summary>Makes the parts so far durable.</summary>
+    /// <summary>Makes the added parts durable.</summary>
     public void Sync() => _writer.SyncPart();
 
-    /// <summary>
-    /// Writes the mark at the end, makes the file durable, and gives it its final name.
-    /// </summary>
+    /// <summary>Writes the final sync mark, syncs the file, and renames the file to its final name.</summary>
     public void Complete(string name)
     {
         _writer.Add(new RecordHeader { Type = RecordType.SyncedMark }, default);
@@ -65,7 +59,6 @@ internal sealed class BodyFileWriter : IDisposable
         _files.SyncFolder();
     }
 
-    /// <summary>Deletes the file.</summary>
     public void Cancel()
     {
         _writer.Dispose();

@@ -5,9 +5,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// The message bodies that are still needed, but whose log entries were deleted
-/// (docs/decisions/0007). They are in files that replace separate ranges of the log. The class is
-/// synchronous and single-threaded, like the log.
+/// Stores the message bodies that are still needed after their log entries were deleted (docs/decisions/0007). Each body file
+/// replaces a separate range of the log. The class is synchronous and single-threaded, like the log.
 /// </summary>
 public sealed class BodyStore
 {
@@ -26,15 +25,15 @@ public sealed class BodyStore
     internal IReadOnlyList<BodyFile> Files => _bodies;
 
     /// <summary>
-    /// Opens the body files of a folder. Incomplete files are deleted, and files that a larger one
-    /// has replaced. Nothing is read yet.
+    /// Opens the body files of a folder without reading them. Deletes unfinished files, and files that a larger file has
+    /// replaced.
     /// </summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static BodyStore Open(IFileSystem files, WalOptions sizes)
     {
         try
         {
-            // A file must be durable under its name before the files that it replaces are deleted.
+            // Sync first: the name of a new file must be durable before the files that it replaces are deleted.
             files.SyncFolder();
             var store = new BodyStore(files, sizes);
             foreach (NamedBodies found in BodyFileName.FindIn(files.List()))
@@ -62,7 +61,7 @@ public sealed class BodyStore
         }
     }
 
-    /// <summary>Whether a file replaces the range of the log with this entry.</summary>
+    /// <summary>Whether this entry is in the range of a body file.</summary>
     public bool Covers(LogIndex index) => PositionOf(index) >= 0;
 
     /// <summary>Reads parts of entries (<see cref="PartReader"/>).</summary>
@@ -91,7 +90,7 @@ public sealed class BodyStore
         }
     }
 
-    /// <summary>Replaces all files by others.</summary>
+    /// <summary>Replaces the list of files with the files that have these ranges.</summary>
     internal void ReplaceAll(IEnumerable<(LogIndex First, LogIndex Last)> parts)
     {
         _bodies.Clear();

@@ -4,9 +4,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// The parts of log entries that a snapshot needs: its messages. Later states never need other
-/// parts before the end of the snapshot. So all others may be deleted when this snapshot is the
-/// oldest one. Neighbouring messages become one part. A part uses 7 to 8 bytes of memory.
+/// The parts of log entries that a snapshot refers to: its messages. No later state needs any other part of the entries that the
+/// snapshot covers. So all other parts may be deleted once this snapshot is the oldest. Adjacent messages are merged into one
+/// part. A part uses 7 to 8 bytes of memory.
 /// </summary>
 public sealed class LiveBodies
 {
@@ -16,7 +16,7 @@ public sealed class LiveBodies
     /// <summary>Ascending. An index belongs to the last page that begins at or before it.</summary>
     private readonly List<LivePage> _pages = [];
 
-    /// <summary>The page of the latest addition. The next one often belongs there, too.</summary>
+    /// <summary>The position of the page that was used last. The next part often belongs to the same page.</summary>
     private int _latest;
 
     /// <summary>The number of parts.</summary>
@@ -25,7 +25,7 @@ public sealed class LiveBodies
     /// <summary>The last part, or null if there is none.</summary>
     public EntryPart? Last => _pages is [.., var page] ? page[page.Count - 1] : null;
 
-    /// <summary>Adds a message, in any order. It may be added more than once.</summary>
+    /// <summary>Adds a message. Messages may be added in any order, and more than once.</summary>
     /// <param name="entry">The index of the entry.</param>
     /// <param name="offset">Where the message begins in the payload of the entry.</param>
     /// <param name="length">The length of the message in bytes.</param>
@@ -42,7 +42,7 @@ public sealed class LiveBodies
         }
     }
 
-    /// <summary>Returns the size in a body file of all parts of a range.</summary>
+    /// <summary>Returns how many bytes the parts in a range of entries would need in a body file.</summary>
     public long BytesIn(LogIndex first, LogIndex last) =>
         In(first, last).Sum(part => (long)WriteAheadLog.RecordOverheadBytes + part.Length);
 
@@ -66,11 +66,8 @@ public sealed class LiveBodies
     }
 
     /// <summary>Reads the parts of a range of entries in steps.</summary>
-    /// <param name="first">The first entry of the range.</param>
-    /// <param name="last">The last entry of the range.</param>
-    /// <param name="stepBytes">About how much is read from the disk in a step.</param>
-    /// <param name="read">Reads the parts.</param>
-    /// <returns>For each step the parts with their content.</returns>
+    /// <param name="stepBytes">The approximate number of bytes to read from the disk per step.</param>
+    /// <returns>For each step, the parts with their bytes.</returns>
     public IEnumerable<IEnumerable<(EntryPart Part, ReadOnlyMemory<byte> Bytes)>> Read(
         LogIndex first, LogIndex last, int stepBytes, PartReader read)
     {
@@ -105,9 +102,7 @@ public sealed class LiveBodies
         return at;
     }
 
-    /// <summary>
-    /// Returns the position of the last page that begins at or before an index, or -1.
-    /// </summary>
+    /// <summary>Returns the position of the last page that begins at or before an index, or -1.</summary>
     private int PositionOf(ulong index)
     {
         int low = 0;

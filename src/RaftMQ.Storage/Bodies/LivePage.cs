@@ -4,15 +4,15 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// The needed parts of neighbouring entries (<see cref="LiveBodies"/>) in ascending order. All
-/// parts of an entry are in the same page.
+/// The live parts of consecutive entries (<see cref="LiveBodies"/>), in ascending order. All parts of an entry are in the same
+/// page.
 /// </summary>
-/// <param name="first">The index with which the page begins.</param>
+/// <param name="first">The index at which the page begins.</param>
 internal sealed class LivePage(ulong first)
 {
     private LivePart[] _parts = [];
 
-    /// <summary>The largest number of entries from the first to the last one of a page.</summary>
+    /// <summary>The largest number of consecutive entries that one page can span.</summary>
     public static int MaxEntries => LivePart.MaxEntries;
 
     public ulong First { get; } = first;
@@ -28,7 +28,7 @@ internal sealed class LivePage(ulong first)
         }
     }
 
-    /// <summary>Adds a part. Those that are close to it become one with it.</summary>
+    /// <summary>Adds a part, and merges it with nearby parts.</summary>
     public void Add(in EntryPart part)
     {
         var added = new LivePart((int)(part.Entry.Value - First), part.Offset, part.End);
@@ -49,15 +49,14 @@ internal sealed class LivePage(ulong first)
         Replace(from, to, added);
     }
 
-    /// <summary>Returns the position of the first part of this entry or a later one.</summary>
+    /// <summary>Returns the position of the first part at or after this entry.</summary>
     public int PositionOf(LogIndex entry) =>
         entry.Value <= First ? 0
         : entry.Value - First >= (ulong)MaxEntries ? Count
         : PositionOf((int)(entry.Value - First), 0);
 
     /// <summary>
-    /// Moves about half of the parts to a new page, which follows this one. Returns null if most
-    /// parts belong to the first entry.
+    /// Moves about half of the parts to a new page that follows this page. Returns null if most parts belong to the first entry.
     /// </summary>
     public LivePage? Split()
     {
@@ -95,7 +94,9 @@ internal sealed class LivePage(ulong first)
     private static bool IsBefore(in LivePart part, int entry, int offset) =>
         part.Entry < entry || (part.Entry == entry && part.Offset < offset);
 
-    /// <summary>Puts one part in the place of those from one position to another.</summary>
+    /// <summary>
+    /// Replaces the parts at positions <paramref name="from"/> to <paramref name="to"/> (exclusive) with one part.
+    /// </summary>
     private void Replace(int from, int to, in LivePart part)
     {
         int count = Count + 1 - (to - from);

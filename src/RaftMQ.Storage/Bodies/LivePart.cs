@@ -2,25 +2,23 @@ using System.Runtime.InteropServices;
 
 namespace RaftMQ.Storage.Bodies;
 
-/// <summary>
-/// A needed part of an entry in 7 bytes, because there may be one for each of millions of messages.
-/// </summary>
+/// <summary>A live part of an entry, packed into 7 bytes because there may be millions of parts.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal readonly struct LivePart
 {
     /// <summary>
-    /// A part begins at a multiple of this many bytes. Two parts with a smaller gap between them
-    /// become one: the gap takes less memory and disk space than a second part.
+    /// A part begins at a multiple of this many bytes. Two parts with a smaller gap between them are merged, because the gap
+    /// costs less memory and disk space than a second part.
     /// </summary>
     private const int UnitBytes = 256;
 
-    /// <summary>The bits of a place in an entry, which may have up to 32 MiB.</summary>
+    /// <summary>The number of bits for an offset in an entry. An entry may have up to 32 MiB.</summary>
     private const int EndBits = 25;
 
     private const int UnitBits = EndBits - 8;
     private const int EntryBits = 14;
 
-    /// <summary>The highest bit of the end, the entry, and the unit.</summary>
+    /// <summary>Three bit fields: the highest bit of <see cref="End"/>, <see cref="Entry"/>, and the offset in units.</summary>
     private readonly uint _place;
     private readonly ushort _lowEnd;
     private readonly byte _middleEnd;
@@ -32,10 +30,10 @@ internal readonly struct LivePart
         (_lowEnd, _middleEnd) = ((ushort)end, (byte)(end >> 16));
     }
 
-    /// <summary>A page has parts of so many neighbouring entries.</summary>
+    /// <summary>The number of consecutive entries that one page can span.</summary>
     public static int MaxEntries => 1 << EntryBits;
 
-    /// <summary>How many entries are between the first one of the page and this one.</summary>
+    /// <summary>The index of the entry, relative to the first index of the page.</summary>
     public int Entry => (int)(_place >> UnitBits) & (MaxEntries - 1);
 
     /// <summary>Where the part begins in the payload of the entry.</summary>
@@ -44,10 +42,10 @@ internal readonly struct LivePart
     /// <summary>The first byte after the part.</summary>
     public int End => ((int)(_place >> (EntryBits + UnitBits)) << (EndBits - 1)) | (_middleEnd << 16) | _lowEnd;
 
-    /// <summary>Whether this part and another one are to become one.</summary>
+    /// <summary>Whether the two parts are close enough to be merged.</summary>
     public bool IsCloseTo(in LivePart other) =>
         Entry == other.Entry && Math.Max(Offset, other.Offset) - Math.Min(End, other.End) < UnitBytes;
 
-    /// <summary>Returns one part that contains both.</summary>
+    /// <summary>Returns the smallest part that contains both parts.</summary>
     public LivePart With(in LivePart other) => new(Entry, Math.Min(Offset, other.Offset), Math.Max(End, other.End));
 }

@@ -5,41 +5,34 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// Frees disk space that is no longer needed (docs/decisions/0007). It handles the segments of the
-/// log before the oldest snapshot. A segment without needed bodies is deleted. One with many
-/// becomes a body file. From one with few, only they are copied, not their whole entries. Body
-/// files with few needed bodies are merged. The work is done in small steps between writes. After
-/// a crash at any step, every needed body is in a file that the next start finds.
+/// Frees the disk space of the log segments before the oldest snapshot (docs/decisions/0007). A segment without live bodies is
+/// deleted. A segment with many live bodies is renamed to a body file. If a segment has few live bodies, only those bodies are
+/// copied, not their whole entries. Body files with few live bodies are merged.
+/// The work is done in small steps between writes. After a crash at any step, recovery finds every live body.
 /// </summary>
-/// <param name="files">The folder.</param>
-/// <param name="log">The log of the folder.</param>
-/// <param name="bodies">The body files of the folder.</param>
-/// <param name="sizes">The sizes of the log.</param>
 /// <param name="drawId">Returns a new random file id with each call.</param>
 public sealed class LogCompaction(
     IFileSystem files, WriteAheadLog log, BodyStore bodies, WalOptions sizes, Func<ulong> drawId)
     : IDisposable
 {
-    /// <summary>
-    /// The size of a copy without its content: the page of the header, and the mark at the end.
-    /// </summary>
+    /// <summary>The size of a copy without its parts: the header page and the final sync mark.</summary>
     private const int CopyOverheadBytes = Page.Bytes + RecordHeader.Size;
 
     private IEnumerator<int>? _steps;
     private BodyFileWriter? _writer;
 
-    /// <summary>Whether there is more to do.</summary>
+    /// <summary>Whether a compaction is in progress.</summary>
     public bool IsRunning => _steps is not null;
 
-    /// <summary>The number of bytes of bodies copied since the start.</summary>
+    /// <summary>The body bytes that were copied since startup.</summary>
     public long CopiedBytes { get; private set; }
 
-    /// <summary>The number of bytes of files that were deleted whole since the start.</summary>
+    /// <summary>The total size of the files that were deleted without copying since startup, in bytes.</summary>
     public long FreedBytes { get; private set; }
 
-    /// <summary>Begins a compaction. If the previous one is not complete, this one replaces it.</summary>
+    /// <summary>Begins a compaction. An unfinished compaction is cancelled.</summary>
     /// <param name="upTo">The last entry of the oldest snapshot.</param>
-    /// <param name="live">The bodies that this snapshot needs.</param>
+    /// <param name="live">The bodies that the oldest snapshot needs.</param>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void Begin(LogIndex upTo, LiveBodies live) => ReportDiskErrors(() =>
     {
@@ -47,7 +40,7 @@ public sealed class LogCompaction(
         _steps = Steps(upTo, live).GetEnumerator();
     });
 
-    /// <summary>Ends a compaction before it is complete.</summary>
+    /// <summary>Cancels the compaction in progress.</summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void End() => ReportDiskErrors(() =>
     {
@@ -55,7 +48,7 @@ public sealed class LogCompaction(
         _steps = null;
     });
 
-    /// <summary>Does a small part of the work.</summary>
+    /// <summary>Runs one small step of the compaction.</summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     /// <exception cref="StorageDamagedException">A needed body has changed.</exception>
     public void Step() => ReportDiskErrors(() =>
@@ -86,8 +79,8 @@ public sealed class LogCompaction(
                 }
             }
 
-            // Without space for a copy the whole segment is kept as a body file, which needs no
-            // space. This is not possible if two of its entries may have the same index.
+            // If there is no space for a copy, the whole segment is renamed to a body file, which needs no extra space. That is
+            // not possible for a segment with truncated entries, because two of its entries may have the same index.
             bool isStuck = isNeeded && segment.HasTruncatedEntries;
             if (isStuck
                 || !TryWrite(() => log.ReleaseOldestSegment(isNeeded ? BodyFileName.Of(segment.First, segment.Last) : null)))
@@ -102,7 +95,7 @@ public sealed class LogCompaction(
 
             FreedBytes += isNeeded ? 0 : segment.Header.SegmentBytes;
 
-            // Sync before the next one is deleted, so that a crash never leaves a gap in the log.
+            // Sync before the next segment is deleted, so that a crash never leaves a gap in the log.
             files.SyncFolder();
             yield return 0;
         }
@@ -113,10 +106,7 @@ public sealed class LogCompaction(
         }
     }
 
-    /// <summary>
-    /// Merges body files with few needed bodies with the following ones, as long as the result is
-    /// at most half a segment.
-    /// </summary>
+    /// <summary>Merges consecutive body files with few live bodies, as long as the result is at most half a segment.</summary>
     private IEnumerable<int> MergeSparseFiles(LiveBodies live)
     {
         for (int at = 0; at < bodies.Files.Count; at++)
@@ -155,7 +145,7 @@ public sealed class LogCompaction(
             bool isWorthwhile = last > at || liveBytes + CopyOverheadBytes < first.Bytes / 2;
             if (!isWorthwhile)
             {
-                // Searching the list of needed bodies takes time too.
+                // Counts as a step, because searching the list of live bodies takes time too.
                 yield return 0;
                 continue;
             }
@@ -175,12 +165,12 @@ public sealed class LogCompaction(
     }
 
     /// <summary>
-    /// Copies the needed parts of a range of entries to a new body file. Returns after each step.
-    /// The value is false if the disk is full; then no file is left.
+    /// Copies the live parts of a range of entries to a new body file. Yields true after each step. Yields false if the disk is
+    /// full; then no file is left behind.
     /// </summary>
     private IEnumerable<bool> Copy(LogIndex first, LogIndex last, LiveBodies live, PartReader read, int sourceBytes)
     {
-        // The copy is about as large as was estimated. This is only a limit.
+        // Only an upper bound. The real size of the copy is close to the estimate.
         int maxBytes = (int)Math.Min(4L * sourceBytes, int.MaxValue);
         if (!TryWrite(() => _writer = new BodyFileWriter(files, maxBytes, drawId(), sizes.WriteAheadBytes)))
         {

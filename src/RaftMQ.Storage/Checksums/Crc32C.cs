@@ -4,14 +4,10 @@ using System.Runtime.CompilerServices;
 
 namespace RaftMQ.Storage.Checksums;
 
-/// <summary>
-/// CRC-32C (Castagnoli, RFC 3720). Every value is a valid checksum; none means "not checked".
-/// </summary>
+/// <summary>CRC-32C (Castagnoli, RFC 3720). Every value is a valid checksum; no value is reserved for "not checked".</summary>
 public static class Crc32C
 {
-    /// <summary>
-    /// Returns the checksum of <paramref name="bytes"/>, starting with <paramref name="seed"/>.
-    /// </summary>
+    /// <summary>Returns the checksum of <paramref name="bytes"/>, starting with <paramref name="seed"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static uint Compute(uint seed, ReadOnlySpan<byte> bytes)
     {

@@ -1,9 +1,9 @@
 namespace RaftMQ.Storage.Files;
 
 /// <summary>
-/// A data folder with a limit for its size. Beyond the limit it reports a full disk, so that the
-/// rest of the program needs only one mechanism (docs/decisions/0009). The size is calculated once
-/// from the lengths of the files, and then updated with each change.
+/// A data folder with a size limit. A write beyond the limit fails like a write to a full disk, so that the rest of the program
+/// needs only one mechanism (docs/decisions/0009). The size is calculated once from the file lengths, and then updated with each
+/// change.
 /// </summary>
 public sealed class BudgetedFileSystem : IFileSystem
 {
@@ -12,19 +12,16 @@ public sealed class BudgetedFileSystem : IFileSystem
     private Dictionary<string, TrackedFile>? _trackedFiles;
     private long _snapshotBytes;
 
-    /// <summary>
-    /// The current limit. It is above the budget if the folder was larger than that at the start.
-    /// </summary>
+    /// <summary>The limit in force. Higher than the budget if the folder exceeded the budget at startup.</summary>
     private long _limit;
 
     /// <summary>Limits the size of a folder.</summary>
-    /// <param name="files">The folder.</param>
-    /// <param name="budgetBytes">The limit, or <see cref="long.MaxValue"/> for the whole
-    /// disk.</param>
-    /// <param name="reserveBytes">The space that consumers need to free more. If the limit was
-    /// lowered below the current size, the folder may still grow by twice this much and by two
-    /// snapshots. So the node starts, and consuming frees space. Publishes are refused in the
-    /// meantime.</param>
+    /// <param name="budgetBytes">The limit, or <see cref="long.MaxValue"/> for the whole disk.</param>
+    /// <param name="reserveBytes">
+    /// The working space that consuming needs before it can free any space. If the budget was lowered below the current size, the
+    /// folder may still grow by twice this reserve plus two snapshots. So the node can start, and consumers can shrink the
+    /// folder. Publishes are refused in the meantime.
+    /// </param>
     public BudgetedFileSystem(IFileSystem files, long budgetBytes, long reserveBytes) =>
         (_files, Budget, _reserveBytes) = (files, budgetBytes, reserveBytes);
 
@@ -56,7 +53,7 @@ public sealed class BudgetedFileSystem : IFileSystem
         }
     }
 
-    /// <summary>The space that consumers and a snapshot need to free more.</summary>
+    /// <summary>The working space that consuming and a snapshot need before they can free any space.</summary>
     private long NeededBytes => _reserveBytes + _snapshotBytes;
 
     private Dictionary<string, TrackedFile> TrackedFiles => _trackedFiles ??= TrackFiles();
@@ -190,8 +187,8 @@ public sealed class BudgetedFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// Lowers the limit of a folder above its budget when it has shrunk, so that it does not grow
-    /// again. The budget applies again as soon as the folder can continue to shrink within it.
+    /// Lowers the limit when a folder that exceeds its budget has shrunk, so that the folder does not grow again. The budget
+    /// applies again as soon as the folder plus its working space is within the budget.
     /// </summary>
     private void LowerLimit()
     {
@@ -201,17 +198,14 @@ public sealed class BudgetedFileSystem : IFileSystem
         }
     }
 
-    /// <summary>
-    /// The length of a file. It belongs to the file, not to the name, because an open file may be
-    /// renamed.
-    /// </summary>
+    /// <summary>The length of a file. Tracked per file and not per name, because an open file may be renamed.</summary>
     private sealed class TrackedFile(string name)
     {
         public long Bytes { get; set; }
 
         /// <summary>
-        /// Whether the file counts. Deleted files do not, and neither do files that were set aside:
-        /// the node recovers next to them, and then they are deleted.
+        /// Whether the file counts against the budget. Deleted files do not count. Files that were set aside do not count either,
+        /// because they stay on the disk until the node has recovered.
         /// </summary>
         public bool Counts { get; set; } = !DataFolder.IsOutsideBudget(name);
     }

@@ -1,13 +1,13 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-// Native calls depend on the platform. Nothing else in this project does.
+// Native calls are the only platform-dependent code in this project.
 #pragma warning disable RS0030
 namespace RaftMQ.Storage.Files;
 
 /// <summary>
-/// System calls that .NET does not offer, or whose errors it hides: fdatasync, fsync of a folder,
-/// fallocate. On other systems than Linux the nearest methods of .NET are used.
+/// System calls that .NET does not offer, or whose errors .NET hides: fdatasync, fsync of a folder, fallocate. On systems other
+/// than Linux, the closest .NET methods are used.
 /// </summary>
 internal static partial class NativeFiles
 {
@@ -31,12 +31,11 @@ internal static partial class NativeFiles
 
     public static bool IsDiskFull(IOException e) => e.HResult is NoSpace or QuotaExceeded or HResultDiskFull;
 
-    /// <summary>Whether too many files are open.</summary>
     public static bool IsOutOfDescriptors(IOException e) => e.HResult is TooManyOpenHere or TooManyOpenOnMachine;
 
     /// <summary>
-    /// Makes the data of a file durable. After an error this cannot be repeated: the kernel may
-    /// have marked pages as clean although they never reached the disk.
+    /// Makes the data of a file durable. Never retry after an error: the kernel may have marked pages as clean although they
+    /// never reached the disk.
     /// </summary>
     public static void SyncData(SafeFileHandle handle)
     {
@@ -61,10 +60,7 @@ internal static partial class NativeFiles
         }
     }
 
-    /// <summary>
-    /// Removes the clean pages of a file from the page cache. A file system may ignore this, so
-    /// errors are ignored too.
-    /// </summary>
+    /// <summary>Evicts the clean pages of a file from the page cache. This is only a hint, so errors are ignored.</summary>
     public static void Evict(SafeFileHandle handle)
     {
         if (!OperatingSystem.IsLinux())
@@ -88,8 +84,7 @@ internal static partial class NativeFiles
     }
 
     /// <summary>
-    /// Allocates disk space. If the file system does not support it, the zeros that are written
-    /// next allocate the space.
+    /// Allocates disk space. If the file system does not support fallocate, the zeros that are written next allocate the space.
     /// </summary>
     public static void Allocate(SafeFileHandle handle, long length)
     {
@@ -123,7 +118,7 @@ internal static partial class NativeFiles
         }
     }
 
-    /// <summary>Makes created, renamed and deleted files of a folder durable.</summary>
+    /// <summary>Makes the creation, renaming and deletion of files in a folder durable.</summary>
     public static void SyncFolder(string path)
     {
         if (!OperatingSystem.IsLinux())

@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 
-// The only file of this project that accesses the real file system, with NativeFiles.cs.
+// In this project, only this file and NativeFiles.cs access the real file system.
 #pragma warning disable RS0030
 namespace RaftMQ.Storage.Files;
 
@@ -13,7 +13,6 @@ public sealed class PhysicalFileSystem : IFileSystem
     private readonly bool _isReadOnly;
 
     /// <summary>Opens a folder, and creates it if necessary.</summary>
-    /// <param name="path">The path of the folder.</param>
     /// <exception cref="IOException">The folder cannot be created.</exception>
     public PhysicalFileSystem(string path)
     {
@@ -23,10 +22,7 @@ public sealed class PhysicalFileSystem : IFileSystem
 
     private PhysicalFileSystem(string path, bool isReadOnly) => (_path, _isReadOnly) = (path, isReadOnly);
 
-    /// <summary>
-    /// Opens an existing folder for reading. Every attempt to change it causes an exception.
-    /// </summary>
-    /// <param name="path">The path of the folder.</param>
+    /// <summary>Opens an existing folder for reading. Every attempt to change the folder throws an exception.</summary>
     /// <exception cref="DirectoryNotFoundException">The folder does not exist.</exception>
     public static PhysicalFileSystem OpenReadOnly(string path)
     {
@@ -104,8 +100,8 @@ public sealed class PhysicalFileSystem : IFileSystem
         }
         catch (FileNotFoundException) when (_isReadOnly)
         {
-            // Each node creates this file at its start, so without it no process uses the folder.
-            // Creating it now would change the folder.
+            // Every node creates the lock file at startup, so no process uses a folder without that file. Creating the file now
+            // would change a read-only folder.
             return new MemoryStream();
         }
         catch (IOException e) when (NativeFiles.IsLocked(e))
@@ -132,7 +128,7 @@ public sealed class PhysicalFileSystem : IFileSystem
             }
             catch (IOException e) when (NativeFiles.IsDiskFull(e))
             {
-                // A new name needs disk space too: an inode, or a block of the folder.
+                // Even an empty file needs disk space: an inode, or a block of the folder.
                 throw new DiskFullException(e.Message);
             }
             catch (IOException e) when (NativeFiles.IsOutOfDescriptors(e))

@@ -1,15 +1,12 @@
 namespace RaftMQ.Storage.Files;
 
-/// <summary>
-/// Keeps all changes to a folder in memory. So a folder can be recovered as at a start, without
-/// changing it.
-/// </summary>
-/// <remarks>Recovery copies the last segment of the log, which needs as much memory.</remarks>
+/// <summary>An overlay that keeps all changes in memory, so that recovery can run without changing the real folder.</summary>
+/// <remarks>Needs memory for one segment, because recovery copies the last segment of the log.</remarks>
 /// <param name="files">The folder, opened read-only and locked by the caller.</param>
 public sealed class ShadowFileSystem(IFileSystem files) : IFileSystem
 {
     /// <summary>
-    /// The file for each name: one on the disk with its original name, or one in memory.
+    /// Maps each name to a function that opens the file, either on the disk (under its original name) or in memory.
     /// </summary>
     private readonly SortedDictionary<string, Func<IFile>> _files = new(
         files.List().ToDictionary(name => name, name => new Func<IFile>(() => files.Open(name))), StringComparer.Ordinal);

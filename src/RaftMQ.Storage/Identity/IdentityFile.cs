@@ -14,16 +14,15 @@ namespace RaftMQ.Storage.Identity;
 public readonly record struct ServerIdentity(ClusterId Cluster, ServerId Server)
 {
     /// <summary>
-    /// The only cluster that an uninitialised node may join, if there is one: the one that it was
-    /// told to join, or that of the damaged folder that was set aside. Such a node never creates a
-    /// cluster. Otherwise nodes that lost their data could form a new cluster, without the entries
-    /// that they had acknowledged.
+    /// The only cluster that an uninitialised node may join, if set. This is the cluster that the node was told to join, or the
+    /// cluster of its damaged folder that was set aside. A node with this value never creates a cluster. Otherwise nodes that
+    /// lost their data could form a new cluster without the entries that they had acknowledged.
     /// </summary>
     public ClusterId Joins { get; init; }
 
     /// <summary>
-    /// Returns why a log does not belong to this identity, or null. A log with a cluster and an
-    /// identity without one are the result of an interrupted start.
+    /// Returns why a log does not belong to this identity, or null. If the log has a cluster and the identity has none, a start
+    /// was interrupted; that is not an error.
     /// </summary>
     /// <param name="log">The cluster in the first entry of the log, or none.</param>
     public string? ValidateLog(ClusterId log) =>
@@ -34,8 +33,8 @@ public readonly record struct ServerIdentity(ClusterId Cluster, ServerId Server)
 }
 
 /// <summary>
-/// The identity file of a data folder. It is written when the folder is created, and when the node
-/// joins a cluster: first with a temporary name, then synced and renamed.
+/// The identity file of a data folder, written when the folder is created and when the node joins a cluster. The file is written
+/// under a temporary name, synced, and then renamed.
 /// </summary>
 public static class IdentityFile
 {
@@ -49,11 +48,8 @@ public static class IdentityFile
 
     private static ReadOnlySpan<byte> Magic => "RAFTMQID"u8;
 
-    /// <summary>
-    /// Reads the identity. Returns null if the folder was never used; then it has no log either.
-    /// </summary>
-    /// <exception cref="StorageDamagedException">The file is damaged, or there is a log without an
-    /// identity.</exception>
+    /// <summary>Reads the identity. Returns null if the folder was never used, and so has no log either.</summary>
+    /// <exception cref="StorageDamagedException">The file is damaged, or there is a log without an identity.</exception>
     /// <exception cref="StorageRefusedException">The file has a newer format.</exception>
     public static ServerIdentity? Read(IFileSystem files)
     {

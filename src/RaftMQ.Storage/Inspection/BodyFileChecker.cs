@@ -4,9 +4,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// Checks the order of the records in a body file (FORMAT.md). A copy has parts of entries, and a
-/// mark at the end. A former segment has every entry of its range, because a segment with truncated
-/// entries is always copied.
+/// Checks the order of the records in a body file (FORMAT.md). A copy contains parts of entries and ends with a sync mark. A
+/// former segment contains every entry of its range, because a segment with truncated entries is always copied, never renamed.
 /// </summary>
 /// <param name="first">The first entry of the range in the file's name.</param>
 /// <param name="last">The last entry of the range.</param>
@@ -27,11 +26,11 @@ internal sealed class BodyFileChecker(LogIndex first, LogIndex last, bool isCopy
         : isCopy || _isPositionUnknown || _last == last ? null
         : $"the file ends with entry {_last}, but by its name it should end with entry {last}";
 
-    /// <summary>Continues after missing records.</summary>
+    /// <summary>Call this after missing records: the next record need not follow the previous record.</summary>
     public void MarkPositionUnknown() => _isPositionUnknown = true;
 
     /// <summary>Adds a complete record.</summary>
-    /// <returns>What is wrong with its position, or null.</returns>
+    /// <returns>Why the record is out of order, or null.</returns>
     public string? Add(in RecordHeader record)
     {
         string? error =

@@ -5,8 +5,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// Checks all body files completely, and continues after damage. It does not know which bodies are
-/// still needed, so it checks each of them.
+/// Checks all body files completely, and continues after damage. Every body is checked, because the inspection does not know
+/// which bodies are still needed.
 /// </summary>
 internal sealed class BodyInspection(IFileSystem files, WalOptions options, ReadingProgress progress)
 {
@@ -18,10 +18,7 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
 
     public IReadOnlyList<Finding> Findings => _findings;
 
-    /// <summary>
-    /// Reads the headers of all files first, so that a newer format is noticed before anything else
-    /// is read.
-    /// </summary>
+    /// <summary>Reads the headers of all files first, so that a newer format is noticed before anything else is read.</summary>
     /// <exception cref="StorageRefusedException">A file has a newer format.</exception>
     public void ReadHeaders()
     {
@@ -33,7 +30,6 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
         }
     }
 
-    /// <summary>Checks all files.</summary>
     public void Run()
     {
         NamedBodies? before = null;
@@ -144,11 +140,8 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
         }
     }
 
-    /// <summary>
-    /// Called when there is no valid next record. Continues with the next record that is valid by
-    /// itself.
-    /// </summary>
-    /// <returns>Whether there is such a record.</returns>
+    /// <summary>Call this when the next record is invalid. Skips to the next record whose own checksums are valid.</summary>
+    /// <returns>Whether a valid record was found.</returns>
     private bool SkipDamage(in BodyFileHead head, SegmentReader reader, BodyFileChecker checker)
     {
         int end = reader.End;
@@ -172,8 +165,8 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
     }
 
     /// <summary>
-    /// Returns what is wrong with the length, or null. Nothing follows the records of a copy. Zeros
-    /// follow those of a former segment.
+    /// Returns what is wrong with the file length, or null. A copy must end with its last record. A former segment continues with
+    /// zeros.
     /// </summary>
     private static string? ValidateLength(in BodyFileHead head, int end) =>
         IsCopy(head.Header!.Value) && head.Bytes != end ? $"the file has {head.Bytes} bytes, and its records end here" : null;
@@ -188,9 +181,8 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
     }
 
     /// <summary>A file, as its name and header describe it.</summary>
-    /// <param name="Named">Its name.</param>
-    /// <param name="Bytes">Its length.</param>
-    /// <param name="Header">Its header, or null if it is damaged.</param>
+    /// <param name="Bytes">The length of the file.</param>
+    /// <param name="Header">Null if the header is damaged.</param>
     /// <param name="Flaw">What is wrong with the header.</param>
     private readonly record struct BodyFileHead(NamedBodies Named, long Bytes, SegmentHeader? Header, string? Flaw);
 }

@@ -6,8 +6,8 @@ namespace RaftMQ.Storage.Inspection;
 internal static class ConfigurationReader
 {
     /// <summary>
-    /// Returns why the configuration in an entry is invalid, or null. The bytes are as they were
-    /// written, so this is not damage of the disk.
+    /// Returns why the configuration in an entry is invalid, or null. The bytes are exactly as they were written, so an error
+    /// here is not disk damage.
     /// </summary>
     public static string? Validate(LogIndex index, EntryKind kind, ReadOnlyMemory<byte> payload)
     {

@@ -1,26 +1,19 @@
 namespace RaftMQ.Storage.Inspection;
 
-/// <summary>The meaning of a finding.</summary>
+/// <summary>The severity of a finding.</summary>
 public enum FindingKind
 {
-    /// <summary>
-    /// A write that a crash interrupted. This is normal, and the next start removes it.
-    /// </summary>
+    /// <summary>A write that a crash interrupted. This is normal, and the next start removes the incomplete write.</summary>
     TornTail,
 
-    /// <summary>Damage in a file that a start ignores, because it does not need it.</summary>
+    /// <summary>Damage in a file that the node does not need and ignores at startup.</summary>
     IgnoredDamage,
 
-    /// <summary>
-    /// Durable data is missing or damaged. A node does not start with it, or needs a repair when
-    /// it reads the data.
-    /// </summary>
+    /// <summary>Durable data is missing or damaged. The node does not start, or needs a repair when it reads the data.</summary>
     Damage,
 }
 
 /// <summary>A damaged or unexpected place in a data folder.</summary>
-/// <param name="Kind">What it means.</param>
-/// <param name="File">The file.</param>
 /// <param name="Offset">The offset in the file in bytes.</param>
-/// <param name="What">What is wrong there, as a part of a sentence.</param>
+/// <param name="What">What is wrong at that offset, as a sentence fragment.</param>
 public sealed record Finding(FindingKind Kind, string File, long Offset, string What);

@@ -8,32 +8,29 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// The content of a stopped node's data folder, and everything that is damaged in it. Nothing in
-/// the folder is changed. To support a new kind of file, add a property here and a line in
-/// <see cref="Run"/>.
+/// The contents of a stopped node's data folder, and all damage in the folder. The inspection changes nothing. To support a new
+/// kind of file, add a property here and a line in <see cref="Run"/>.
 /// </summary>
 public sealed record FolderInspection
 {
-    /// <summary>
-    /// Cluster, node and incarnation. Null if they cannot be read, or were not read.
-    /// </summary>
+    /// <summary>Cluster, node and incarnation. Null if they cannot be read, or were not read.</summary>
     public ServerIdentity? Identity { get; private init; }
 
     /// <summary>
-    /// Whether the folder was being emptied when the node ended. The next start continues, so the
-    /// rest was not read.
+    /// Whether the node stopped while emptying the folder. If so, the other files were not inspected, because the next start
+    /// finishes the operation.
     /// </summary>
     public bool IsBeingEmptied { get; private init; }
 
     /// <summary>
-    /// Whether a snapshot from another node was being installed when the node ended. The next start
-    /// continues, so the rest was not read.
+    /// Whether the node stopped while installing a snapshot from another node. If so, the other files were not inspected, because
+    /// the next start finishes the operation.
     /// </summary>
     public bool IsBeingReplaced { get; private init; }
 
     /// <summary>
-    /// Whether the damaged folder was being set aside when the node ended. The next start
-    /// continues, so the rest was not read.
+    /// Whether the node stopped while setting its damaged folder aside. If so, the other files were not inspected, because the
+    /// next start finishes the operation.
     /// </summary>
     public bool IsBeingSetAside { get; private init; }
 
@@ -52,39 +49,32 @@ public sealed record FolderInspection
     /// <summary>All other files.</summary>
     public IReadOnlyList<InspectedFile> OtherFiles { get; private init; } = [];
 
-    /// <summary>
-    /// Everything that is damaged: first the identity, then log, snapshots and body files.
-    /// </summary>
+    /// <summary>Everything that is damaged: first the identity, then log, snapshots and body files.</summary>
     public IReadOnlyList<Finding> Findings { get; private init; } = [];
 
     /// <summary>
-    /// Whether a node can start with this folder and finds all data that it needs. An incomplete
-    /// write at the end is not damage, nor is a file that a start ignores.
+    /// Whether a node can start with this folder and finds all data that it needs. An incomplete write at the end of the log does
+    /// not count as damage. Neither does a damaged file that is ignored at startup.
     /// </summary>
     public bool IsSound => Findings.All(finding => finding.Kind != FindingKind.Damage);
 
     /// <summary>
-    /// Whether a node can start with this folder. A start reads no body files. The node ends when
-    /// it needs a damaged body.
+    /// Whether a node can start with this folder. Damaged body files do not prevent a start, because they are not read at
+    /// startup. The node exits later, when it needs a damaged body.
     /// </summary>
     public bool Starts =>
         Findings.All(finding => finding.Kind != FindingKind.Damage || BodyFiles.Any(file => file.Name == finding.File));
 
-    /// <summary>
-    /// Whether the folder belongs to a node, damaged or not: it has an identity or a log.
-    /// </summary>
+    /// <summary>Whether the folder has an identity or a log, damaged or not, and so belongs to a node.</summary>
     public static bool IsDataFolder(IFileSystem files) =>
         files.List().Any(name =>
             name is IdentityFile.Name or DataFolder.DiscardMark || SegmentName.IsSegment(name) || DataFolder.IsAside(name));
 
-    /// <summary>
-    /// Inspects a data folder. The files are read from the disk, not from the page cache.
-    /// </summary>
-    /// <param name="files">The folder, locked by the caller. It is only read.</param>
+    /// <summary>Inspects a data folder. The files are read from the disk, not from the page cache.</summary>
+    /// <param name="files">The folder, locked by the caller. Nothing is written.</param>
     /// <param name="options">The options for reading. The sizes for writing are not used.</param>
     /// <param name="visitor">Receives the log record by record; may be null.</param>
-    /// <param name="progress">Called from time to time while a long log is read; may be
-    /// null.</param>
+    /// <param name="progress">Called from time to time while a long log is read; may be null.</param>
     /// <exception cref="StorageRefusedException">A file has a newer format.</exception>
     /// <exception cref="IOException">The files cannot be listed.</exception>
     public static FolderInspection Run(
@@ -126,8 +116,8 @@ public sealed record FolderInspection
             snapshots.CompareWith(log.Journal);
         }
 
-        // If the log is damaged, its first entry may come after the damage. If its first segments
-        // were deleted, the entry is in a snapshot, or lost.
+        // The cluster id is in the first entry. In a damaged log, that entry may come after the damage. If the first segments
+        // were deleted, the entry is in a snapshot or is lost.
         bool isClusterKnown = found.Cluster.IsSet || (found.IsWhole && !(log.HasDeletedSegments && snapshots.Oldest is null));
         if (isClusterKnown && identity?.ValidateLog(found.Cluster) is { } error)
         {

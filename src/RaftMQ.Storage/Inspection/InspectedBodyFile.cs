@@ -8,7 +8,7 @@ public enum BodyFileKind
     /// <summary>The header is damaged, so the kind is unknown.</summary>
     Unreadable,
 
-    /// <summary>A former segment of the log under another name.</summary>
+    /// <summary>A former log segment that was renamed.</summary>
     Segment,
 
     /// <summary>Entries that were copied from segments or other body files.</summary>
@@ -21,13 +21,13 @@ public sealed record InspectedBodyFile
     /// <summary>The name of the file.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The first entry of the range in its name.</summary>
+    /// <summary>The first entry of the range in the file name.</summary>
     public required LogIndex First { get; init; }
 
-    /// <summary>The last entry of that range.</summary>
+    /// <summary>The last entry of the range in the file name.</summary>
     public required LogIndex Last { get; init; }
 
-    /// <summary>The kind of the file.</summary>
+    /// <summary>Whether the file is a former segment or a copy.</summary>
     public BodyFileKind Kind { get; init; }
 
     /// <summary>The length of the file.</summary>
@@ -40,8 +40,8 @@ public sealed record InspectedBodyFile
     public bool IsSound { get; init; }
 
     /// <summary>
-    /// The file that has replaced this one, because it contains the same range. The next start
-    /// deletes this one. Null if this file is valid.
+    /// The file whose range contains this file's range and that has replaced this file; null if this file is valid. The next
+    /// start deletes a replaced file.
     /// </summary>
     public string? Within { get; init; }
 }

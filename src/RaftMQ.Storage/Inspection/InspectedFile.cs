@@ -3,27 +3,22 @@ namespace RaftMQ.Storage.Inspection;
 /// <summary>The purpose of a file that is neither identity, log, snapshot nor body file.</summary>
 public enum FileUse
 {
-    /// <summary>A spare segment. The next start deletes it.</summary>
+    /// <summary>A spare segment, deleted at the next start.</summary>
     Spare,
 
-    /// <summary>The file that reserves space for a full disk. The next start deletes it.</summary>
+    /// <summary>The file that reserves space for a full disk, deleted at the next start.</summary>
     Reserve,
 
-    /// <summary>An incomplete file. The next start deletes it.</summary>
+    /// <summary>An unfinished file, deleted at the next start.</summary>
     Temporary,
 
-    /// <summary>
-    /// A file of a damaged folder that was set aside. It is deleted when the node is a member
-    /// again.
-    /// </summary>
+    /// <summary>A file that was set aside from a damaged folder, deleted when the node is a member again.</summary>
     SetAside,
 
-    /// <summary>A file of another program. RaftMQ does not change it.</summary>
+    /// <summary>A file of another program, which RaftMQ never changes.</summary>
     Unknown,
 }
 
 /// <summary>A file that is neither identity, log, snapshot nor body file.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Bytes">Its length.</param>
-/// <param name="Use">Its purpose.</param>
+/// <param name="Bytes">The length of the file.</param>
 public sealed record InspectedFile(string Name, long Bytes, FileUse Use);

@@ -2,7 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Storage.Inspection;
 
-/// <summary>The content of a log, up to its end or to the first damage.</summary>
+/// <summary>A summary of a log, up to its end or to the first damage.</summary>
 public sealed record InspectedLog
 {
     /// <summary>Whether nothing in the log is damaged.</summary>
@@ -12,8 +12,8 @@ public sealed record InspectedLog
     public HardState HardState { get; init; }
 
     /// <summary>
-    /// The entry before the beginning of the log: zero if it begins with entry 1, otherwise an
-    /// entry that was deleted and is in a snapshot. An empty log continues after this entry.
+    /// The index before the first entry of the log. Zero if the log begins with entry 1; otherwise a deleted entry that a
+    /// snapshot covers. An empty log continues after this index.
     /// </summary>
     public LogIndex BeginsAfter { get; init; }
 
@@ -27,17 +27,14 @@ public sealed record InspectedLog
     public LogTime LastTime { get; init; }
 
     /// <summary>
-    /// The cluster, from the first entry in the log or in a snapshot. None if there is no such
-    /// entry.
+    /// The cluster id from the bootstrap entry, in the log or in a snapshot. None if there is no bootstrap entry.
     /// </summary>
     public ClusterId Cluster { get; init; }
 
-    /// <summary>
-    /// The configuration at the end of the log, from the log or a snapshot. Null if there is none.
-    /// </summary>
+    /// <summary>The configuration at the end of the log, from the log or a snapshot. Null if there is none.</summary>
     public Membership? Membership { get; init; }
 
-    /// <summary>The index of that configuration, or zero.</summary>
+    /// <summary>The index of <see cref="Membership"/>, or zero.</summary>
     public LogIndex MembershipIndex { get; init; }
 
     /// <summary>The entries that were written, including those that were truncated later.</summary>
@@ -50,22 +47,18 @@ public sealed record InspectedLog
     public ulong TruncatedEntries { get; init; }
 
     /// <summary>
-    /// Whether the last record is a sync mark: the log was idle when the node ended, and everything
-    /// was durable.
+    /// Whether the last record is a sync mark: the log was idle when the node ended, and everything was durable.
     /// </summary>
     public bool EndsWithMark { get; init; }
 
-    /// <summary>
-    /// The number of readable entries after the first damage. No other value includes them.
-    /// </summary>
+    /// <summary>The number of readable entries after the first damage. No other property includes these entries.</summary>
     public long EntriesAfterDamage { get; init; }
 }
 
 /// <summary>The number of entries of each kind.</summary>
-/// <param name="Bootstraps">First entries of a cluster: 1, or 0 if the node belongs to no
-/// cluster.</param>
-/// <param name="NoOps">First entries of leaders.</param>
-/// <param name="Commands">Commands of the queue.</param>
+/// <param name="Bootstraps">Bootstrap entries: 1, or 0 if the node belongs to no cluster.</param>
+/// <param name="NoOps">No-op entries, which new leaders append.</param>
+/// <param name="Commands">Commands for the queue engine.</param>
 /// <param name="Memberships">Configurations.</param>
 /// <param name="PayloadBytes">The size of all payloads.</param>
 public readonly record struct EntryCounts(long Bootstraps, long NoOps, long Commands, long Memberships, long PayloadBytes)

@@ -8,12 +8,10 @@ public sealed record InspectedSegment
     /// <summary>The name of the file.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The sequence number in its name; 1 for the first segment.</summary>
+    /// <summary>The sequence number in the file name; 1 for the first segment.</summary>
     public required ulong Sequence { get; init; }
 
-    /// <summary>
-    /// The random id. Null if the header is damaged; then nothing else can be read.
-    /// </summary>
+    /// <summary>The random segment id. Null if the header is damaged, which makes the whole segment unreadable.</summary>
     public ulong? Id { get; init; }
 
     /// <summary>The length of the file.</summary>
@@ -25,10 +23,7 @@ public sealed record InspectedSegment
     /// <summary>The number of complete records of all types.</summary>
     public long Records { get; init; }
 
-    /// <summary>
-    /// The index of the first entry, or null if there is none. The entry may have been truncated
-    /// later.
-    /// </summary>
+    /// <summary>The index of the first entry, or null if there is none. The entry may have been truncated later.</summary>
     public LogIndex? FirstIndex { get; init; }
 
     /// <summary>The index of the last entry, or null if there is none.</summary>

@@ -2,8 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Storage.Inspection;
 
-/// <summary>A snapshot.</summary>
-/// <param name="Name">The name of the file.</param>
+/// <summary>A snapshot file that the inspection found.</summary>
 /// <param name="Bytes">The length of the file.</param>
 /// <param name="Last">The last entry in the state, or null if the snapshot is damaged.</param>
 /// <param name="StateHash">The hash of the state, or 0 if the snapshot is damaged.</param>

@@ -5,9 +5,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// Checks and counts the records of a log. Up to the first damage it maintains the state of the
-/// log. After the damage it only checks whether the records fit together, so that it finds further
-/// damage.
+/// Checks and counts the records of a log. Up to the first damage, the checker also rebuilds the state of the log. After the
+/// damage, it checks only the order of the records, to find further damage.
 /// </summary>
 internal sealed class LogChecker(int indexIntervalBytes)
 {
@@ -26,20 +25,17 @@ internal sealed class LogChecker(int indexIntervalBytes)
     /// <summary>The state of the log up to the first damage.</summary>
     public Journal Journal => _journal;
 
-    /// <summary>Marks that the first segments were deleted.</summary>
     public void MarkFirstSegmentsDeleted()
     {
         _last = null;
         _journal.MarkPositionUnknown();
     }
 
-    /// <summary>
-    /// Continues after missing records. The next record need not follow the previous one.
-    /// </summary>
+    /// <summary>Call this after missing records: the next record need not follow the previous record.</summary>
     public void MarkPositionUnknown() => (_isBroken, _isPositionUnknown, _isTermUnknown) = (true, true, true);
 
     /// <summary>Adds a complete record.</summary>
-    /// <returns>What is wrong with it, or null.</returns>
+    /// <returns>What is wrong with the record, or null.</returns>
     public string? Add(in RecordHeader record, ReadOnlySpan<byte> payload)
     {
         if (_isPositionUnknown)
@@ -47,8 +43,7 @@ internal sealed class LogChecker(int indexIntervalBytes)
             FindPosition(record);
         }
 
-        // The lost records may include the stored term. Then the term of an entry cannot be
-        // checked.
+        // The lost records may include a hard state. So the term of an entry cannot be checked until the next hard state.
         bool isBoundless = _isTermUnknown && record.Type == RecordType.Entry;
         Term currentTerm = isBoundless ? new Term(ulong.MaxValue) : _currentTerm;
         string? error = RecordOrder.Validate(record, _last, currentTerm) ?? ValidateContent(record, payload);
@@ -71,18 +66,16 @@ internal sealed class LogChecker(int indexIntervalBytes)
     }
 
     /// <summary>Checks whether the log continues after a snapshot.</summary>
-    /// <param name="oldest">The oldest snapshot that a start uses, or null if there is
-    /// none.</param>
+    /// <param name="oldest">The oldest snapshot that a node would use at startup, or null if there is none.</param>
     /// <returns>What is missing before the log, or null.</returns>
     public string? StartAfter(SnapshotMetadata? oldest)
     {
-        // After the damage there may be a truncation that shows where the log begins.
+        // A damaged log is not checked: a truncation after the damage may show where the log really begins.
         string? missing = _isBroken ? null : SnapshotRules.MissingBefore(_journal, oldest);
         _journal.StartAfter(oldest?.Last.Index ?? LogIndex.Zero);
         return missing;
     }
 
-    /// <summary>Returns the content of the log.</summary>
     /// <param name="oldest">The snapshot that was passed to <see cref="StartAfter"/>.</param>
     public InspectedLog Summary(SnapshotMetadata? oldest)
     {
@@ -108,7 +101,7 @@ internal sealed class LogChecker(int indexIntervalBytes)
         };
     }
 
-    /// <summary>Returns why a valid record cannot be understood, or null.</summary>
+    /// <summary>Returns why a record with valid checksums cannot be parsed, or null.</summary>
     private static string? ValidateContent(in RecordHeader record, ReadOnlySpan<byte> payload)
     {
         if (record.Type != RecordType.Entry)
@@ -146,8 +139,7 @@ internal sealed class LogChecker(int indexIntervalBytes)
     }
 
     /// <summary>
-    /// Counts truncated entries. Entries before the beginning of this log were not counted as
-    /// written, so they are left out.
+    /// Counts truncated entries. Entries before the beginning of this log are skipped, because they were not counted as written.
     /// </summary>
     private void CountTruncated(LogIndex from)
     {
@@ -166,9 +158,7 @@ internal sealed class LogChecker(int indexIntervalBytes)
         _written = _written.With(kind, payload.Length);
     }
 
-    /// <summary>
-    /// After lost records, the first entry or truncation shows the position in the log.
-    /// </summary>
+    /// <summary>After lost records, the first entry or truncation shows the position in the log.</summary>
     private void FindPosition(in RecordHeader record)
     {
         if (record.Type is RecordType.Entry or RecordType.Truncation && record.Index > 0)
@@ -189,8 +179,8 @@ internal sealed class LogChecker(int indexIntervalBytes)
                 _last = _journal.Last;
                 break;
             case RecordType.Truncation when record.Index > 0:
-                // The last entry may come before the damage. Its term is unknown, so terms are
-                // compared only from the next entry on.
+                // The new last entry may come before the damage, so its term is unknown. Terms are compared again from the next
+                // entry on.
                 _last = new LogPosition(new LogIndex(record.Index - 1), Term.Zero);
                 break;
             case RecordType.HardState:

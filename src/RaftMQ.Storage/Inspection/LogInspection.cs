@@ -6,9 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// Reads a log with the same rules as recovery, but changes nothing. After damage it continues with
-/// the next record that is valid by itself. So it finds every damaged place, while a start ends at
-/// the first one.
+/// Reads a log with the same rules as recovery, but changes nothing. Recovery stops at the first damage. The inspection finds all
+/// damage, because it skips to the next record whose own checksums are valid.
 /// </summary>
 internal sealed class LogInspection(IFileSystem files, WalOptions options, IJournalVisitor? visitor, ReadingProgress progress)
 {
@@ -22,15 +21,13 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
 
     public IReadOnlyList<Finding> Findings => _findings;
 
-    /// <summary>The state of the log.</summary>
     public Journal Journal => _checker.Journal;
 
     /// <summary>Whether the first segments were deleted.</summary>
     public bool HasDeletedSegments => _files.Count > 0 && _files[0].Sequence > 1;
 
     /// <summary>
-    /// Reads the headers of all segments first, so that a newer format is noticed before anything
-    /// else is read.
+    /// Reads the headers of all segments first, so that a newer format is noticed before anything else is read.
     /// </summary>
     /// <exception cref="StorageRefusedException">A segment has a newer format.</exception>
     public void ReadHeaders()
@@ -53,8 +50,9 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
     }
 
     /// <summary>Reads the whole log.</summary>
-    /// <param name="oldest">The oldest snapshot that a start uses, or null. It must contain all
-    /// entries before the log.</param>
+    /// <param name="oldest">
+    /// The oldest snapshot that a node would use at startup, or null. The snapshot must cover all entries before the log.
+    /// </param>
     public InspectedLog Run(SnapshotMetadata? oldest)
     {
         for (int i = 0; i < _files.Count; i++)
@@ -192,8 +190,8 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
         }
     }
 
-    /// <summary>Continues after damage with the next record that is valid by itself.</summary>
-    /// <returns>False if there is no damage, or no such record.</returns>
+    /// <summary>After damage, skips to the next record whose own checksums are valid.</summary>
+    /// <returns>False if there is no damage, or no valid record follows.</returns>
     private bool SkipDamage(string name, SegmentReader reader, Flaw? flaw)
     {
         if (flaw is not { } damage)
@@ -226,8 +224,8 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
             return SegmentRules.ValidateEnd(reader, header, next.Value.Header!.Value.Previous);
         }
 
-        // The next segment does not state where this one ends. This is not the last segment, so it
-        // cannot end with an incomplete write.
+        // No next header states where this segment ends. Only the last segment may end with an incomplete write, so any data
+        // after the records is damage.
         return reader.End == Page.Bytes || reader.HasDataAfterEnd ? new Flaw(reader.End, "invalid data follows") : null;
     }
 
@@ -256,11 +254,10 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
     }
 
     /// <summary>A segment file, as its name and header describe it.</summary>
-    /// <param name="Name">Its name.</param>
-    /// <param name="Sequence">The sequence number in its name.</param>
-    /// <param name="Bytes">Its length.</param>
-    /// <param name="Header">Its header, or null if it is damaged.</param>
-    /// <param name="IsNext">Whether it follows the previous file without a gap.</param>
+    /// <param name="Sequence">The sequence number in the file name.</param>
+    /// <param name="Bytes">The length of the file.</param>
+    /// <param name="Header">Null if the header is damaged.</param>
+    /// <param name="IsNext">Whether the segment follows the previous segment without a gap.</param>
     /// <param name="Flaws">What is wrong with the name and header.</param>
     private readonly record struct SegmentFile(
         string Name, ulong Sequence, long Bytes, SegmentHeader? Header, bool IsNext, List<Flaw> Flaws);

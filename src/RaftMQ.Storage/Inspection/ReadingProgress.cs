@@ -3,7 +3,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// The progress of an inspection, for log and body files, which contain most of the data.
+/// Reports the progress of an inspection. Only log and body files count, because they contain most of the data.
 /// </summary>
 /// <param name="report">Called from time to time; may be null.</param>
 internal sealed class ReadingProgress(Action<RecoveryProgress>? report)
@@ -27,7 +27,7 @@ internal sealed class ReadingProgress(Action<RecoveryProgress>? report)
         }
     }
 
-    /// <summary>Completes a file of this length.</summary>
+    /// <summary>Call this when a file of this length has been read completely.</summary>
     public void EndFile(long bytes)
     {
         _bytesRead += bytes;

@@ -6,8 +6,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// Reads all snapshots of a folder completely. It does not check whether the queue can restore its
-/// state from them.
+/// Reads all snapshots of a folder completely. Does not check whether the queue engine can restore its state from them.
 /// </summary>
 internal sealed class SnapshotInspection(IFileSystem files)
 {
@@ -19,16 +18,16 @@ internal sealed class SnapshotInspection(IFileSystem files)
 
     public IReadOnlyList<Finding> Findings => _findings;
 
-    /// <summary>The newest complete snapshot, which a start uses. Null if there is none.</summary>
+    /// <summary>The newest complete snapshot, which a node loads at startup. Null if there is none.</summary>
     public SnapshotMetadata? Newest { get; private set; }
 
     /// <summary>
-    /// The oldest snapshot with a valid header, up to the newest complete one. A start expects the
-    /// log to begin after it. Null if there is none.
+    /// The oldest snapshot that has a valid header and is not newer than <see cref="Newest"/>; null if there is none. At startup,
+    /// the log must contain all entries after this snapshot.
     /// </summary>
     public SnapshotMetadata? Oldest { get; private set; }
 
-    /// <summary>Reads all snapshots, newest first, as a start does.</summary>
+    /// <summary>Reads all snapshots, newest first, like a node at startup.</summary>
     /// <exception cref="StorageRefusedException">A snapshot has another format.</exception>
     public void Read()
     {
@@ -38,9 +37,8 @@ internal sealed class SnapshotInspection(IFileSystem files)
         }
     }
 
-    /// <summary>Compares the snapshots that a start uses with the log.</summary>
-    /// <param name="log">The undamaged log, after <see cref="Journal.StartAfter"/> was
-    /// called.</param>
+    /// <summary>Checks that the oldest and the newest snapshot match the log.</summary>
+    /// <param name="log">The undamaged log, after <see cref="Journal.StartAfter"/> was called.</param>
     public void CompareWith(Journal log)
     {
         foreach (SnapshotMetadata snapshot in new[] { Oldest, Newest }.OfType<SnapshotMetadata>().Distinct())

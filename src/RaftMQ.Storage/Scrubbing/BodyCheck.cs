@@ -6,8 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Scrubbing;
 
 /// <summary>
-/// Checks a body file. A copy must end with a mark, and a former segment with the last entry of its
-/// range. Only zeros may follow.
+/// Checks a body file. A copy must end with a sync mark, and a former segment with the last entry of its range. Only zeros may
+/// follow.
 /// </summary>
 internal sealed class BodyCheck(BodyStore bodies, BodyFile file, int windowBytes, ReadBuffer buffer)
     : RecordsCheck(file.Name, windowBytes, buffer)
@@ -25,7 +25,7 @@ internal sealed class BodyCheck(BodyStore bodies, BodyFile file, int windowBytes
     }
 }
 
-/// <summary>Checks a snapshot.</summary>
+/// <summary>Checks the checksums of a snapshot file.</summary>
 internal sealed class SnapshotCheck(IFileSystem files, SnapshotStore snapshots, string name, SnapshotMetadata metadata)
     : FileCheck(name)
 {

@@ -3,17 +3,17 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Scrubbing;
 
-/// <summary>Checks one file in several steps. The file may be deleted in between.</summary>
+/// <summary>Checks one file in several steps. The file may be deleted between two steps.</summary>
 internal abstract class FileCheck(string name)
 {
     public string Name { get; } = name;
 
-    /// <summary>Whether the same file still exists.</summary>
+    /// <summary>Whether the file still exists and has not been replaced.</summary>
     public abstract bool Exists { get; }
 
     /// <summary>Reads the next part.</summary>
     /// <param name="file">The open file.</param>
-    /// <param name="bytes">About how many bytes to read.</param>
+    /// <param name="bytes">The approximate number of bytes to read.</param>
     /// <param name="read">The number of bytes that were read.</param>
     /// <param name="flaw">What is damaged, or null.</param>
     /// <returns>Whether there is more to read.</returns>
@@ -21,8 +21,8 @@ internal abstract class FileCheck(string name)
 }
 
 /// <summary>
-/// Checks a file of records: each must be complete and contain the checksum of its predecessor, and
-/// the last one must be at the expected place.
+/// Checks a file of records. Each record must be complete and contain the checksum of the previous record. The last record must
+/// end at the expected offset.
 /// </summary>
 internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer buffer) : FileCheck(name)
 {
@@ -39,9 +39,8 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
     /// <summary>Returns what is wrong with the header, or null.</summary>
     protected abstract Flaw? ValidateHeader(in SegmentHeader header);
 
-    /// <summary>Checks the place after the last valid record.</summary>
+    /// <summary>Checks that the file really ends after the last valid record.</summary>
     /// <param name="reader">The reader that found no more records.</param>
-    /// <param name="header">The header of the file.</param>
     /// <param name="zerosFollow">Whether the rest of the file must be zero.</param>
     protected abstract Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, out bool zerosFollow);
 
@@ -114,7 +113,7 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
     }
 }
 
-/// <summary>Checks a full segment of the log.</summary>
+/// <summary>Checks a log segment that is no longer being written.</summary>
 internal sealed class SegmentCheck(WriteAheadLog log, int number, int windowBytes, ReadBuffer buffer)
     : RecordsCheck(SegmentName.Of((ulong)number), windowBytes, buffer)
 {

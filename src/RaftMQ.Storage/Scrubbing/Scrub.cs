@@ -6,17 +6,11 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Scrubbing;
 
 /// <summary>
-/// Reads all files again in small steps and checks all checksums. So damage is found while the
-/// other nodes still have the data, and not when it is needed. Each file is first removed from the
-/// page cache. Otherwise the cache would hide damage on the disk. It checks full segments of the
-/// log, body files and snapshots, but not the current segment. Files that are deleted or replaced
-/// in the meantime are skipped.
+/// Scrubbing: re-reads the files in small steps and verifies all checksums. So damage is found early, while the other nodes still
+/// have the data. Each file is first evicted from the page cache, which would hide damage on the disk.
+/// The scrub covers body files, snapshots, and all log segments except the current segment. Files that are deleted or replaced
+/// during a pass are skipped.
 /// </summary>
-/// <param name="files">The folder.</param>
-/// <param name="log">The log of the folder.</param>
-/// <param name="bodies">The body files of the folder.</param>
-/// <param name="snapshots">The snapshots of the folder.</param>
-/// <param name="sizes">The sizes of the log.</param>
 public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies, SnapshotStore snapshots, WalOptions sizes)
 {
     private readonly Queue<FileCheck> _remaining = new();
@@ -25,18 +19,16 @@ public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies
     private bool _isRunning;
     private long _allowance;
 
-    /// <summary>How often all files were read.</summary>
+    /// <summary>The number of complete passes over all files.</summary>
     public long Passes { get; private set; }
 
     /// <summary>The number of bytes read in all passes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Reads about <paramref name="bytes"/> bytes. Records are read as a whole. After a large one,
-    /// the next steps read less.
+    /// Reads about <paramref name="bytes"/> bytes. A record is always read whole, so the steps after a large record read less.
     /// </summary>
-    /// <param name="bytes">The number of bytes.</param>
-    /// <returns>Whether a pass is complete. The next step begins another one.</returns>
+    /// <returns>Whether the pass is complete. If so, the next step begins a new pass.</returns>
     /// <exception cref="StorageDamagedException">Data has changed or cannot be read.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public bool Step(int bytes)
@@ -109,8 +101,8 @@ public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies
         }
         catch (IOException e)
         {
-            // Unreadable sectors are damage too. If the whole disk has failed, the damage cannot be
-            // recorded on it either, and the node reports a failed disk.
+            // Unreadable sectors count as damage too. If the whole disk has failed, recording the damage fails as well, and the
+            // node then reports a failed disk.
             throw new StorageDamagedException($"{files.Description}: {check.Name} can no longer be read: {e.Message}");
         }
     }

@@ -16,8 +16,7 @@ internal sealed class PendingSnapshot(IFileSystem files, SnapshotMetadata metada
 
     /// <summary>Writes about <paramref name="bytes"/> more bytes.</summary>
     /// <returns>The name of the snapshot when it is complete and durable; otherwise null.</returns>
-    /// <exception cref="DiskFullException">There is no space. The caller must cancel the
-    /// snapshot.</exception>
+    /// <exception cref="DiskFullException">There is no space. The caller must cancel the snapshot.</exception>
     public string? Step(int bytes)
     {
         long end = Bytes + bytes;
@@ -40,7 +39,6 @@ internal sealed class PendingSnapshot(IFileSystem files, SnapshotMetadata metada
         return name;
     }
 
-    /// <summary>Deletes what was written.</summary>
     public void Cancel()
     {
         Dispose();

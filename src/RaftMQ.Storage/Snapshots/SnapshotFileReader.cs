@@ -6,8 +6,7 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>
-/// Reads a snapshot in chunks, and checks the checksum of each. Any error is a
-/// <see cref="StorageDamagedException"/>.
+/// Reads a snapshot in chunks and verifies their checksums. Any error is a <see cref="StorageDamagedException"/>.
 /// </summary>
 internal sealed class SnapshotFileReader : IDisposable
 {
@@ -18,10 +17,7 @@ internal sealed class SnapshotFileReader : IDisposable
     private readonly uint _seed;
     private readonly long _begin;
 
-    /// <param name="files">The folder.</param>
-    /// <param name="name">The file.</param>
-    /// <param name="last">The expected index of the last entry. Null if the file's name states
-    /// it.</param>
+    /// <param name="last">The expected index of the last entry, or null to use the index in the file name.</param>
     public SnapshotFileReader(IFileSystem files, string name, LogIndex? last = null)
     {
         _where = $"{name} in {files.Description}";

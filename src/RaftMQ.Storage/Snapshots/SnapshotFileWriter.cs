@@ -5,8 +5,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>
-/// Writes a snapshot in small steps, so that a sync of the log never waits long. The file has a
-/// temporary name until it is complete, and is valid only after it was renamed.
+/// Writes a snapshot in small steps, so that a sync of the log never waits long. The file has a temporary name until it is
+/// complete, and becomes valid with the rename.
 /// </summary>
 internal sealed class SnapshotFileWriter : IDisposable
 {
@@ -18,10 +18,8 @@ internal sealed class SnapshotFileWriter : IDisposable
     private byte[] _buffer = [];
     private uint _lastCrc;
 
-    /// <param name="files">The folder.</param>
-    /// <param name="metadata">The metadata of the snapshot.</param>
-    /// <param name="temporary">The temporary name.</param>
-    /// <exception cref="DiskFullException">There is no space. No file is left.</exception>
+    /// <param name="temporary">The name of the file until it is complete.</param>
+    /// <exception cref="DiskFullException">There is no space. No file is left behind.</exception>
     public SnapshotFileWriter(IFileSystem files, SnapshotMetadata metadata, string temporary)
     {
         (_files, _temporary) = (files, temporary);
@@ -42,8 +40,7 @@ internal sealed class SnapshotFileWriter : IDisposable
     public long Bytes { get; private set; }
 
     /// <summary>Writes the next chunk of the state. An empty chunk ends the file.</summary>
-    /// <exception cref="DiskFullException">There is no space. The caller must cancel the
-    /// snapshot.</exception>
+    /// <exception cref="DiskFullException">There is no space. The caller must cancel the snapshot.</exception>
     public void PutChunk(ReadOnlySpan<byte> chunk)
     {
         int length = ChunkHeaderBytes + chunk.Length;
@@ -60,7 +57,6 @@ internal sealed class SnapshotFileWriter : IDisposable
         Put(_buffer.AsSpan(0, length));
     }
 
-    /// <summary>Makes everything that was written durable.</summary>
     public void Sync() => _file.SyncData();
 
     /// <summary>Gives the complete and durable snapshot its final name.</summary>
@@ -71,7 +67,6 @@ internal sealed class SnapshotFileWriter : IDisposable
         _files.SyncFolder();
     }
 
-    /// <summary>Deletes the file.</summary>
     public void Cancel()
     {
         _file.Dispose();

@@ -5,20 +5,17 @@ using RaftMQ.Storage.Checksums;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>
-/// The bytes before the first chunk of a snapshot (FORMAT.md). The checksums of the chunks depend
-/// on that of the header.
+/// The bytes before the first chunk of a snapshot (FORMAT.md). The checksums of the chunks depend on the header's checksum.
 /// </summary>
 internal static class SnapshotHeader
 {
     /// <summary>The format that this program reads and writes.</summary>
     public const uint Version = 1;
 
-    /// <summary>The part of the header that contains its length.</summary>
+    /// <summary>The size of the fixed part of the header, which contains the length of the whole header.</summary>
     public const int FixedBytes = 56;
 
-    /// <summary>
-    /// The largest header. It is much larger than two configurations with the longest addresses.
-    /// </summary>
+    /// <summary>The largest size of a header: much more than two configurations with the longest addresses need.</summary>
     public const int MaxBytes = 64 * 1024;
 
     private const int EntryBytes = 32;
@@ -76,9 +73,8 @@ internal static class SnapshotHeader
 
     /// <summary>Reads a complete header.</summary>
     /// <param name="bytes">All bytes of the header.</param>
-    /// <param name="seed">The checksum on which that of the first chunk depends.</param>
-    /// <param name="otherVersion">The version, if the header is valid but has another
-    /// format.</param>
+    /// <param name="seed">The header's checksum, on which the checksum of the first chunk depends.</param>
+    /// <param name="otherVersion">The version, if the header is valid but has another format.</param>
     /// <returns>Null if the header is damaged or has another format.</returns>
     public static SnapshotMetadata? Read(ReadOnlySpan<byte> bytes, out uint seed, out uint otherVersion)
     {

@@ -3,12 +3,12 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>The metadata of a snapshot (§7).</summary>
-/// <param name="Last">The last entry in the state. It is committed, and durable in this
-/// log.</param>
-/// <param name="Time">The time of that entry.</param>
-/// <param name="StateHash">The hash of the state, to verify it after reading.</param>
-/// <param name="Configurations">The first entry of the cluster, and the entry with the
-/// configuration at <paramref name="Last"/> if it is another one.</param>
+/// <param name="Last">The last entry that the snapshot covers. This entry is committed, and durable in this node's log.</param>
+/// <param name="Time">The time of the last entry.</param>
+/// <param name="StateHash">The hash of the state, used to verify the state after reading.</param>
+/// <param name="Configurations">
+/// The bootstrap entry, followed by the configuration in force at <paramref name="Last"/> if that is a different entry.
+/// </param>
 public sealed record SnapshotMetadata(LogPosition Last, LogTime Time, ulong StateHash, IReadOnlyList<LogEntry> Configurations)
 {
     /// <summary>The largest number of <see cref="Configurations"/>.</summary>

@@ -3,12 +3,11 @@ using System.Globalization;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>
-/// Names snapshots by the index of their last entry, for example
-/// <c>00000000000000000042.snapshot</c>. So names sort by age.
+/// Names snapshots by the index of their last entry, for example <c>00000000000000000042.snapshot</c>. So names sort by age.
 /// </summary>
 internal static class SnapshotName
 {
-    /// <summary>The name of a snapshot that is not complete. A start deletes this file.</summary>
+    /// <summary>The name of an unfinished snapshot, which is deleted at startup.</summary>
     public const string Temporary = "snapshot.tmp";
 
     private const string Ending = ".snapshot";

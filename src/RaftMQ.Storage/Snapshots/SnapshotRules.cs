@@ -3,18 +3,14 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Snapshots;
 
-/// <summary>
-/// The rules for a log and the snapshots in the same folder (FORMAT.md). A start and an inspection
-/// use them.
-/// </summary>
+/// <summary>The rules for a log and the snapshots in the same folder (FORMAT.md), shared by recovery and inspection.</summary>
 internal static class SnapshotRules
 {
     /// <summary>
-    /// Returns what is missing at the beginning of a log, or null. All entries before its first one
-    /// must be in the oldest snapshot.
+    /// Returns what is missing at the beginning of a log, or null. The oldest snapshot must cover all entries before the first
+    /// entry of the log.
     /// </summary>
-    /// <param name="log">The log, before <see cref="Journal.StartAfter"/> was called for that
-    /// snapshot.</param>
+    /// <param name="log">The log, before <see cref="Journal.StartAfter"/> was called for the oldest snapshot.</param>
     /// <param name="oldest">The oldest complete snapshot, or null if there is none.</param>
     public static string? MissingBefore(Journal log, SnapshotMetadata? oldest)
     {
@@ -36,12 +32,10 @@ internal static class SnapshotRules
     }
 
     /// <summary>
-    /// Returns why a snapshot does not fit the log, or null. The log must have the last entry of
-    /// the snapshot, or have deleted it later.
+    /// Returns why a snapshot does not match the log, or null. The log must contain the snapshot's last entry, unless that entry
+    /// has been compacted.
     /// </summary>
-    /// <param name="snapshot">The snapshot.</param>
-    /// <param name="log">The log, after <see cref="Journal.StartAfter"/> was called for the oldest
-    /// snapshot.</param>
+    /// <param name="log">The log, after <see cref="Journal.StartAfter"/> was called for the oldest snapshot.</param>
     public static string? Validate(SnapshotMetadata snapshot, Journal log)
     {
         LogIndex index = snapshot.Last.Index;
@@ -59,8 +53,7 @@ internal static class SnapshotRules
     }
 
     /// <summary>
-    /// Returns the first entry of the cluster and all later configurations, from the oldest
-    /// snapshot and the log.
+    /// Returns the first entry of the cluster and all later configurations, from the oldest snapshot and the log.
     /// </summary>
     /// <param name="log">The configurations in the log.</param>
     /// <param name="oldest">The oldest complete snapshot, or null if there is none.</param>

@@ -4,10 +4,9 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>
-/// The snapshots of a folder (docs/decisions/0008). Usually the newest two are kept; if space is
-/// short, only the newest. A snapshot is durable before an older one is deleted. A damaged snapshot
-/// is ignored, and deleted when the next one is complete. The class is synchronous and
-/// single-threaded, like the log.
+/// The snapshots of a folder (docs/decisions/0008). Usually the newest two are kept; if space is short, only the newest. A new
+/// snapshot is durable before an older snapshot is deleted. A damaged snapshot is ignored, and is deleted when the next snapshot
+/// is complete. The class is synchronous and single-threaded, like the log.
 /// </summary>
 public sealed class SnapshotStore : IDisposable
 {
@@ -23,23 +22,20 @@ public sealed class SnapshotStore : IDisposable
 
     private SnapshotStore(IFileSystem files, IReadOnlyList<string> found) => (_files, _found) = (files, found);
 
-    /// <summary>
-    /// The oldest snapshot with a valid header, or null. The log is complete from its end on.
-    /// </summary>
+    /// <summary>The oldest snapshot with a valid header, or null. The log contains all entries after this snapshot.</summary>
     public SnapshotMetadata? Oldest => _complete.Count > 0 ? _complete[0].Metadata : null;
 
     /// <summary>
-    /// The last entry for which only the oldest snapshot is needed, and neither log nor bodies.
-    /// Zero while there is only one snapshot, unless it was written to be the only one: if it were
-    /// damaged, the state would have to be restored from the log.
+    /// The index up to which the log may be compacted: the last entry of the oldest snapshot. Zero while there is only one
+    /// snapshot, because the log is the fallback if that snapshot is damaged. <see cref="IsAlone"/> gives up this fallback.
     /// </summary>
     public LogIndex ReleasableUpTo => _complete.Count >= Kept || IsAlone ? _complete[0].Metadata.Last.Index : LogIndex.Zero;
 
     private int NewestKept => IsAlone ? 1 : Kept;
 
     /// <summary>
-    /// Whether the newest snapshot is the only one until another is written, because space is
-    /// short. After a start the caller sets this if the log can no longer restore the whole state.
+    /// Whether only the newest snapshot is kept, because space is short. Applies until the next snapshot is written. At startup,
+    /// the caller sets this flag if the log alone can no longer restore the whole state.
     /// </summary>
     public bool IsAlone { get; set; }
 
@@ -50,15 +46,12 @@ public sealed class SnapshotStore : IDisposable
     internal IReadOnlyList<(string Name, SnapshotMetadata Metadata)> Files => _complete;
 
     /// <summary>
-    /// Returns the largest size of a snapshot file. It assumes chunks of some hundred bytes or
-    /// more.
+    /// Returns an upper bound for the size of a snapshot file, assuming chunks of at least a few hundred bytes.
     /// </summary>
     /// <param name="stateBytes">The size of the state in bytes.</param>
     public static long FileBytesOf(long stateBytes) => SnapshotHeader.MaxBytes + stateBytes + (stateBytes / 100);
 
-    /// <summary>
-    /// Opens the snapshots of a folder and deletes an incomplete one. Nothing is read yet.
-    /// </summary>
+    /// <summary>Opens the snapshots of a folder without reading them, and deletes any unfinished snapshot.</summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static SnapshotStore Open(IFileSystem files)
     {
@@ -78,13 +71,13 @@ public sealed class SnapshotStore : IDisposable
     }
 
     /// <summary>
-    /// Restores the state from the newest snapshot, or from the previous one if it is damaged. For
-    /// older snapshots only the header is read.
+    /// Restores the state from the newest snapshot, or from the previous snapshot if the newest is damaged. Reads only the
+    /// headers of older snapshots.
     /// </summary>
-    /// <param name="restore">Restores the state. It throws a <see cref="FormatException"/> if the
-    /// result is not the state that was written.</param>
+    /// <param name="restore">
+    /// Restores the state. Must throw a <see cref="FormatException"/> if the result differs from the state that was written.
+    /// </param>
     /// <param name="damaged">Called with the reason for each snapshot that is ignored.</param>
-    /// <typeparam name="T">The type of the state.</typeparam>
     /// <returns>The state, or null if there is no complete snapshot.</returns>
     /// <exception cref="StorageRefusedException">A snapshot has another format.</exception>
     public T? Load<T>(Func<SnapshotMetadata, IEnumerable<ReadOnlyMemory<byte>>, long, T> restore, Action<string> damaged)
@@ -113,10 +106,7 @@ public sealed class SnapshotStore : IDisposable
     /// <summary>Whether a snapshot is being written.</summary>
     public bool IsSaving => _pending is not null;
 
-    /// <summary>
-    /// Replaces all snapshots by one from another node. A snapshot that is being written is
-    /// cancelled.
-    /// </summary>
+    /// <summary>Replaces all snapshots with a snapshot from another node. Cancels a snapshot that is being written.</summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     internal void ReplaceAll(SnapshotMetadata metadata)
     {
@@ -131,8 +121,7 @@ public sealed class SnapshotStore : IDisposable
     }
 
     /// <summary>
-    /// Keeps the snapshots that are being sent to other nodes, in addition to the newest ones. All
-    /// others are deleted at once.
+    /// Keeps the snapshots that are being sent to other nodes, in addition to the newest snapshots. Deletes all others at once.
     /// </summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void Keep(IReadOnlyList<LogPosition> beingSent)
@@ -141,9 +130,7 @@ public sealed class SnapshotStore : IDisposable
         DeleteOldSnapshots();
     }
 
-    /// <summary>
-    /// Deletes all snapshots except the newest and those that are being sent to other nodes.
-    /// </summary>
+    /// <summary>Deletes all snapshots except the newest and those that are being sent to other nodes.</summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void DropOlder()
     {
@@ -168,12 +155,12 @@ public sealed class SnapshotStore : IDisposable
         }
     }
 
-    /// <summary>Begins to write a snapshot. No other one may be in progress.</summary>
-    /// <param name="metadata">The metadata. It is newer than all other snapshots.</param>
-    /// <param name="chunks">The bytes of the state, read while the snapshot is written. No chunk is
-    /// empty.</param>
-    /// <param name="alone">Whether all older snapshots are deleted when this one is durable,
-    /// because the disk is full.</param>
+    /// <summary>Begins to write a snapshot. No other snapshot may be in progress.</summary>
+    /// <param name="metadata">The metadata of the snapshot, which must be newer than all other snapshots.</param>
+    /// <param name="chunks">The bytes of the state, read while the snapshot is written. No chunk is empty.</param>
+    /// <param name="alone">
+    /// Whether to delete all older snapshots once this snapshot is durable. Used when the disk is full.
+    /// </param>
     public void Begin(SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, bool alone = false)
     {
         Invariant.Require(_pending is null, "one snapshot is written at a time");
@@ -181,9 +168,9 @@ public sealed class SnapshotStore : IDisposable
     }
 
     /// <summary>Writes about <paramref name="stepBytes"/> more bytes of the snapshot.</summary>
-    /// <param name="stepBytes">The number of bytes.</param>
-    /// <param name="savedBytes">The size of the complete snapshot. 0 while it is not complete, or
-    /// if it was cancelled because the disk is full.</param>
+    /// <param name="savedBytes">
+    /// The size of the complete snapshot. 0 while the snapshot is unfinished, or if it was cancelled because the disk is full.
+    /// </param>
     /// <returns>Whether the snapshot is complete or cancelled.</returns>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public bool Step(int stepBytes, out long savedBytes)
@@ -238,8 +225,8 @@ public sealed class SnapshotStore : IDisposable
             _files.Delete(name);
         }
 
-        // The log is deleted up to the oldest remaining snapshot. If an older one reappeared after
-        // a crash, the entries after it would be missing.
+        // The deletion must be durable, because the log is compacted up to the oldest remaining snapshot. If an older snapshot
+        // reappeared after a crash, the entries after that snapshot would be missing.
         if (old.Length > 0)
         {
             _files.SyncFolder();

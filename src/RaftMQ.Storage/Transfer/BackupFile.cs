@@ -2,10 +2,7 @@ using System.Buffers.Binary;
 
 namespace RaftMQ.Storage.Transfer;
 
-/// <summary>
-/// The format of a backup: a short header, then a snapshot with its bodies as it is sent between
-/// nodes (FORMAT.md).
-/// </summary>
+/// <summary>The format of a backup: a short header, then a snapshot with its bodies in the transfer format (FORMAT.md).</summary>
 public static class BackupFile
 {
     /// <summary>The size of the header in bytes.</summary>
@@ -27,8 +24,7 @@ public static class BackupFile
 
     /// <summary>Checks the header of a backup.</summary>
     /// <param name="head">The first <see cref="HeadBytes"/> bytes of the file.</param>
-    /// <exception cref="FormatException">The file is not a backup, or has another
-    /// format.</exception>
+    /// <exception cref="FormatException">The file is not a backup, or has another format.</exception>
     public static void RequireHead(ReadOnlySpan<byte> head)
     {
         if (head.Length < HeadBytes || !head.StartsWith(Magic))

@@ -4,7 +4,7 @@ namespace RaftMQ.Storage.Transfer;
 /// Splits the stream of a snapshot into its frames. The stream arrives in pieces of any size. At
 /// most one frame and one piece are in memory.
 /// </summary>
-/// <param name="take">Called for each frame in order, after its checksum was verified.</param>
+/// <param name="take">Called for each frame in order, after the frame's checksum was verified.</param>
 internal sealed class FrameParser(FrameParser.Take take)
 {
     private byte[] _held = [];

@@ -9,14 +9,13 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>
-/// Replaces log, snapshots and bodies by those of a snapshot from another node (§7). The new files
-/// first have temporary names. A mark file, created with one rename, makes them valid and says with
-/// which segment the new log begins. Then the old files are deleted and the new ones renamed. After
-/// a crash the next start continues.
+/// Replaces the log, the snapshots and the bodies with a snapshot from another node (§7). The new files first have temporary
+/// names. The commit point is a marker file, created with one rename, which names the first segment of the new log. Then the old
+/// files are deleted and the new files are renamed. After a crash, the next start finishes these steps.
 /// </summary>
 internal static class InstallFiles
 {
-    /// <summary>The complete state.</summary>
+    /// <summary>The file with the complete state.</summary>
     public const string State = "install.state";
 
     /// <summary>The first segment of the new log.</summary>
@@ -26,10 +25,10 @@ internal static class InstallFiles
 
     public const string UnfinishedBodies = "install.bodies.tmp";
 
-    /// <summary>If this file exists, the new files are valid.</summary>
+    /// <summary>The marker file. If the marker exists, the new files are valid.</summary>
     public const string Mark = "install";
     private const string UnfinishedMark = "install.mark.tmp";
-    /// <summary>The prefix of all other names.</summary>
+    /// <summary>The prefix of all file names of an installation, except the marker.</summary>
     public const string Prefix = "install.";
     private const int MarkBytes = 28;
 
@@ -38,11 +37,9 @@ internal static class InstallFiles
     /// <summary>Returns the name of a complete body file.</summary>
     public static string BodiesOf(LogIndex first, LogIndex last) => Prefix + BodyFileName.Of(first, last);
 
-    /// <summary>Writes the content of the mark, which is not valid yet.</summary>
-    /// <param name="files">The folder.</param>
+    /// <summary>Writes the marker under a temporary name, so that the marker has no effect yet.</summary>
     /// <param name="firstSegment">The segment with which the new log begins.</param>
-    /// <param name="snapshot">The last entry of the snapshot, after which the new log
-    /// begins.</param>
+    /// <param name="snapshot">The last entry of the snapshot, after which the new log begins.</param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     public static void PrepareMark(IFileSystem files, ulong firstSegment, LogIndex snapshot)
     {
@@ -58,7 +55,7 @@ internal static class InstallFiles
         }
     }
 
-    /// <summary>Makes the mark valid.</summary>
+    /// <summary>Commits the installation by giving the marker its final name.</summary>
     public static void SetMark(IFileSystem files)
     {
         files.Rename(UnfinishedMark, Mark);
@@ -69,7 +66,7 @@ internal static class InstallFiles
     /// Completes an installation that a crash interrupted, or deletes the files of an incomplete
     /// transfer. Must be called before the rest of the folder is read.
     /// </summary>
-    /// <exception cref="StorageDamagedException">The mark is damaged.</exception>
+    /// <exception cref="StorageDamagedException">The marker is damaged.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static void FinishOrRemove(IFileSystem files)
     {
@@ -91,7 +88,7 @@ internal static class InstallFiles
         }
     }
 
-    /// <summary>Deletes all files of a transfer that are not valid.</summary>
+    /// <summary>Deletes all temporary files of a transfer.</summary>
     public static void RemoveAll(IFileSystem files)
     {
         foreach (string name in files.List())
@@ -104,13 +101,12 @@ internal static class InstallFiles
     }
 
     /// <summary>
-    /// Deletes the old files, renames the new ones, and deletes the mark. The old segments are
-    /// deleted last. So while one of them exists, all snapshots and body files are old ones.
-    /// Afterwards all are new ones.
+    /// Deletes the old files, renames the new files, and deletes the marker. The old segments are the last old files to be
+    /// deleted. So while an old segment exists, all snapshots and body files are old; after that, all are new.
     /// </summary>
     public static void Finish(IFileSystem files)
     {
-        // If the process ended after the rename, the mark may not be durable yet.
+        // If the process exited right after the rename, the marker may not be durable yet.
         files.SyncFolder();
         (ulong firstSegment, LogIndex snapshot) = ReadMark(files);
         if (files.List().Contains(Segment))

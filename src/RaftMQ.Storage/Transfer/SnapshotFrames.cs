@@ -6,21 +6,16 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Transfer;
 
-/// <summary>
-/// The frames of a snapshot with the bodies that it needs, for transfers and backups (FORMAT.md).
-/// Each frame is created when it is requested.
-/// </summary>
+/// <summary>Lazily creates the frames of a snapshot and its bodies, for transfers and backups (FORMAT.md).</summary>
 public static class SnapshotFrames
 {
-    /// <summary>How much is read from the disk at a time to get bodies.</summary>
+    /// <summary>How many bytes of bodies are read from the disk at a time.</summary>
     private const int BytesPerRead = 1024 * 1024;
 
-    /// <summary>Returns the frames.</summary>
-    /// <param name="metadata">The metadata of the snapshot.</param>
+    /// <summary>Returns the frames in order: header, state, bodies, end.</summary>
     /// <param name="chunks">The state.</param>
-    /// <param name="live">The bodies that it needs. They must exist until the last frame was
-    /// requested.</param>
-    /// <param name="read">Reads these bodies.</param>
+    /// <param name="live">The bodies that the snapshot needs. They must exist until the last frame has been requested.</param>
+    /// <param name="read">Reads the bodies.</param>
     public static IEnumerable<byte[]> Of(
         SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, LiveBodies live, PartReader read)
     {

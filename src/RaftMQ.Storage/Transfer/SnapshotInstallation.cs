@@ -6,9 +6,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Transfer;
 
-/// <summary>
-/// Replaces log, snapshots and bodies by a received snapshot, completely or not at all (§7).
-/// </summary>
+/// <summary>Atomically replaces the log, the snapshots and the bodies with a received snapshot (§7).</summary>
 public static class SnapshotInstallation
 {
     /// <summary>
@@ -19,15 +17,14 @@ public static class SnapshotInstallation
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static void FinishInterrupted(IFileSystem files) => InstallFiles.FinishOrRemove(files);
 
-    /// <summary>
-    /// Installs a snapshot. Only for callers that use the log and its writer from the same thread.
-    /// </summary>
-    /// <param name="sink">The received snapshot; complete.</param>
-    /// <param name="log">The log. Afterwards it is empty and continues after the snapshot.</param>
-    /// <param name="snapshots">The snapshots. Afterwards this is the only one.</param>
-    /// <param name="bodies">The body files. Afterwards only the received ones.</param>
-    /// <param name="hardState">A term and vote that could not be saved before, because the disk was
-    /// full. Null to keep those of the log.</param>
+    /// <summary>Installs a snapshot. Only for callers that use the log and its writer from the same thread.</summary>
+    /// <param name="sink">The received snapshot, which must be complete.</param>
+    /// <param name="log">The log. Afterwards the log is empty and continues after the snapshot.</param>
+    /// <param name="snapshots">Afterwards contains only the received snapshot.</param>
+    /// <param name="bodies">Afterwards contains only the received body files.</param>
+    /// <param name="hardState">
+    /// A term and vote that could not be saved earlier because the disk was full. Null to keep the log's term and vote.
+    /// </param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static void Run(
@@ -38,13 +35,10 @@ public static class SnapshotInstallation
         OnLogReplaced(sink, snapshots, bodies);
     }
 
-    /// <summary>
-    /// Takes over snapshots and bodies after the writer has replaced the log
-    /// (<see cref="LogWriter.ReplaceBySnapshot"/>).
-    /// </summary>
+    /// <summary>Switches both stores to the received files. Call this after <see cref="LogWriter.ReplaceBySnapshot"/>.</summary>
     /// <param name="sink">The received snapshot.</param>
-    /// <param name="snapshots">The snapshots. Afterwards this is the only one.</param>
-    /// <param name="bodies">The body files. Afterwards only the received ones.</param>
+    /// <param name="snapshots">Afterwards contains only the received snapshot.</param>
+    /// <param name="bodies">Afterwards contains only the received body files.</param>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static void OnLogReplaced(SnapshotSink sink, SnapshotStore snapshots, BodyStore bodies)
     {

@@ -8,9 +8,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>
-/// Receives a snapshot in pieces, and writes it to temporary files until it is installed. At most
-/// one frame is in memory. Each piece is durable when <see cref="Take"/> returns, so that little is
-/// left to do at the end.
+/// Receives a snapshot in pieces, and stores it in temporary files until the installation. At most one frame is in memory. Each
+/// piece is durable when <see cref="Take"/> returns, so that little is left to sync at the end.
 /// </summary>
 public sealed class SnapshotSink : IDisposable
 {
@@ -29,8 +28,6 @@ public sealed class SnapshotSink : IDisposable
     private long _bodyBytes;
 
     /// <summary>Creates an empty sink, and deletes the files of an earlier transfer.</summary>
-    /// <param name="files">The folder.</param>
-    /// <param name="sizes">The sizes of the log.</param>
     /// <param name="drawId">Returns a new random file id with each call.</param>
     /// <param name="relabel">Changes the metadata of the snapshot; null to keep it.</param>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
@@ -50,17 +47,15 @@ public sealed class SnapshotSink : IDisposable
     /// <summary>The bodies that were received.</summary>
     public LiveBodies Bodies { get; } = new();
 
-    /// <summary>The metadata of the snapshot. Null until its first frame has arrived.</summary>
+    /// <summary>The metadata of the snapshot. Null until the first frame has arrived.</summary>
     public SnapshotMetadata? Metadata => _metadata;
 
-    /// <summary>The ranges of the received body files, when the snapshot is complete.</summary>
+    /// <summary>The ranges of the received body files. Valid when the snapshot is complete.</summary>
     internal IReadOnlyList<(LogIndex First, LogIndex Last)> BodyFiles => _bodyFiles;
 
     /// <summary>Adds the next piece and makes it durable.</summary>
-    /// <exception cref="FormatException">The data is invalid. The sink cannot be used any
-    /// more.</exception>
-    /// <exception cref="DiskFullException">There is no space. The sink cannot be used any
-    /// more.</exception>
+    /// <exception cref="FormatException">The data is invalid. The sink cannot be used any more.</exception>
+    /// <exception cref="DiskFullException">There is no space. The sink cannot be used any more.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void Take(ReadOnlySpan<byte> piece)
     {
@@ -170,8 +165,8 @@ public sealed class SnapshotSink : IDisposable
             FinishBodies();
         }
 
-        // One entry may be nearly as large as a whole file, and all of its parts are in the same
-        // file. The limit also leaves space for the ends of write units.
+        // One entry may be nearly as large as a whole file, and all parts of an entry must be in the same file. The limit also
+        // leaves space for the padding of write units.
         int maxBytes = (int)Math.Min(8L * _bodyFileBytes, int.MaxValue);
         _bodies ??= new BodyFileWriter(_files, maxBytes, _drawId(), _writeAheadBytes, InstallFiles.UnfinishedBodies);
         _bodies.Add(part, content);

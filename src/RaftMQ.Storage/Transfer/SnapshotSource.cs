@@ -7,10 +7,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>
-/// Sends a snapshot with the bodies that it needs as a stream of bytes. Each piece is created when
-/// it is requested. Only one piece and the bodies of one read are in memory. Pieces are requested
-/// in order. The latest one may be requested again if it was lost, and the stream may start again
-/// from the beginning.
+/// Produces a snapshot and its bodies as a stream of bytes, one piece per request. Only one piece and the bodies of one disk read
+/// are in memory. The caller requests the pieces in order, but may request the latest piece again (if it was lost) or restart at
+/// offset 0.
 /// </summary>
 public sealed class SnapshotSource : IDisposable
 {
@@ -24,11 +23,9 @@ public sealed class SnapshotSource : IDisposable
     private (long Offset, byte[] Data, bool IsLast) _last;
 
     /// <summary>Opens a snapshot for sending.</summary>
-    /// <param name="files">The folder.</param>
     /// <param name="snapshot">The last entry of the snapshot.</param>
-    /// <param name="live">The bodies that it needs. They must exist as long as this object is
-    /// used.</param>
-    /// <param name="read">Reads these bodies.</param>
+    /// <param name="live">The bodies that the snapshot needs. They must exist as long as this object is used.</param>
+    /// <param name="read">Reads the bodies.</param>
     public SnapshotSource(IFileSystem files, LogPosition snapshot, LiveBodies live, PartReader read)
     {
         (_files, _live, _read) = (files, live, read);
@@ -39,9 +36,10 @@ public sealed class SnapshotSource : IDisposable
     /// <summary>The last entry of the snapshot.</summary>
     public LogPosition Snapshot { get; }
 
-    /// <summary>Returns the bytes from an offset on.</summary>
-    /// <param name="offset">The end of the latest piece, or its beginning to get it again, or
-    /// 0.</param>
+    /// <summary>Returns the piece that starts at an offset.</summary>
+    /// <param name="offset">
+    /// One of: the end of the latest piece, the start of the latest piece (to repeat that piece), or 0.
+    /// </param>
     /// <param name="maxBytes">The largest size of the piece; at least 1.</param>
     /// <param name="data">The bytes, as a new array.</param>
     /// <param name="isLast">Whether this is the end of the stream.</param>
@@ -95,7 +93,7 @@ public sealed class SnapshotSource : IDisposable
                 _rest = _rest[taken..];
             }
 
-            // Only a request for the next frame shows whether the stream ends here.
+            // Look ahead by one frame to find out whether the stream ends here.
             if (more && _rest.IsEmpty)
             {
                 more = _frames.MoveNext();

@@ -2,9 +2,7 @@ using System.Buffers.Binary;
 
 namespace RaftMQ.Storage.Transfer;
 
-/// <summary>
-/// Checks whether the stream of a snapshot is complete and valid, without storing it.
-/// </summary>
+/// <summary>Checks that the stream of a snapshot is complete and valid, without storing the stream.</summary>
 public sealed class TransferCheck
 {
     private readonly FrameParser _parser;

@@ -17,14 +17,14 @@ internal enum FrameType : byte
     /// <summary>A part of a log entry that the state needs.</summary>
     EntryPart = 3,
 
-    /// <summary>The last frame. It contains the number of entry parts.</summary>
+    /// <summary>The last frame, with the number of entry parts.</summary>
     End = 4,
 }
 
 /// <summary>
-/// The format of a snapshot between nodes (FORMAT.md). Each frame has: length (4 bytes), checksum
-/// (4), type (1), payload. The checksum covers type and payload, and starts with the checksum of
-/// the previous frame. So frames of different snapshots never fit together.
+/// The transfer format of a snapshot (FORMAT.md). Each frame has: length (4 bytes), checksum (4), type (1), payload. The checksum
+/// covers type and payload, and is seeded with the checksum of the previous frame. So frames of different snapshots cannot be
+/// mixed.
 /// </summary>
 internal static class TransferFrame
 {
@@ -34,14 +34,11 @@ internal static class TransferFrame
     /// <summary>The largest payload of a frame: a whole log entry.</summary>
     public const int MaxPayloadBytes = LogEntry.MaxPayloadBytes + EntryPartHeaderBytes;
 
-    /// <summary>The size of the fields before the content of a part of a log entry.</summary>
+    /// <summary>The size of the index and offset fields that precede the bytes of an entry part.</summary>
     private const int EntryPartHeaderBytes = 12;
 
     /// <summary>Returns a frame as a new array.</summary>
-    /// <param name="type">The type of the frame.</param>
-    /// <param name="payload">The payload of the frame.</param>
-    /// <param name="lastCrc">The checksum of the previous frame, or zero; afterwards that of this
-    /// frame.</param>
+    /// <param name="lastCrc">In: the checksum of the previous frame, or zero. Out: the checksum of this frame.</param>
     public static byte[] Of(FrameType type, ReadOnlySpan<byte> payload, ref uint lastCrc)
     {
         byte[] bytes = new byte[HeaderBytes + payload.Length];
@@ -63,10 +60,7 @@ internal static class TransferFrame
         return Of(FrameType.EntryPart, bytes, ref lastCrc);
     }
 
-    /// <summary>
-    /// Returns the length of the frame that begins with these bytes. Null if there are not enough
-    /// bytes.
-    /// </summary>
+    /// <summary>Returns the length of the frame that begins with these bytes. Null if there are not enough bytes.</summary>
     /// <exception cref="FormatException">The length is invalid.</exception>
     public static int? LengthOf(ReadOnlySpan<byte> bytes)
     {
@@ -82,7 +76,7 @@ internal static class TransferFrame
     }
 
     /// <summary>Reads a complete frame.</summary>
-    /// <exception cref="FormatException">Its checksum is wrong.</exception>
+    /// <exception cref="FormatException">The checksum of the frame is wrong.</exception>
     public static FrameType Read(ReadOnlySpan<byte> frame, ref uint lastCrc, out ReadOnlySpan<byte> payload)
     {
         lastCrc = Crc32C.Compute(lastCrc, frame[8..]);

@@ -3,8 +3,7 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// A part of the payload of a log entry. One entry may contain many messages, and each is such a
-/// part.
+/// A byte range in the payload of a log entry. One entry may contain many messages, and each message is a part.
 /// </summary>
 /// <param name="Entry">The index of the entry.</param>
 /// <param name="Offset">Where the part begins in the payload, in bytes.</param>
@@ -14,14 +13,13 @@ public readonly record struct EntryPart(LogIndex Entry, int Offset, int Length)
     /// <summary>The first byte after the part.</summary>
     public int End => Offset + Length;
 
-    /// <summary>Whether an entry can be large enough for this part.</summary>
+    /// <summary>Whether the index is valid and the part lies within the largest possible payload.</summary>
     public bool IsPossible =>
         Entry > LogIndex.Zero && Offset >= 0 && Length >= 0 && Offset <= LogEntry.MaxPayloadBytes - Length;
 }
 
 /// <summary>Reads parts of entries from the log or from body files.</summary>
 /// <param name="wanted">The parts, ascending by entry and offset.</param>
-/// <param name="into">Receives the content of the first parts, in the same order.</param>
-/// <param name="maxBytes">Reading ends when about this much was read from the disk. At least one
-/// part is read.</param>
+/// <param name="into">Receives the bytes of the parts, in the same order. May receive only the first parts.</param>
+/// <param name="maxBytes">Reading stops after about this many bytes from the disk. At least one part is read.</param>
 public delegate void PartReader(IReadOnlyList<EntryPart> wanted, List<ReadOnlyMemory<byte>> into, int maxBytes);

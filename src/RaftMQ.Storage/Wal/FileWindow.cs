@@ -3,9 +3,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Storage.Wal;
 
-/// <summary>
-/// Reads a file through a buffer, so that not every record needs a read of the disk.
-/// </summary>
+/// <summary>Reads a file through a buffer, so that not every record needs a read of the disk.</summary>
 internal sealed class FileWindow(IFile file, int length, int windowBytes, ReadBuffer buffer)
 {
     private int _windowBytes = Math.Min(windowBytes, length);
@@ -16,7 +14,7 @@ internal sealed class FileWindow(IFile file, int length, int windowBytes, ReadBu
     /// <summary>The number of bytes that may be read.</summary>
     public int Length { get; } = length;
 
-    /// <summary>Returns bytes from an offset on. They are valid until the next call.</summary>
+    /// <summary>Returns the bytes at an offset. The span is valid until the next call.</summary>
     public ReadOnlySpan<byte> Peek(int offset, int count)
     {
         Invariant.Require(offset >= 0 && count >= 0 && count <= Length - offset, "a read stays within the file");
@@ -29,15 +27,13 @@ internal sealed class FileWindow(IFile file, int length, int windowBytes, ReadBu
     }
 
     /// <summary>
-    /// Returns the first aligned offset, from this one on, with a byte that is not zero. If there
-    /// is none, returns <see cref="Length"/>.
+    /// Returns the record-aligned offset of the next non-zero byte, or <see cref="Length"/> if only zeros follow.
     /// </summary>
     public int SkipZeros(int offset)
     {
         while (offset < Length)
         {
-            // Search the bytes in the buffer first. A full buffer from each record on would mean a
-            // read of the disk for each record.
+            // Search the buffered bytes first. Refilling the buffer at each record would cost one disk read per record.
             int held = _start + _count - offset;
             int count = offset >= _start && held > 0 ? held : Math.Min(_windowBytes, Length - offset);
             int found = Peek(offset, count).IndexOfAnyExcept((byte)0);

@@ -4,11 +4,10 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// The current state of the log, as the result of all its records: terms of the entries, hard
-/// state, configurations, and where the entries are stored.
+/// The current state of the log, rebuilt by replaying its records: the terms of the entries, the hard state, the configurations,
+/// and where the entries are stored.
 /// </summary>
-/// <param name="indexIntervalBytes">The approximate distance between two points of the
-/// index.</param>
+/// <param name="indexIntervalBytes">The approximate distance between two points of the index.</param>
 internal sealed class Journal(int indexIntervalBytes)
 {
     private readonly List<LogEntry> _configurations = [];
@@ -22,8 +21,8 @@ internal sealed class Journal(int indexIntervalBytes)
     public HardState HardState { get; private set; }
 
     /// <summary>
-    /// The last entry. Null while <see cref="IsPositionKnown"/> is false. The term is zero if only
-    /// a truncation has shown the position.
+    /// The last entry. Null while <see cref="IsPositionKnown"/> is false. The term is zero if the position is known only from a
+    /// truncation.
     /// </summary>
     public LogPosition? Last => IsPositionKnown ? new LogPosition(Terms.LastIndex, Terms.LastTerm) : null;
 
@@ -35,15 +34,11 @@ internal sealed class Journal(int indexIntervalBytes)
     public bool IsPositionKnown { get; private set; } = true;
 
     /// <summary>
-    /// Marks the position as unknown, because the first segments were deleted. The next record with
-    /// an index shows it.
+    /// Marks the position as unknown, because the first segments were deleted. The next entry or truncation sets the position.
     /// </summary>
     public void MarkPositionUnknown() => IsPositionKnown = false;
 
-    /// <summary>
-    /// Sets the position of an empty log whose records did not show it: the next entry follows this
-    /// index.
-    /// </summary>
+    /// <summary>If the position is still unknown, sets it: the log is empty and the next entry follows this index.</summary>
     public void StartAfter(LogIndex index)
     {
         if (!IsPositionKnown)
@@ -53,10 +48,7 @@ internal sealed class Journal(int indexIntervalBytes)
         }
     }
 
-    /// <summary>
-    /// Removes everything except the last segment. The log continues after the last entry of a
-    /// snapshot.
-    /// </summary>
+    /// <summary>Removes everything except the last segment. The log continues after the last entry of a snapshot.</summary>
     public void Reset(LogIndex snapshot, LogTime time)
     {
         while (Segments.First < Segments.Last)
@@ -113,8 +105,8 @@ internal sealed class Journal(int indexIntervalBytes)
     }
 
     /// <summary>
-    /// Returns the entries of the oldest segment if the log no longer needs it. Null if it has
-    /// later entries or is the current segment.
+    /// Returns the range of entries in the oldest segment if the log no longer needs that segment. Null if the segment has
+    /// entries after <paramref name="upTo"/> or is the current segment.
     /// </summary>
     /// <param name="upTo">The last entry that is no longer needed.</param>
     public (LogIndex First, LogIndex Last)? OldestSegmentUpTo(LogIndex upTo)
@@ -129,9 +121,7 @@ internal sealed class Journal(int indexIntervalBytes)
         return last <= upTo ? (Terms.First, last) : null;
     }
 
-    /// <summary>
-    /// Returns the number of segments, from the oldest on, without entries after an index.
-    /// </summary>
+    /// <summary>Counts the oldest segments that have no entries after this index.</summary>
     public int SegmentsUpTo(LogIndex upTo)
     {
         int number = Segments.First;

@@ -4,14 +4,13 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Reads entries from the segments. It starts at a point of the sparse index and reads forward. It
-/// recognises truncated entries by their term, because index and term together identify an entry.
+/// Reads entries from the segments, scanning forward from a point of the sparse index. Truncated entries are recognised by their
+/// term, because index and term together identify an entry.
 /// </summary>
 internal sealed class LogReader(IFileSystem files, Journal journal, int windowBytes)
 {
     /// <summary>
-    /// Reads consecutive entries: at least one, and as many as fit into <paramref name="maxBytes"/>
-    /// of payload.
+    /// Reads consecutive entries: at least one, and as many as fit into <paramref name="maxBytes"/> of payload.
     /// </summary>
     public void ReadRange(LogIndex first, LogIndex last, int maxBytes, List<LogEntry> into)
     {
@@ -45,9 +44,7 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
         }
     }
 
-    /// <summary>
-    /// Reads parts of entries. Entries that are close together are read in one pass.
-    /// </summary>
+    /// <summary>Reads parts of entries. Entries that are close together are read in one pass.</summary>
     public void ReadParts(PartSearch search)
     {
         while (search.Next is { } next)
@@ -61,10 +58,7 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
         }
     }
 
-    /// <summary>
-    /// Reads forward until all parts are found, or until the index has a later point from which to
-    /// continue.
-    /// </summary>
+    /// <summary>Reads forward until all parts are found, or until the index allows skipping ahead to the next part.</summary>
     private void ReadFrom(in IndexPoint from, PartSearch search)
     {
         for (int number = from.Segment; number <= journal.Segments.Last; number++)

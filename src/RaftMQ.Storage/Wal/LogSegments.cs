@@ -3,16 +3,14 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// The segments of the log in order, with consecutive sequence numbers. Old ones are removed at the
-/// beginning, new ones added at the end.
+/// The segments of the log in order, with consecutive sequence numbers. Old segments are removed at the front, and new segments
+/// are added at the end.
 /// </summary>
 internal sealed class LogSegments
 {
     private readonly List<(SegmentHeader Header, bool HasTruncatedEntries)> _segments = [];
 
-    /// <summary>
-    /// The number of the oldest segment, or <see cref="Last"/> plus one if there is none.
-    /// </summary>
+    /// <summary>The number of the oldest segment, or <see cref="Last"/> plus one if there is none.</summary>
     public int First { get; private set; } = 1;
 
     /// <summary>The number of the newest segment.</summary>
@@ -42,8 +40,7 @@ internal sealed class LogSegments
     }
 
     /// <summary>
-    /// Whether a segment contains truncated entries, so that it may have two entries with the same
-    /// index.
+    /// Whether a segment contains truncated entries. If so, two entries in the segment may have the same index.
     /// </summary>
     public bool HasTruncatedEntries(int number) => _segments[number - First].HasTruncatedEntries;
 

@@ -3,9 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// What a <see cref="LogWriter"/> has written. It is passed to the <see cref="WriteAheadLog"/>, so
-/// that entries can be read and old segments deleted. Writer and log share nothing else, so each
-/// may have a thread of its own.
+/// What a <see cref="LogWriter"/> has written. The <see cref="WriteAheadLog"/> needs these updates to read entries and to delete
+/// old segments. The writer and the log share nothing else, so each may run on its own thread.
 /// </summary>
 public sealed class LogUpdate
 {
@@ -20,13 +19,13 @@ public sealed class LogUpdate
 internal abstract record LogChange;
 
 /// <summary>Consecutive entries of one term were written to one segment.</summary>
-/// <param name="Place">The position of the first one.</param>
-/// <param name="Term">Their term.</param>
+/// <param name="Place">The position of the first entry.</param>
+/// <param name="Term">The term of all the entries.</param>
 internal sealed record EntriesWritten(IndexPoint Place, Term Term) : LogChange
 {
     /// <summary>
-    /// The index of the last one. The writer changes it until the update is taken, so that an entry
-    /// needs no object of its own.
+    /// The index of the last entry. The writer advances this index until it hands over the update, which avoids one allocation
+    /// per entry.
     /// </summary>
     public LogIndex Last { get; set; } = Place.Index;
 }
@@ -37,6 +36,5 @@ internal sealed record EntriesWritten(IndexPoint Place, Term Term) : LogChange
 /// segment or in earlier ones.</param>
 internal sealed record EntriesTruncated(LogIndex From, int Segment) : LogChange;
 
-/// <summary>A new segment was begun in the oldest spare segment.</summary>
-/// <param name="Header">The header of the segment.</param>
+/// <summary>The oldest spare segment became the current segment.</summary>
 internal sealed record SegmentBegun(SegmentHeader Header) : LogChange;

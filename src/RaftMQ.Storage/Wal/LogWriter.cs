@@ -6,17 +6,16 @@ using RaftMQ.Storage.Transfer;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Writes the log: entries, truncations and hard states, appended to segments (format in
-/// <c>FORMAT.md</c>). Every commit waits for it, so it does nothing else. The caller writes
-/// writes, and makes them durable with one sync. A segment begins in a spare segment, which the
-/// <see cref="WriteAheadLog"/> has prepared.
+/// Appends entries, truncations and hard states to the segments of the log (format in <c>FORMAT.md</c>). Every commit waits for
+/// the writer, so the writer does no other work. The caller appends several writes and makes them durable with one sync. Each new
+/// segment uses a spare segment that the <see cref="WriteAheadLog"/> has prepared.
 /// </summary>
 public sealed class LogWriter : IDisposable
 {
     /// <summary>
-    /// The number of spare segments that <see cref="ReplaceBySnapshot"/> needs. It may use the one
-    /// that is kept for the next start: after a crash, a start first deletes either the new segment
-    /// or the old log. So a snapshot can free a full disk.
+    /// The number of spare segments that <see cref="ReplaceBySnapshot"/> needs. That method may use the spare that is reserved
+    /// for the next start, because recovery after a crash first deletes either the new segment or the old log. So a snapshot can
+    /// be installed even on a full disk, and frees space.
     /// </summary>
     public const int SparesForSnapshot = 1;
 
@@ -27,19 +26,16 @@ public sealed class LogWriter : IDisposable
     private SegmentWriter? _segment;
     private HardState _hardState;
 
-    /// <summary>The last entry, if it is known. After a truncation its term is zero.</summary>
+    /// <summary>The last entry, if known. After a truncation, the term is zero.</summary>
     private LogPosition? _last;
     private LogUpdate _update = new();
     private bool _hasFailed;
     private bool _hasSyncMark;
 
     /// <summary>Continues a log.</summary>
-    /// <param name="files">The folder.</param>
-    /// <param name="options">The sizes of the log.</param>
     /// <param name="drawId">Returns a new random segment id with each call.</param>
     /// <param name="journal">The recovered log.</param>
-    /// <param name="segment">The last segment, or null if there is none. Then
-    /// <see cref="BeginFirstSegment"/> must be called first.</param>
+    /// <param name="segment">The last segment. If null, <see cref="BeginFirstSegment"/> must be called first.</param>
     internal LogWriter(IFileSystem files, WalOptions options, Func<ulong> drawId, Journal journal, SegmentWriter? segment)
     {
         (_files, _options, _drawId, _segment) = (files, options, drawId, segment);
@@ -47,8 +43,7 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// The number of bytes that were left empty since the log was opened, because each write unit
-    /// begins on a new page.
+    /// The padding bytes since the log was opened. Padding arises because each write unit begins on a new page.
     /// </summary>
     public long PaddingBytes { get; private set; }
 
@@ -61,8 +56,8 @@ public sealed class LogWriter : IDisposable
     private SegmentWriter Segment => _segment!;
 
     /// <summary>
-    /// Returns how many spare segments must be ready for a write. One more than it uses is needed
-    /// for the next start, which copies the last segment.
+    /// Returns how many spare segments must be ready for a write. The count includes one extra segment for the next start, which
+    /// copies the last segment.
     /// </summary>
     public int SparesFor(in WalWrite write)
     {
@@ -88,11 +83,10 @@ public sealed class LogWriter : IDisposable
     public void AddSpare(SpareSegment spare) => _spares.Enqueue(spare);
 
     /// <summary>
-    /// Appends a write, for which enough spare segments must be ready. It is durable only after
+    /// Appends a write. Enough spare segments must be ready (<see cref="SparesFor"/>). The write is durable only after
     /// <see cref="Sync"/>. Several writes may be appended before one sync.
     /// </summary>
-    /// <exception cref="StorageFailedException">The write failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">The write failed. The log must not be used again.</exception>
     public void Append(in WalWrite write)
     {
         RequireUsable();
@@ -124,8 +118,7 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>Makes everything that was written durable.</summary>
-    /// <exception cref="StorageFailedException">The sync failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">The sync failed. The log must not be used again.</exception>
     public void Sync()
     {
         RequireUsable();
@@ -146,12 +139,11 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Writes a sync mark if the log has none at its end. It shows the next start that everything
-    /// before it was durable. Call it when the log is idle.
+    /// Writes a sync mark unless the log already ends with a mark. The mark proves to recovery that all earlier records were
+    /// durable. Call this when the log is idle.
     /// </summary>
     /// <returns>Whether a mark was written.</returns>
-    /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used again.</exception>
     public bool MarkSynced()
     {
         RequireUsable();
@@ -189,13 +181,11 @@ public sealed class LogWriter : IDisposable
     internal void BeginFirstSegment() => Begin(number: 1, default);
 
     /// <summary>
-    /// Replaces the files of the whole log by those of a received snapshot (§7). After a crash
-    /// either the old log or the new one is valid. <see cref="SparesForSnapshot"/> must be ready.
+    /// Replaces the whole log with the files of a received snapshot (§7). After a crash, either the old log or the new log is
+    /// valid. <see cref="SparesForSnapshot"/> spare segments must be ready.
     /// </summary>
-    /// <param name="metadata">The snapshot. Its file is complete and durable, but still has a
-    /// temporary name.</param>
-    /// <param name="hardState">The new term and vote, or null. After a crash they may be missing in
-    /// the old log.</param>
+    /// <param name="metadata">The snapshot. Its file is complete and durable, but still has a temporary name.</param>
+    /// <param name="hardState">The new term and vote, or null. They are lost if a crash leaves the old log in place.</param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void ReplaceBySnapshot(SnapshotMetadata metadata, HardState? hardState)
@@ -220,8 +210,8 @@ public sealed class LogWriter : IDisposable
         }
         catch (IOException e)
         {
-            // The files may already be renamed, on the disk or not. This process cannot continue,
-            // but the next start will finish the change.
+            // Some files may already be renamed, and the renames may or may not be durable. This process cannot continue, but the
+            // next start will finish the change.
             throw Failed(e);
         }
 
@@ -246,7 +236,7 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Records where an entry is. There is a new change only where the index may need a point.
+    /// Records the position of an entry. Extends the previous change unless the sparse index may need a new point.
     /// </summary>
     private void Record(in IndexPoint place, Term term)
     {
@@ -272,7 +262,7 @@ public sealed class LogWriter : IDisposable
         return Segment.Add(header, payload);
     }
 
-    /// <summary>Makes a write unit durable. The rest of its last page stays empty.</summary>
+    /// <summary>Pads the write unit to the end of its page, and makes the unit durable.</summary>
     private void EndUnit(SegmentWriter segment)
     {
         segment.FillLastPage();
@@ -282,8 +272,7 @@ public sealed class LogWriter : IDisposable
 
     private void BeginSegment(string? temporaryName = null)
     {
-        // A unit never extends over two segments: the old segment is durable before the new one
-        // begins.
+        // A write unit never spans two segments: the old segment is durable before the new segment begins.
         if (Segment.IsDirty)
         {
             EndUnit(Segment);
@@ -295,8 +284,7 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Begins the next segment in a prepared file. Header and hard state are durable before the
-    /// file gets its final name.
+    /// Begins the next segment in a prepared file. Header and hard state are durable before the file gets its final name.
     /// </summary>
     private void Begin(int number, SegmentEnd previous, string? temporaryName = null)
     {

@@ -3,13 +3,11 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Takes the wanted parts out of the records that a reader finds, so that a record is read only
-/// once, however many parts are in it.
+/// Extracts the wanted parts from the records that a reader finds. Each record is read only once, even if it contains many parts.
 /// </summary>
 /// <param name="wanted">The parts, ascending by entry and offset.</param>
-/// <param name="into">Receives the content of the first parts, in the same order.</param>
-/// <param name="maxBytes">The search ends when about this much was read, but not before the first
-/// part was found.</param>
+/// <param name="into">Receives the bytes of the parts, in the same order. May receive only the first parts.</param>
+/// <param name="maxBytes">The search stops after about this many bytes, but never before the first part is found.</param>
 internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyMemory<byte>> into, int maxBytes)
 {
     private int _found;
@@ -18,11 +16,11 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
     /// <summary>The next part to find. Null when the search ends.</summary>
     public EntryPart? Next { get; private set; } = wanted is [var first, ..] ? first : null;
 
-    /// <summary>Counts a record that was read to get to the next part.</summary>
+    /// <summary>Counts the bytes of a record that was read but has no wanted part.</summary>
     public void Skip(in RecordHeader record) => _bytesRead += record.RecordBytes;
 
-    /// <summary>Takes all wanted parts out of a record.</summary>
-    /// <returns>False if the next part should have been in this record or before it.</returns>
+    /// <summary>Extracts all wanted parts from a record.</summary>
+    /// <returns>False if the next wanted part is missing: it should have been in this record or in an earlier record.</returns>
     public bool Take(in RecordHeader record, ReadOnlySpan<byte> payload)
     {
         _bytesRead += record.RecordBytes;

@@ -5,9 +5,6 @@ internal sealed class ReadBuffer
 {
     private byte[] _bytes = [];
 
-    /// <summary>
-    /// Returns a buffer of at least <paramref name="bytes"/> bytes. Its previous content may be
-    /// lost.
-    /// </summary>
+    /// <summary>Returns a buffer of at least <paramref name="bytes"/> bytes. Earlier contents may be lost.</summary>
     public byte[] AtLeast(int bytes) => _bytes.Length >= bytes ? _bytes : _bytes = new byte[bytes];
 }

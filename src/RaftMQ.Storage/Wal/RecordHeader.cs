@@ -13,23 +13,21 @@ internal enum RecordType : byte
     /// <summary>Removes the entries from <see cref="RecordHeader.Index"/> on.</summary>
     Truncation = 2,
 
-    /// <summary>Term and vote.</summary>
     HardState = 3,
 
     /// <summary>
-    /// Shows that everything before it is durable. It is written when the log becomes idle. Without
-    /// it, damage to the last unit would look like an incomplete write.
+    /// Proves that all earlier records are durable. The mark is written when the log becomes idle. Without the mark, damage to
+    /// the last write unit would look like an incomplete write.
     /// </summary>
     SyncedMark = 4,
 
-    /// <summary>A part of an entry. Only copied body files contain it.</summary>
+    /// <summary>A part of an entry. Occurs only in copied body files.</summary>
     Part = 5,
 }
 
 /// <summary>
-/// The 56 bytes before the payload of each record (FORMAT.md). One checksum protects the header, so
-/// that its length can be trusted before the payload is read. The other one covers the whole
-/// record, and includes that of the previous record.
+/// The 56 bytes before the payload of each record (FORMAT.md). The header checksum lets a reader trust the length before reading
+/// the payload. The record checksum covers the whole record, including the checksum of the previous record.
 /// </summary>
 internal readonly record struct RecordHeader
 {
@@ -39,21 +37,17 @@ internal readonly record struct RecordHeader
     private const int HeaderCrcOffset = 4;
     private const int CheckedFrom = 8;
 
-    /// <summary>The checksum of the whole record. The next record contains it.</summary>
+    /// <summary>The checksum of the whole record. The next record repeats this value in <see cref="PreviousCrc"/>.</summary>
     public uint Crc { get; init; }
 
-    /// <summary>
-    /// The checksum of the previous record. For the first record of a segment it is the segment's
-    /// seed.
-    /// </summary>
+    /// <summary>The checksum of the previous record. The first record of a segment has the segment's seed instead.</summary>
     public uint PreviousCrc { get; init; }
 
     /// <summary>The length of the payload.</summary>
     public int Length { get; init; }
 
     /// <summary>
-    /// The offset at which the write unit of this record begins. Everything before it was durable
-    /// when this record was written.
+    /// The offset at which this record's write unit begins. All data before that offset was durable when this record was written.
     /// </summary>
     public int UnitStart { get; init; }
 
@@ -63,18 +57,17 @@ internal readonly record struct RecordHeader
     public byte Kind { get; init; }
 
     /// <summary>
-    /// The index of an entry or of the entry of a part, the first removed index of a truncation, or
-    /// the node that got the vote.
+    /// For an entry or a part: the entry's index. For a truncation: the first removed index. For a hard state: the node that got
+    /// the vote.
     /// </summary>
     public ulong Index { get; init; }
 
     /// <summary>
-    /// The term of an entry, the current term of a hard state, or the offset of a part in the
-    /// payload of its entry.
+    /// For an entry: its term. For a hard state: the current term. For a part: its offset in the entry's payload.
     /// </summary>
     public ulong Term { get; init; }
 
-    /// <summary>The time of an entry, or the incarnation that got the vote.</summary>
+    /// <summary>For an entry: its time. For a hard state: the incarnation that got the vote.</summary>
     public ulong Extra { get; init; }
 
     /// <summary>The size of the record with its payload, without padding.</summary>
@@ -83,7 +76,7 @@ internal readonly record struct RecordHeader
     public HardState AsHardState() =>
         new(new Term(Term), Kind == 0 ? null : new ServerId(new NodeId((uint)Index), Extra));
 
-    /// <summary>Where the payload of this record begins in that of its entry.</summary>
+    /// <summary>The offset of this record's payload within the payload of the entry; 0 for a whole entry.</summary>
     public int PartOffset => Type == RecordType.Part ? (int)Term : 0;
 
     /// <summary>Whether the record is an entry with a configuration.</summary>
@@ -139,14 +132,11 @@ internal readonly record struct RecordHeader
         return crc;
     }
 
-    /// <summary>
-    /// Reads a header, and checks its checksum and its fields. The payload is not checked.
-    /// </summary>
+    /// <summary>Reads a header, and checks its checksum and its fields. The payload is not checked.</summary>
     /// <param name="bytes">At least <see cref="Size"/> bytes.</param>
     /// <param name="seed">The seed of the segment.</param>
     /// <param name="offset">The offset of the record in the segment.</param>
-    /// <param name="bytesLeft">The number of bytes from there to the end of the segment.</param>
-    /// <param name="header">The header.</param>
+    /// <param name="bytesLeft">The number of bytes from the start of the record to the end of the segment.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static bool TryRead(ReadOnlySpan<byte> bytes, uint seed, int offset, int bytesLeft, out RecordHeader header)
     {

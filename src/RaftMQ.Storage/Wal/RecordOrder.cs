@@ -4,15 +4,14 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// The rules for the next record of a log. A start and an inspection use them. The log has no gaps,
-/// and neither the terms of the entries nor the stored term ever decrease.
+/// The rules for the order of log records, shared by recovery and inspection. The log has no gaps. The terms of the entries and
+/// the stored term never decrease.
 /// </summary>
 internal static class RecordOrder
 {
     /// <summary>Returns what is wrong with the next record, or null.</summary>
     /// <param name="record">A complete record.</param>
-    /// <param name="last">The last entry. Null if it is not known, because the first segments were
-    /// deleted.</param>
+    /// <param name="last">The last entry. Null if unknown because the first segments were deleted.</param>
     /// <param name="currentTerm">The stored term.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static string? Validate(in RecordHeader record, LogPosition? last, Term currentTerm)

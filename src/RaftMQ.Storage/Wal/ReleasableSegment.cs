@@ -3,11 +3,10 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>A segment that the log no longer needs.</summary>
-/// <param name="Name">The name of its file.</param>
-/// <param name="Header">Its header.</param>
-/// <param name="First">Its first entry.</param>
-/// <param name="Last">Its last entry; before <paramref name="First"/> if it has none.</param>
-/// <param name="HasTruncatedEntries">Whether it contains truncated entries, so that two entries may
-/// have the same index.</param>
+/// <param name="First">The first entry in the segment.</param>
+/// <param name="Last">The last entry in the segment; less than <paramref name="First"/> if the segment has no entries.</param>
+/// <param name="HasTruncatedEntries">
+/// Whether the segment contains truncated entries. If so, two entries may have the same index.
+/// </param>
 internal readonly record struct ReleasableSegment(
     string Name, SegmentHeader Header, LogIndex First, LogIndex Last, bool HasTruncatedEntries);

@@ -3,12 +3,12 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// A file that occupies disk space, so that other files cannot use it. When the disk is full, it is
-/// deleted, and consuming, elections and snapshots continue with its space (docs/decisions/0009).
+/// A file that reserves disk space. When the disk is full, the file is deleted, and consuming, elections and snapshots continue
+/// in the freed space (docs/decisions/0009).
 /// </summary>
 internal sealed class ReserveFile(IFileSystem files, long bytes)
 {
-    /// <summary>A start deletes it together with the spare segments.</summary>
+    /// <summary>The file is deleted at startup, together with the spare segments.</summary>
     public const string Name = "reserve.spare";
 
     /// <summary>Whether the space is reserved.</summary>

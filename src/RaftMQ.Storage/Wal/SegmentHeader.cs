@@ -22,9 +22,8 @@ internal readonly record struct SegmentHeader(int SegmentBytes, ulong Id, ulong 
     private static ReadOnlySpan<byte> Magic => "RAFTMQWL"u8;
 
     /// <summary>
-    /// The start value for the checksums of all records in this segment. It is the checksum of the
-    /// header without the checksum field. With that field included, it would be the same number for
-    /// every header.
+    /// The initial value for the checksums of all records in this segment: the checksum of the header. The header's checksum
+    /// field is excluded, because a CRC over data and its own CRC is a constant.
     /// </summary>
     public uint Seed
     {
@@ -53,8 +52,7 @@ internal readonly record struct SegmentHeader(int SegmentBytes, ulong Id, ulong 
     /// <summary>Reads a header.</summary>
     /// <param name="bytes">The first bytes of the file.</param>
     /// <param name="header">The header, if it is valid.</param>
-    /// <param name="newerVersion">The version, if the header is valid but has a newer
-    /// format.</param>
+    /// <param name="newerVersion">The version, if the header is valid but has a newer format.</param>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out SegmentHeader header, out uint newerVersion)
     {
         header = default;

@@ -3,8 +3,7 @@ using System.Globalization;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Names segments by their sequence number, for example <c>0000000001.wal</c>. So names sort in the
-/// order of the log.
+/// Names segments by their sequence number, for example <c>0000000001.wal</c>. So names sort in the order of the log.
 /// </summary>
 internal static class SegmentName
 {

@@ -4,8 +4,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Reads the records of one segment in order. It accepts only complete records with the correct
-/// checksum of their predecessor.
+/// Reads the records of one segment in order. Accepts only complete records that contain the correct checksum of the previous
+/// record.
 /// </summary>
 internal sealed class SegmentReader
 {
@@ -22,9 +22,7 @@ internal sealed class SegmentReader
     /// <summary>The first byte after the last record that was read.</summary>
     public int End { get; private set; } = Page.Bytes;
 
-    /// <summary>
-    /// The checksum that the next record must contain as that of its predecessor.
-    /// </summary>
+    /// <summary>The checksum of the last record that was read. The next record must contain this checksum.</summary>
     public uint LastCrc { get; private set; }
 
     /// <summary>Whether any byte after the last record is not zero.</summary>
@@ -38,10 +36,7 @@ internal sealed class SegmentReader
     /// <summary>Continues after a record that is known to be valid.</summary>
     public void Seek(int end, uint crc, int unitStart) => (End, LastCrc, LastUnitStart) = (end, crc, unitStart);
 
-    /// <summary>
-    /// Reads the next record. It follows in the same write unit, or begins the next unit.
-    /// </summary>
-    /// <param name="header">The header of the record.</param>
+    /// <summary>Reads the next record, which either continues the current write unit or begins the next unit.</summary>
     /// <param name="payload">The payload, valid until the next call.</param>
     /// <returns>False if there is no valid record.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -54,20 +49,19 @@ internal sealed class SegmentReader
     }
 
     /// <summary>
-    /// Called when <see cref="TryNext"/> finds no more records. Searches the rest of the segment
-    /// for a record that proves that the missing data was durable. Each record contains the
-    /// beginning of its write unit, and a unit is written only when all previous ones are durable.
-    /// Records of the unit that was being written during a crash prove nothing, because they may
-    /// reach the disk in any order.
+    /// Tells damage from an incomplete write, after <see cref="TryNext"/> has found no more records. Searches the rest of the
+    /// segment for a record of a later write unit; each record stores where its unit begins. A unit is written only when all
+    /// earlier units are durable, so a later unit proves that durable data is missing. Records of the interrupted unit prove
+    /// nothing, because they may reach the disk in any order.
     /// </summary>
-    /// <param name="proof">The offset of the record that proves it.</param>
+    /// <param name="proof">The offset of the record of a later unit.</param>
     public bool ProvesThatDataIsMissing(out int proof)
     {
         int nextUnit = Page.AlignUp(End);
         int offset = Page.AlignRecord(End);
 
-        // Data after the last record on the same page belongs to the same unit. So the crash
-        // interrupted this unit and not the next one.
+        // Data on the same page as the last valid record belongs to the same unit. If there is such data, the crash interrupted
+        // this unit and not the next unit.
         bool doesLastUnitContinue = _window.SkipZeros(offset) < nextUnit;
         while (TryFind(offset, out offset, out RecordHeader header))
         {
@@ -86,12 +80,9 @@ internal sealed class SegmentReader
         return false;
     }
 
-    /// <summary>
-    /// Finds the next record that is valid by itself, whatever its predecessor is.
-    /// </summary>
+    /// <summary>Finds the next record whose own checksums are valid, ignoring its link to the previous record.</summary>
     /// <param name="from">The aligned offset at which the search begins.</param>
     /// <param name="offset">The offset of the record.</param>
-    /// <param name="header">The header of the record.</param>
     public bool TryFind(int from, out int offset, out RecordHeader header)
     {
         offset = from;

@@ -4,19 +4,15 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>A damaged or unexpected place in a file.</summary>
 /// <param name="Offset">The offset in the file.</param>
-/// <param name="What">What is wrong there, as a part of a sentence.</param>
+/// <param name="What">What is wrong at that offset, as a sentence fragment.</param>
 internal readonly record struct Flaw(long Offset, string What);
 
-/// <summary>
-/// The rules for a valid segment file (FORMAT.md). A start and an inspection use them.
-/// </summary>
+/// <summary>The rules for a valid segment file (FORMAT.md), shared by recovery and inspection.</summary>
 internal static class SegmentRules
 {
     /// <summary>Reads and checks the header of a segment file.</summary>
-    /// <param name="files">The folder.</param>
-    /// <param name="name">The file.</param>
     /// <param name="expected">The expected sequence number.</param>
-    /// <param name="header">The header, or null if it is damaged.</param>
+    /// <param name="header">Null if the header is damaged.</param>
     /// <returns>What is wrong with the file, or null.</returns>
     /// <exception cref="StorageRefusedException">The segment has a newer format.</exception>
     public static Flaw? ReadHeader(IFileSystem files, string name, ulong expected, out SegmentHeader? header)
@@ -45,11 +41,7 @@ internal static class SegmentRules
                 $"the file has {file.Length} bytes and should have {whole.SegmentBytes}");
     }
 
-    /// <summary>
-    /// Reads the header of a segment or body file. Returns null if it is damaged.
-    /// </summary>
-    /// <param name="file">The file.</param>
-    /// <param name="name">Its name.</param>
+    /// <summary>Reads the header of a segment or body file. Returns null if the header is damaged.</summary>
     /// <param name="folder">The folder, for error messages.</param>
     /// <exception cref="StorageRefusedException">The file has a newer format.</exception>
     public static SegmentHeader? HeaderOf(IFile file, string name, string folder)
@@ -69,13 +61,13 @@ internal static class SegmentRules
                 + "use the newer program");
     }
 
-    /// <summary>Checks the place after the last valid record.</summary>
+    /// <summary>Checks that the segment really ends after the last valid record.</summary>
     /// <param name="reader">The reader that found no more records.</param>
-    /// <param name="header">The header of the segment.</param>
-    /// <param name="stated">The end of this segment as stated by the next one. Null for the last
-    /// segment, which may end with an incomplete write.</param>
-    /// <returns>What is wrong there. Null if the log ends there, possibly with an incomplete
-    /// write.</returns>
+    /// <param name="stated">
+    /// The end of this segment according to the next segment's header. Null for the last segment, which may end with an
+    /// incomplete write.
+    /// </param>
+    /// <returns>What is wrong, or null if the end is valid. An incomplete write at the end of the log is valid.</returns>
     public static Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, SegmentEnd? stated)
     {
         if (reader.End == Page.Bytes)

@@ -4,8 +4,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Writes the records of one segment in write units: they are collected in memory, written
-/// together, and made durable with one sync.
+/// Writes the records of one segment in write units. The records of a unit are buffered, written together, and made durable with
+/// one sync.
 /// </summary>
 internal sealed class SegmentWriter : IDisposable
 {
@@ -21,11 +21,10 @@ internal sealed class SegmentWriter : IDisposable
     private int _lastEnd;
 
     /// <param name="file">The file of the segment, with zeros after <paramref name="end"/>.</param>
-    /// <param name="header">The header of the segment.</param>
     /// <param name="number">The sequence number of the segment.</param>
-    /// <param name="end">The end of its records.</param>
-    /// <param name="lastCrc">The checksum of its last record, or its seed.</param>
-    /// <param name="writeAheadBytes">How much is collected before it is written.</param>
+    /// <param name="end">The end of the segment's records.</param>
+    /// <param name="lastCrc">The checksum of the last record, or the segment's seed if there is no record.</param>
+    /// <param name="writeAheadBytes">How many bytes are buffered before a write to the file.</param>
     public SegmentWriter(IFile file, SegmentHeader header, int number, int end, uint lastCrc, int writeAheadBytes)
     {
         _file = file;
@@ -61,8 +60,7 @@ internal sealed class SegmentWriter : IDisposable
     public bool HasSpaceFor(int payloadBytes) => BytesLeft >= RecordHeader.Size + payloadBytes;
 
     /// <summary>Adds a record to the current write unit.</summary>
-    /// <returns>The position of the record, with everything that a reader needs to start
-    /// there.</returns>
+    /// <returns>The position of the record, with everything that a reader needs to start there.</returns>
     public IndexPoint Add(RecordHeader header, ReadOnlySpan<byte> payload)
     {
         Invariant.Require(HasSpaceFor(payload.Length), "a record fits its segment");
@@ -83,8 +81,8 @@ internal sealed class SegmentWriter : IDisposable
     }
 
     /// <summary>
-    /// Adds zeros up to the end of the page. <see cref="Sync"/> must follow. To write only a part
-    /// of a page, the operating system first reads the page from the disk, unless it is cached.
+    /// Pads the buffer with zeros to the end of the page; <see cref="Sync"/> must follow. The padding avoids a disk read: to
+    /// write only a part of an uncached page, the operating system must read the page first.
     /// </summary>
     public void FillLastPage()
     {
@@ -97,9 +95,7 @@ internal sealed class SegmentWriter : IDisposable
         }
     }
 
-    /// <summary>
-    /// Writes the collected records and makes the unit durable. The next unit begins on a new page.
-    /// </summary>
+    /// <summary>Flushes the buffered records and makes the unit durable. The next unit begins on a new page.</summary>
     public void Sync()
     {
         WriteBuffered();
@@ -109,8 +105,7 @@ internal sealed class SegmentWriter : IDisposable
     }
 
     /// <summary>
-    /// Makes the records so far durable without ending the unit. Only for files that become valid
-    /// when they are complete.
+    /// Makes the added records durable without ending the unit. Only for files that are not valid until complete.
     /// </summary>
     public void SyncPart()
     {
@@ -139,7 +134,8 @@ internal sealed class SegmentWriter : IDisposable
     {
         if (bytes > _buffer.Length)
         {
-            // Beyond the usual size, grow only as much as the record and its padding need, because the record may be large.
+            // Beyond the usual buffer size, grow only by what the record and its padding need. Doubling for a large record would
+            // waste memory.
             Array.Resize(ref _buffer, Math.Max(Page.AlignUp(bytes), Math.Min(_buffer.Length * 2, _writeAheadBytes)));
         }
     }

@@ -4,9 +4,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Allocates segments and fills them with zeros before they are needed, in small steps. So a sync
-/// of the log writes only data and no file-system metadata, and a full disk is noticed here and not
-/// during a write. On a full disk it uses the space of a reserve file.
+/// Preallocates segments and fills them with zeros, in small steps. So a sync of the log writes only data and no file-system
+/// metadata, and a full disk is detected here and not during a log write. On a full disk, the space of the reserve file is used.
 /// </summary>
 internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDisposable
 {
@@ -27,7 +26,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     public bool DiskIsFull { get; private set; }
 
     /// <summary>
-    /// Disk space that segments must not use, because the next snapshot needs it to free space.
+    /// Disk space that is reserved for the next snapshot, because only a snapshot frees space. Segments must not use it.
     /// </summary>
     public long SnapshotBytes
     {
@@ -42,12 +41,10 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     /// <summary>The number of segments that are ready or in preparation.</summary>
     private int Allocated => _ready.Count + (_preparing is null ? 0 : 1);
 
-    /// <summary>Whether a file is a spare segment or the reserve. A start deletes them.</summary>
+    /// <summary>Whether a file is a spare segment or the reserve. Both are deleted at startup.</summary>
     public static bool IsSpare(string name) => name.EndsWith(".spare", StringComparison.Ordinal);
 
-    /// <summary>
-    /// Creates the reserve if there is enough space. Prepares a small part of the next segment.
-    /// </summary>
+    /// <summary>Creates the reserve if there is enough space. Prepares a small part of the next segment.</summary>
     /// <returns>Whether there is more to prepare.</returns>
     public bool Step()
     {
@@ -74,8 +71,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     }
 
     /// <summary>
-    /// Prepares segments at once until <paramref name="count"/> are ready. It uses the reserve if
-    /// the disk is full.
+    /// Prepares segments immediately, until <paramref name="count"/> are ready. Uses the reserve if the disk is full.
     /// </summary>
     /// <exception cref="DiskFullException">There is not enough space.</exception>
     public void Require(int count)
@@ -102,7 +98,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     /// <returns>Whether there was a reserve.</returns>
     public bool UseReserve() => _reserve.Delete();
 
-    /// <summary>Returns the spare segments for the writer of the log, each once.</summary>
+    /// <summary>Returns the ready spare segments that the log writer has not received yet.</summary>
     public IReadOnlyList<SpareSegment> TakeNew()
     {
         SpareSegment[] added = _given == _ready.Count ? [] : [.. _ready.Skip(_given)];
@@ -110,7 +106,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
         return added;
     }
 
-    /// <summary>The writer has begun to use the oldest spare segment.</summary>
+    /// <summary>Call this when the writer has begun to use the oldest spare segment.</summary>
     public void OnUsed()
     {
         Invariant.Require(_given > 0, "the writer uses only spare segments that it was given");

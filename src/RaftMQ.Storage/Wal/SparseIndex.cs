@@ -3,25 +3,24 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// A position in the log from which reading can start: the state of a reader just before the record
-/// of an entry.
+/// A position in the log from which reading can start: the state of a reader just before the record of an entry.
 /// </summary>
 internal readonly record struct IndexPoint(LogIndex Index, int Segment, int Offset, uint PreviousCrc, int UnitStart)
 {
-    /// <summary>Whether this position comes after another one.</summary>
+    /// <summary>Whether this position comes after the given segment and offset.</summary>
     public bool IsAfter(int segment, int offset) => Segment > segment || (Segment == segment && Offset > offset);
 }
 
 /// <summary>
-/// Finds where to start reading for an entry. It has one point for a certain amount of log, so its
-/// size does not depend on the number of entries.
+/// Finds where to start reading for an entry. The index has one point per interval of log bytes, so its size does not depend on
+/// the number of entries.
 /// </summary>
 /// <param name="intervalBytes">The approximate distance between two points.</param>
 internal sealed class SparseIndex(int intervalBytes)
 {
     private readonly List<IndexPoint> _points = [];
 
-    /// <summary>Adds a point if the previous one is far enough away.</summary>
+    /// <summary>Adds a point if the previous point is far enough away.</summary>
     public void AddIfFar(in IndexPoint point)
     {
         bool isFar = _points.Count == 0
@@ -45,8 +44,8 @@ internal sealed class SparseIndex(int intervalBytes)
     public void ReleaseBefore(int segment) => _points.RemoveAll(point => point.Segment < segment);
 
     /// <summary>
-    /// Returns the first entry in this segment or a later one, or null. The first entry of each
-    /// segment has a point.
+    /// Returns the first point in this segment or in a later segment, or null. The first entry of each segment always has a
+    /// point.
     /// </summary>
     public IndexPoint? FirstFrom(int segment) =>
         _points.FindIndex(point => point.Segment >= segment) is >= 0 and var at ? _points[at] : null;

@@ -57,7 +57,7 @@ internal sealed class TermRanges
         First = LogIndex.Min(First, index);
     }
 
-    /// <summary>Removes the entries before this one.</summary>
+    /// <summary>Removes the entries before this index.</summary>
     public void ReleaseBefore(LogIndex first)
     {
         Invariant.Require(first <= LastIndex.Next, "only entries that exist are released");
@@ -84,9 +84,7 @@ internal sealed class TermRanges
         return ranges;
     }
 
-    /// <summary>
-    /// Whether the log has this entry. A truncated entry at the same index had another term.
-    /// </summary>
+    /// <summary>Whether the log has this entry. A truncated entry at the same index had another term.</summary>
     public bool Holds(LogPosition position) => TermAt(position.Index) == position.Term;
 
     /// <summary>Returns the term of the entry at an index, or null if there is none.</summary>

@@ -5,13 +5,13 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Reads the log at the start. It removes an incomplete write at the end, and reports damage, with
-/// which the node does not start. Then it writes the last segment to a new file, because the page
-/// cache may contain data that never reached the disk.
+/// Recovers the log at startup. Recovery removes an incomplete write at the end. Any other damage is reported, and the node does
+/// not start. Recovery then copies the last segment to a new file, because the page cache may contain data that never reached the
+/// disk.
 /// </summary>
 /// <remarks>
-/// The methods that are called for each record use AggressiveOptimization. Otherwise a log of a
-/// hundred megabytes would be read before the runtime optimises them.
+/// The methods that run for each record use AggressiveOptimization. Otherwise the JIT would optimise them only after a log of a
+/// hundred megabytes has been read.
 /// </remarks>
 internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<RecoveryProgress>? progress)
 {
@@ -53,10 +53,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
         Tail = [.. _tail],
     };
 
-    /// <summary>
-    /// Deletes temporary files. This also frees the space that is needed to write the last segment
-    /// again.
-    /// </summary>
+    /// <summary>Deletes temporary files. This also frees the space that is needed to write the last segment again.</summary>
     private void DeleteTemporaryFiles()
     {
         foreach (string name in files.List())
@@ -182,8 +179,8 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
     }
 
     /// <summary>
-    /// Whether the segment may contain some of the last entries, which are kept in memory. It does
-    /// not if the later segments are large enough.
+    /// Whether the segment may contain entries of the tail that is kept in memory. False if the later segments are large enough
+    /// to fill the tail.
     /// </summary>
     private bool IsNearEnd(int segment)
     {
@@ -217,8 +214,8 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
     }
 
     /// <summary>
-    /// Copies the records of the last segment to a new file, which replaces the old one when it is
-    /// durable. Writing to the old file could damage durable data during a crash.
+    /// Copies the records of the last segment to a new file. The copy replaces the old file once the copy is durable. Writing to
+    /// the old file instead could damage durable data during a crash.
     /// </summary>
     private SegmentWriter Rewrite(string name, int number, IFile old, SegmentReader reader)
     {
@@ -243,9 +240,8 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
     }
 
     /// <summary>
-    /// Requires that the copy contains what was read. After a failed sync the page cache may have
-    /// records that the disk does not have. The kernel may drop such pages at any time, even
-    /// between reading and copying.
+    /// Verifies that the copy contains the records that were read. After a failed sync, the page cache may have records that the
+    /// disk does not have. The kernel may drop those pages at any time, even between reading and copying.
     /// </summary>
     private void RequireEqual(IFile copy, SegmentHeader header, SegmentReader original, string name)
     {
@@ -260,7 +256,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
         }
     }
 
-    /// <param name="inSegment">The bytes read of the current segment.</param>
+    /// <param name="inSegment">The number of bytes read from the current segment.</param>
     private void Report(int inSegment)
     {
         long read = _bytesRead + inSegment;

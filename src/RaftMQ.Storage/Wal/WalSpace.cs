@@ -7,8 +7,7 @@ public enum WalSpace
     Ample,
 
     /// <summary>
-    /// The disk is full, and only the reserve is left. Publishes are refused. Elections and
-    /// consuming continue.
+    /// The disk is full, and only the reserve is left. Publishes are refused. Elections and consuming continue.
     /// </summary>
     ReserveOnly,
 

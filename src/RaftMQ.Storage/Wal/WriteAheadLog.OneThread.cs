@@ -8,19 +8,14 @@ namespace RaftMQ.Storage.Wal;
 public sealed partial class WriteAheadLog
 {
     /// <summary>
-    /// The number of bytes that were left empty since the log was opened, because each write unit
-    /// begins on a new page.
+    /// The padding bytes since the log was opened. Padding arises because each write unit begins on a new page.
     /// </summary>
     public long PaddingBytes => Writer.PaddingBytes;
 
-    /// <summary>
-    /// Appends a write. It is durable only after <see cref="Sync"/>. Several writes may be appended
-    /// before one sync.
-    /// </summary>
+    /// <summary>Appends a write, which is durable only after <see cref="Sync"/>. Several writes may share one sync.</summary>
     /// <exception cref="DiskFullException">The disk has no space for the write. Nothing was
     /// written, and the caller may try again.</exception>
-    /// <exception cref="StorageFailedException">The write failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">The write failed. The log must not be used again.</exception>
     public void Append(in WalWrite write)
     {
         GiveSpares(Writer.SparesFor(write));
@@ -29,19 +24,17 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>Makes everything that was written durable.</summary>
-    /// <exception cref="StorageFailedException">The sync failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">The sync failed. The log must not be used again.</exception>
     public void Sync()
     {
         Writer.Sync();
         Apply(Writer.TakeUpdate());
     }
 
-    /// <summary>Does a small part of the background work of log and writer.</summary>
-    /// <param name="idle">Whether no write has arrived recently.</param>
+    /// <summary>Runs one small step of the background work of the log and the writer.</summary>
+    /// <param name="idle">True if no write has arrived recently.</param>
     /// <returns>Whether there is more to do.</returns>
-    /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used again.</exception>
     public bool WorkInBackground(bool idle)
     {
         if (idle && Writer.MarkSynced())
@@ -62,9 +55,7 @@ public sealed partial class WriteAheadLog
         OnReplaced(Writer.TakeUpdate(), metadata);
     }
 
-    /// <summary>
-    /// Gives the writer all spare segments, and prepares more if there are too few.
-    /// </summary>
+    /// <summary>Gives the writer all spare segments, and prepares more if there are too few.</summary>
     private void GiveSpares(int count)
     {
         RequireSpares(count);

@@ -4,21 +4,17 @@ using RaftMQ.Storage.Snapshots;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Deletes segments that snapshots have replaced (§7; docs/decisions/0007). The log is complete
-/// from the oldest snapshot on. Earlier segments are deleted one by one, oldest first, so that a
-/// crash never leaves a gap.
+/// Deletes the segments that snapshots have replaced (§7; docs/decisions/0007). The log always contains all entries after the
+/// oldest snapshot. Earlier segments are deleted one by one, oldest first, so that a crash never leaves a gap.
 /// </summary>
 public sealed partial class WriteAheadLog
 {
-    /// <summary>
-    /// Checks that log and snapshots fit together, and returns the recovered log from the oldest
-    /// snapshot on.
-    /// </summary>
-    /// <param name="oldest">The oldest snapshot, or null if there is none. Then the log must be
-    /// complete.</param>
+    /// <summary>Checks that the log matches the snapshot, and returns the part of the recovered log after the snapshot.</summary>
+    /// <param name="oldest">The oldest snapshot. If null, the log must be complete.</param>
     /// <param name="recovered">The result of <see cref="Open"/>.</param>
-    /// <exception cref="StorageDamagedException">Entries after the snapshot are missing, or the log
-    /// has another entry at the end of the snapshot.</exception>
+    /// <exception cref="StorageDamagedException">
+    /// Entries after the snapshot are missing, or the log has a different entry at the snapshot's last index.
+    /// </exception>
     public RecoveredLog StartAfter(SnapshotMetadata? oldest, RecoveredLog recovered)
     {
         LogPosition start = oldest?.Last ?? LogPosition.Zero;
@@ -43,20 +39,15 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// The writer has replaced the log by a snapshot (<see cref="LogWriter.ReplaceBySnapshot"/>).
+    /// Call this after the writer has replaced the log with a snapshot (<see cref="LogWriter.ReplaceBySnapshot"/>).
     /// </summary>
-    /// <param name="update">The update of the writer.</param>
-    /// <param name="metadata">The snapshot.</param>
     public void OnReplaced(LogUpdate update, SnapshotMetadata metadata)
     {
         Apply(update);
         _journal.Reset(metadata.Last.Index, metadata.Time);
     }
 
-    /// <summary>
-    /// Returns the oldest segment if it has no entries after an index and is not the current
-    /// segment.
-    /// </summary>
+    /// <summary>Returns the oldest segment if it has no entries after an index and is not the current segment.</summary>
     /// <param name="upTo">The last entry that is no longer needed.</param>
     internal ReleasableSegment? OldestSegmentUpTo(LogIndex upTo)
     {
@@ -72,8 +63,7 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Removes the oldest segment from the log: its file is deleted or renamed. This is durable
-    /// only after the folder is synced.
+    /// Removes the oldest segment from the log: its file is deleted or renamed. This is durable only after the folder is synced.
     /// </summary>
     /// <param name="newName">The new name, or null to delete the file.</param>
     internal void ReleaseOldestSegment(string? newName)

@@ -4,23 +4,21 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// The durable log (format in <c>FORMAT.md</c>). It reads entries, prepares spare segments and
-/// deletes old ones. A <see cref="LogWriter"/> writes to it.
+/// The durable log (format in <c>FORMAT.md</c>). This class reads entries, prepares spare segments and deletes old segments. A
+/// <see cref="LogWriter"/> does the writing.
 /// </summary>
 /// <remarks>
-/// Log and writer may each have a thread of its own. Then the caller passes
-/// <see cref="LogUpdate"/>s from the writer to the log, and <see cref="SpareSegment"/>s from the
-/// log to the writer. A caller with one thread uses <see cref="Append"/> and <see cref="Sync"/>,
-/// which do that.
+/// The log and the writer may run on separate threads. In that case the caller passes each <see cref="LogUpdate"/> from the
+/// writer to the log, and each <see cref="SpareSegment"/> from the log to the writer. A single-threaded caller uses
+/// <see cref="Append"/> and <see cref="Sync"/>, which pass both automatically.
 /// </remarks>
 public sealed partial class WriteAheadLog : IDisposable
 {
-    /// <summary>The largest size of a record without its payload.</summary>
+    /// <summary>The largest overhead of a record: the header and the alignment.</summary>
     public const int RecordOverheadBytes = RecordHeader.Size + Page.RecordAlignment;
 
     /// <summary>
-    /// The part of a segment that the largest record cannot use: the page of the header, and the
-    /// page of the first unit with the hard state.
+    /// The part of a segment that is not available for entries: the header page, and the page with the first hard state.
     /// </summary>
     internal const int SegmentOverheadBytes = 2 * Page.Bytes;
 
@@ -62,33 +60,27 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// The number of record bytes that certainly fit without using the reserve: half of the free
-    /// space, because a record that does not fit into a segment begins the next one, and half of a
-    /// spare segment.
+    /// How many record bytes are guaranteed to fit without using the reserve: half of the free space, plus half of a spare
+    /// segment. Only half counts, because a record that does not fit into a segment leaves the rest of that segment unused.
     /// </summary>
     /// <exception cref="IOException">The free space could not be determined.</exception>
     public long FreeBytes => _spares.HasReserve ? (FreeSegments + 1) * (_options.SegmentBytes / 2) : 0;
 
     /// <summary>
-    /// About how much of the disk is not used yet, in bytes. The log grows by whole segments, so this counts whole segments, and
-    /// a sixteenth of one for what is left in the spare ones.
+    /// An estimate of the unused disk space in bytes. The log grows by whole segments, so the estimate counts whole free
+    /// segments, plus a sixteenth of a segment for the space left in the spare segments.
     /// </summary>
     /// <exception cref="IOException">The free space could not be determined.</exception>
     public long UnusedBytes => (FreeSegments * _options.SegmentBytes) + (_options.SegmentBytes / 16);
 
-    /// <summary>
-    /// Disk space that is kept free for the next snapshot, in bytes. Default 0.
-    /// </summary>
+    /// <summary>Disk space that is kept free for the next snapshot, in bytes. Default 0.</summary>
     public long SnapshotBytes
     {
         get => _spares.SnapshotBytes;
         set => _spares.SnapshotBytes = value;
     }
 
-    /// <summary>
-    /// The index of the first entry in the log, or <see cref="LastIndex"/> plus one if there is
-    /// none.
-    /// </summary>
+    /// <summary>The index of the first entry in the log, or <see cref="LastIndex"/> plus one if there is none.</summary>
     public LogIndex FirstIndex => _journal.Terms.First;
 
     /// <summary>The index of the last entry that was written.</summary>
@@ -102,26 +94,20 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <summary>Whether the current segment is at most half full.</summary>
     private bool IsHalfEmpty => _bytesLeft >= _options.SegmentBytes / 2;
 
-    /// <summary>The segments, in order.</summary>
     internal LogSegments Segments => _journal.Segments;
 
-    /// <summary>Returns the size of all segments without entries after an index.</summary>
+    /// <summary>Returns the total size of the segments that have no entries after this index.</summary>
     public long BytesUpTo(LogIndex index) => (long)_journal.SegmentsUpTo(index) * _options.SegmentBytes;
 
-    /// <summary>
-    /// Opens the log of a folder and recovers its entries, or creates a new log. Everything that it
-    /// returns is durable.
-    /// </summary>
+    /// <summary>Opens and recovers the log of a folder, or creates a new log. All recovered data is durable.</summary>
     /// <param name="files">The folder, locked by the caller.</param>
-    /// <param name="options">The sizes of the log.</param>
     /// <param name="drawId">Returns a new random segment id with each call.</param>
     /// <param name="progress">Called from time to time during a long recovery; may be null.</param>
-    /// <param name="recovered">The recovered log.</param>
-    /// <exception cref="StorageDamagedException">There is damage other than an incomplete write at
-    /// the end.</exception>
+    /// <exception cref="StorageDamagedException">There is damage other than an incomplete write at the end.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
-    /// <exception cref="DiskFullException">There is no space for the first segment, or for the copy
-    /// of the last one.</exception>
+    /// <exception cref="DiskFullException">
+    /// There is no space for the first segment, or for the copy of the last segment.
+    /// </exception>
     public static WriteAheadLog Open(
         IFileSystem files, WalOptions options, Func<ulong> drawId, Action<RecoveryProgress>? progress, out RecoveredLog recovered)
     {
@@ -151,7 +137,7 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    /// <summary>Takes over what the writer has written. The updates must come in order.</summary>
+    /// <summary>Records what the writer has written. The updates must be applied in order.</summary>
     public void Apply(LogUpdate update)
     {
         foreach (LogChange change in update.Changes)
@@ -178,12 +164,11 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// Prepares spare segments until the writer has at least this many. The caller passes them on
-    /// with <see cref="TakeSpares"/>.
+    /// Prepares spare segments until at least this many are ready. The caller passes them to the writer with
+    /// <see cref="TakeSpares"/>.
     /// </summary>
     /// <exception cref="DiskFullException">There is not enough space.</exception>
-    /// <exception cref="StorageFailedException">The disk failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">The disk failed. The log must not be used again.</exception>
     public void RequireSpares(int count)
     {
         RequireUsable();
@@ -197,7 +182,7 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    /// <summary>Returns the new spare segments for the writer, each once.</summary>
+    /// <summary>Returns the ready spare segments that the writer has not received yet.</summary>
     public IReadOnlyList<SpareSegment> TakeSpares() => _spares.TakeNew();
 
     /// <summary>
@@ -246,10 +231,9 @@ public sealed partial class WriteAheadLog : IDisposable
     /// </summary>
     public void UseReserve() => _spares.UseReserve();
 
-    /// <summary>Does a small part of the preparation of spare segments.</summary>
+    /// <summary>Runs one small step of the preparation of spare segments.</summary>
     /// <returns>Whether there is more to do.</returns>
-    /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used
-    /// again.</exception>
+    /// <exception cref="StorageFailedException">A write or sync failed. The log must not be used again.</exception>
     public bool PrepareSpares()
     {
         RequireUsable();
@@ -257,7 +241,8 @@ public sealed partial class WriteAheadLog : IDisposable
         {
             if (_spares.DiskIsFull && !IsHalfEmpty)
             {
-                // Before, a snapshot may still make enough free space.
+                // Use the reserve only when the current segment is more than half full. Until then, a snapshot may free enough
+                // space.
                 UseReserve();
             }
 
