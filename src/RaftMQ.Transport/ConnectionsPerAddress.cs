@@ -4,20 +4,21 @@ using RaftMQ.Node.Connections;
 namespace RaftMQ.Transport;
 
 /// <summary>
-/// Counts connections by their remote address, so that one machine cannot take all of them. An
-/// IPv6 network of 64 bits counts as one address, because one machine may own it. Loopback
-/// addresses are not counted. All members may be called from any thread.
+/// Limits the connections per remote address, so that one machine cannot use up all connections. An IPv6 /64 network counts as
+/// one address, because one machine may own the whole network. Loopback addresses are not counted. The class is thread-safe.
 /// </summary>
-/// <param name="max">The most connections of one address at a time.</param>
+/// <param name="max">The largest number of concurrent connections from one address.</param>
 public sealed class ConnectionsPerAddress(int max)
 {
     private readonly Dictionary<IPAddress, int> _counts = [];
 
-    /// <summary>The most connections of one address at a time.</summary>
+    /// <summary>The largest number of concurrent connections from one address.</summary>
     public int Max => max;
 
     /// <summary>Counts a connection, unless its address has reached the limit.</summary>
-    /// <returns>If true, the caller calls <see cref="Remove"/> when it has ended.</returns>
+    /// <returns>
+    /// True if the connection was counted. The caller must then call <see cref="Remove"/> when the connection ends.
+    /// </returns>
     public bool TryAdd(EndPoint? remote)
     {
         if (KeyOf(remote) is not { } key)
@@ -33,7 +34,7 @@ public sealed class ConnectionsPerAddress(int max)
         }
     }
 
-    /// <summary>Counts a connection no longer.</summary>
+    /// <summary>Stops counting a connection that has ended.</summary>
     public void Remove(EndPoint? remote)
     {
         if (KeyOf(remote) is not { } key)
@@ -57,7 +58,7 @@ public sealed class ConnectionsPerAddress(int max)
             return null;
         }
 
-        // The network of ::1 is not a loopback address.
+        // Check the address too, because the network prefix of ::1 is not a loopback address.
         IPAddress network = RemoteNetwork.Of(address);
         return IPAddress.IsLoopback(address) || IPAddress.IsLoopback(network) ? null : network;
     }

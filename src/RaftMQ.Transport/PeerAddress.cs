@@ -4,9 +4,7 @@ using System.Net.Sockets;
 
 namespace RaftMQ.Transport;
 
-/// <summary>
-/// Reads <c>host:port</c>: a name, an IPv4 address, or an IPv6 address in brackets.
-/// </summary>
+/// <summary>Parses <c>host:port</c>. The host is a name, an IPv4 address, or an IPv6 address in brackets.</summary>
 public static class PeerAddress
 {
     /// <summary>Returns the end point to connect to.</summary>

@@ -11,8 +11,7 @@ using RaftMQ.Transport.Links;
 namespace RaftMQ.Transport;
 
 /// <summary>
-/// Exchanges messages with the other nodes over TCP, as described in <c>PROTOCOL.md</c>. All
-/// members may be called from any thread.
+/// Exchanges messages with the other nodes over TCP, as described in <c>PROTOCOL.md</c>. The class is thread-safe.
 /// </summary>
 public sealed class PeerNetwork : IPeerNetwork
 {
@@ -21,8 +20,7 @@ public sealed class PeerNetwork : IPeerNetwork
 
     private readonly PeerNetworkOptions _options;
     private readonly ILogger _logger;
-    // Never disposed: it owns no timer, and a connection may still be passed in while the network
-    // stops.
+    // Never disposed: the source owns no timer, and a connection may still be passed in while the network stops.
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<Task, byte> _served = [];
@@ -31,12 +29,9 @@ public sealed class PeerNetwork : IPeerNetwork
     private volatile Running? _running;
     private bool _disposed;
 
-    /// <summary>
-    /// Creates the network. It connects and accepts only after <see cref="Start"/>.
-    /// </summary>
+    /// <summary>Creates the network. No connection is opened or accepted before <see cref="Start"/>.</summary>
     /// <exception cref="FormatException">A peer's address is not host:port.</exception>
-    /// <exception cref="ArgumentOutOfRangeException">An option is outside its allowed
-    /// range.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">An option is outside its allowed range.</exception>
     public PeerNetwork(PeerNetworkOptions options, ILogger logger)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxFrameBytes, SmallestMaxFrameBytes);
@@ -53,14 +48,14 @@ public sealed class PeerNetwork : IPeerNetwork
     }
 
     /// <summary>
-    /// The first bytes of every peer connection. They distinguish it from HTTP on a shared port.
+    /// The first bytes of every peer connection, which distinguish the peer protocol from HTTP on a shared port.
     /// </summary>
     public static ReadOnlySpan<byte> Magic => "RAFTMQ\r\n"u8;
 
     /// <summary>
-    /// Binds the port, so that a port in use is reported before anything else starts. Optional,
-    /// because <see cref="Start"/> does it too. Connections that arrive before the start are closed
-    /// at once, so that the other nodes soon try again.
+    /// Binds the port early, so that a port conflict is reported before anything else starts. Optional, because
+    /// <see cref="Start"/> also binds. Connections that arrive before the start are closed at once, so that the other nodes retry
+    /// soon.
     /// </summary>
     /// <exception cref="SocketException">The address cannot be bound.</exception>
     public void Bind()
@@ -77,8 +72,8 @@ public sealed class PeerNetwork : IPeerNetwork
     }
 
     /// <summary>
-    /// Serves a connection that the caller accepted. It begins with <see cref="Magic"/>, which has
-    /// not been read yet. The task completes when the connection ends.
+    /// Serves a connection that the caller accepted. The stream must start with the unread <see cref="Magic"/>. The task
+    /// completes when the connection ends.
     /// </summary>
     public async Task AcceptAsync(Stream connection, EndPoint? remote, CancellationToken cancellation)
     {
@@ -156,7 +151,7 @@ public sealed class PeerNetwork : IPeerNetwork
         && running.Context.Links.TryGetValue(message.To.Node, out PeerLink? link)
         && link.TrySend(message);
 
-    /// <summary>Closes all links and waits for all tasks. No event is raised after it.</summary>
+    /// <summary>Closes all links and waits for all tasks. No event is raised afterwards.</summary>
     public async ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -177,8 +172,8 @@ public sealed class PeerNetwork : IPeerNetwork
     }
 
     /// <summary>
-    /// Returns the peers with a valid address. Addresses come from the log, so an invalid one must
-    /// not end this node: it would do so after every start.
+    /// Returns the peers with a valid address. An invalid address must not crash this node: the addresses come from the log, so
+    /// the crash would repeat after every start.
     /// </summary>
     private static Dictionary<NodeId, string> WithValidAddress(LinkContext context, IReadOnlyDictionary<NodeId, string> peers)
     {
@@ -220,7 +215,7 @@ public sealed class PeerNetwork : IPeerNetwork
             links.Add(node, link);
         }
 
-        // Set before connecting, because an answer looks up its link here.
+        // Set before connecting, because the handshake looks up the peer's link here.
         context.Links = links;
         _loops.RemoveAll(loop => loop.IsCompleted);
         _loops.AddRange(added.Select(link => Task.Run(() => LogInternalErrorAsync(new Dialler(context, link).RunAsync()))));

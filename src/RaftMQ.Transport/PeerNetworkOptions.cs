@@ -8,49 +8,42 @@ namespace RaftMQ.Transport;
 public sealed record PeerNetworkOptions
 {
     /// <summary>
-    /// The other members at the start and their addresses (host:port), without this node. At most
-    /// one fewer than the largest configuration.
+    /// The initial peers and their addresses (host:port), without this node. At most <see cref="Membership.MaxMembers"/> minus
+    /// one.
     /// </summary>
     public required IReadOnlyDictionary<NodeId, string> Peers { get; init; }
 
     /// <summary>
-    /// The address on which other nodes reach this one, as host:port with at most 255 bytes of
-    /// UTF-8. It is sent to the nodes that this one connects to, because a node with an old log may
-    /// not know it. If it is empty, no address is sent.
+    /// The address at which other nodes reach this node, as host:port with at most 255 bytes of UTF-8. The address is sent in
+    /// each hello, because a peer with an old log may not know it. If empty, no address is sent.
     /// </summary>
     public string Address { get; init; } = "";
 
     /// <summary>
-    /// The address to listen on. Null if the caller accepts connections and passes them to
-    /// <see cref="PeerNetwork.AcceptAsync"/>.
+    /// The address to listen on. Null if the caller accepts connections and passes them to <see cref="PeerNetwork.AcceptAsync"/>.
     /// </summary>
     public IPEndPoint? Listen { get; init; }
 
     /// <summary>
-    /// The largest frame in bytes. By default the largest log entry and 64 KiB for everything
-    /// around it; at least 1 KiB, at most 1 GiB.
+    /// The largest frame in bytes, from 1 KiB to 1 GiB. The default is the largest log entry plus 64 KiB of overhead.
     /// </summary>
     public int MaxFrameBytes { get; init; } = LogEntry.MaxPayloadBytes + (64 * 1024);
 
     /// <summary>
-    /// The limit for all data that waits to be sent, in bytes. Each connection gets an equal part
-    /// when it is opened, and drops further messages. A single message is always accepted. Default
-    /// 64 MiB; at most 1 GiB.
+    /// The limit for all send queues together, in bytes. Each connection gets an equal share when it is opened, and drops
+    /// messages beyond its share. An empty queue always accepts one message. Default 64 MiB; at most 1 GiB.
     /// </summary>
     public long MaxQueuedBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The largest number of accepted connections that have not completed the handshake. The oldest
-    /// is closed for a new one. Default 64.
+    /// The largest number of accepted connections that have not completed the handshake. At the limit, a new connection evicts
+    /// the oldest. Default 64.
     /// </summary>
     public int MaxHalfOpenConnections { get; init; } = 64;
 
-    /// <summary>
-    /// Returns the certificates for a new connection, which then uses mutual TLS 1.3. Null for
-    /// clear text.
-    /// </summary>
+    /// <summary>Returns the certificates for a new connection, which then uses mutual TLS 1.3. Null for clear text.</summary>
     public Func<PeerCertificates>? Certificates { get; init; }
 
-    /// <summary>The time limits of the connections.</summary>
+    /// <summary>The timeouts of the connections.</summary>
     public PeerTimeouts Timeouts { get; init; } = new();
 }

@@ -1,24 +1,20 @@
 namespace RaftMQ.Transport;
 
-/// <summary>Time limits of connections. They affect only availability, never correctness.</summary>
+/// <summary>The timeouts of connections. They affect only availability, never correctness.</summary>
 public sealed record PeerTimeouts
 {
-    /// <summary>The limit for a complete handshake. Default 5 s.</summary>
+    /// <summary>The timeout for the whole handshake. Default 5 s.</summary>
     public TimeSpan Handshake { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The limit for a write without progress, and for the rest of a frame. Default 10 s.
+    /// The timeout for a write that makes no progress, and for the rest of a partly received frame. Default 10 s.
     /// </summary>
     public TimeSpan Stall { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// How long the last messages of an unreachable peer are still delivered. Default 500 ms.
-    /// </summary>
+    /// <summary>How long the last messages of an unreachable peer are still delivered. Default 500 ms.</summary>
     public TimeSpan Drain { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>
-    /// The wait before the second attempt to connect. It doubles with each attempt. Default 20 ms.
-    /// </summary>
+    /// <summary>The wait before the first retry of a connection. The wait doubles with each retry. Default 20 ms.</summary>
     public TimeSpan FirstRedial { get; init; } = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The longest wait between two attempts. Default 500 ms.</summary>

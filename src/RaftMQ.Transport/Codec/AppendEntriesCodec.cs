@@ -12,8 +12,7 @@ internal static class AppendEntriesCodec
         sizeof(ulong) + WireWriter.PositionBytes + sizeof(ulong) + sizeof(ulong) + sizeof(uint) + sizeof(uint);
 
     /// <summary>
-    /// The size of the body in bytes. It is a long, because a faulty caller's entries might exceed
-    /// an int.
+    /// The size of the body in bytes. Returns a long, because the entries of a faulty caller could overflow an int.
     /// </summary>
     public static long Size(AppendEntries message)
     {

@@ -3,8 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Encodes a log entry inside a message. The index is not sent: entries are contiguous, and the
-/// message names the first one.
+/// Encodes a log entry inside a message. The index is not sent, because the entries are contiguous and the message states where
+/// they start.
 /// </summary>
 internal static class EntryCodec
 {
@@ -23,9 +23,8 @@ internal static class EntryCodec
     }
 
     /// <summary>
-    /// Reads one entry. Each payload gets an array of its own. With one array for the whole frame,
-    /// one long-lived entry would keep hundreds of others in memory, and a large array would stay
-    /// until the next full garbage collection.
+    /// Reads one entry, and copies its payload to a separate array. With one array for the whole frame, one long-lived entry
+    /// would keep hundreds of other entries in memory. Also, a large array is freed only by a full garbage collection.
     /// </summary>
     public static LogEntry Read(ref WireReader reader, LogIndex index)
     {

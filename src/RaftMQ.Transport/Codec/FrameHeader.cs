@@ -6,8 +6,7 @@ namespace RaftMQ.Transport.Codec;
 
 /// <summary>The first 32 bytes of every frame.</summary>
 /// <param name="BodyBytes">The length of the body.</param>
-/// <param name="Type">The type of the body.</param>
-/// <param name="Cluster">The sender's cluster when it sent the frame, or none.</param>
+/// <param name="Cluster">The sender's cluster at the time of sending, or none.</param>
 internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, ClusterId Cluster)
 {
     public const int Size = 32;
@@ -22,10 +21,7 @@ internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, Clust
     /// <summary>The size of header and body in bytes.</summary>
     public int FrameBytes => Size + BodyBytes;
 
-    /// <summary>
-    /// Writes the header without the checksum. <see cref="Seal"/> adds it when the body is
-    /// complete.
-    /// </summary>
+    /// <summary>Writes the header without the checksum. <see cref="Seal"/> adds the checksum when the body is complete.</summary>
     public void Write(Span<byte> frame)
     {
         frame[..ClusterAt].Clear();
@@ -50,11 +46,10 @@ internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, Clust
     }
 
     /// <summary>
-    /// Reads a header before the frame is verified. Its length is within the limit, but may be
-    /// wrong, as may all other fields until <see cref="Verify"/>.
+    /// Reads a header and checks the length against the limit. Any field, including the length, may be wrong until
+    /// <see cref="Verify"/> has succeeded.
     /// </summary>
-    /// <exception cref="PeerProtocolException">The frame would be larger than
-    /// <paramref name="maxFrameBytes"/>.</exception>
+    /// <exception cref="PeerProtocolException">The frame would be larger than <paramref name="maxFrameBytes"/>.</exception>
     public static FrameHeader Read(ReadOnlySpan<byte> frame, int maxFrameBytes)
     {
         uint bodyBytes = BinaryPrimitives.ReadUInt32LittleEndian(frame[LengthAt..]);
@@ -67,10 +62,8 @@ internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, Clust
         return new FrameHeader((int)bodyBytes, (FrameType)frame[TypeAt], cluster);
     }
 
-    /// <summary>
-    /// Checks the checksum of a complete frame, and that reserved bytes are zero.
-    /// </summary>
-    /// <exception cref="PeerProtocolException">One of them is wrong.</exception>
+    /// <summary>Checks the checksum of a complete frame, and that reserved bytes are zero.</summary>
+    /// <exception cref="PeerProtocolException">The checksum is wrong, or a reserved byte is not zero.</exception>
     public static void Verify(ReadOnlySpan<byte> frame)
     {
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(frame);

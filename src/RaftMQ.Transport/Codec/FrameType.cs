@@ -1,8 +1,7 @@
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// The type of a frame's body. The values are part of the protocol (<c>PROTOCOL.md</c>). Other
-/// values are refused.
+/// The type of a frame's body. The values are part of the protocol (<c>PROTOCOL.md</c>). Other values are refused.
 /// </summary>
 internal enum FrameType : byte
 {

@@ -4,8 +4,8 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Encodes <see cref="HistoryNotice"/>, which tells a returning server what it had acknowledged,
-/// and <see cref="OlderCopyNotice"/>, its answer if its folder is an older copy.
+/// Encodes <see cref="HistoryNotice"/>, which tells a reconnected server what that server had acknowledged, and
+/// <see cref="OlderCopyNotice"/>, the response of a server whose data folder is an old copy.
 /// </summary>
 internal static class NoticeCodec
 {

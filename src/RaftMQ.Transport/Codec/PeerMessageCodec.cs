@@ -6,8 +6,7 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Encodes the bodies of messages: sender and receiver, then the fields, for which each kind of
-/// message has its own codec.
+/// Encodes the bodies of messages: sender, receiver, and then the fields. Each message type has its own codec for the fields.
 /// </summary>
 internal static class PeerMessageCodec
 {
@@ -72,8 +71,7 @@ internal static class PeerMessageCodec
     }
 
     /// <summary>Reads the body of a verified frame.</summary>
-    /// <exception cref="PeerProtocolException">The frame is not a message, or its fields do not fit
-    /// its type.</exception>
+    /// <exception cref="PeerProtocolException">The frame is not a message, or its fields do not match its type.</exception>
     public static PeerMessage Read(FrameType type, ReadOnlySpan<byte> body)
     {
         var reader = new WireReader(body);

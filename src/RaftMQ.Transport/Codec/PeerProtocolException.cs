@@ -1,7 +1,4 @@
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>
-/// A peer sent data that violates the protocol. The message completes the sentence "the peer sent
-/// …".
-/// </summary>
+/// <summary>A peer sent data that violates the protocol. The message completes the sentence "the peer sent …".</summary>
 internal sealed class PeerProtocolException(string message) : Exception(message);

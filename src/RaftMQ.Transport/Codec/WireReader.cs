@@ -4,14 +4,12 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Reads what <see cref="WireWriter"/> wrote. Each length is checked against the remaining bytes
-/// before memory is allocated.
+/// Reads what <see cref="WireWriter"/> wrote. Each length is checked against the remaining bytes before memory is allocated.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
 
-    /// <summary>The number of remaining bytes.</summary>
     public readonly int Remaining => _rest.Length;
 
     public byte Byte() => Take(1)[0];

@@ -3,10 +3,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>
-/// Writes fields in sequence, little-endian. The caller calculates the size; if it is wrong, an
-/// exception follows.
-/// </summary>
+/// <summary>Writes fields in sequence, little-endian. The caller calculates the size; a wrong size causes an exception.</summary>
 internal ref struct WireWriter(Span<byte> bytes)
 {
     public const int ServerBytes = sizeof(uint) + sizeof(ulong);

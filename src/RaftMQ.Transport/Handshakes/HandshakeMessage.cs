@@ -7,8 +7,7 @@ using RaftMQ.Transport.Codec;
 namespace RaftMQ.Transport.Handshakes;
 
 /// <summary>
-/// A message of the handshake: the hello of the node that connects, the welcome of the other one,
-/// or a refusal by either.
+/// A handshake message: a hello from the connecting node, a welcome from the accepting node, or a refusal from either node.
 /// </summary>
 /// <param name="Type">Hello, Welcome or Refusal.</param>
 /// <param name="Identity">The sender.</param>
@@ -20,16 +19,12 @@ namespace RaftMQ.Transport.Handshakes;
 internal readonly record struct HandshakeMessage(
     FrameType Type, ServerIdentity Identity, SpokenVersions Versions, NodeId Expects, RefusalReason Reason, string Address)
 {
-    /// <summary>
-    /// The largest frame of a handshake. Before its end a connection gets no larger buffer.
-    /// </summary>
+    /// <summary>The largest frame of a handshake. A connection gets no larger buffer until the handshake is complete.</summary>
     public const int MaxFrameBytes = 4096;
 
     private static readonly IReadOnlyDictionary<NodeId, string> NoOthers = new Dictionary<NodeId, string>();
 
-    /// <summary>
-    /// In a hello: the addresses of other members in the sender's configuration file.
-    /// </summary>
+    /// <summary>In a hello: the addresses of other members in the sender's configuration file.</summary>
     public IReadOnlyDictionary<NodeId, string> Others
     {
         get => field ?? NoOthers;
@@ -47,10 +42,7 @@ internal readonly record struct HandshakeMessage(
     public static HandshakeMessage Refusal(ServerIdentity self, SpokenVersions versions, RefusalReason reason) =>
         new(FrameType.Refusal, self, versions, default, reason, "");
 
-    /// <summary>
-    /// Encodes the frame with its checksum, after a preamble if it is the first one on the
-    /// connection.
-    /// </summary>
+    /// <summary>Encodes the frame with its checksum. The first frame on a connection needs the preamble.</summary>
     public byte[] Encode(bool withPreamble)
     {
         int extraBytes = Type switch
@@ -98,8 +90,7 @@ internal readonly record struct HandshakeMessage(
     }
 
     /// <summary>Reads a verified frame.</summary>
-    /// <exception cref="PeerProtocolException">The frame does not belong to a handshake, or has no
-    /// valid server id.</exception>
+    /// <exception cref="PeerProtocolException">The frame does not belong to a handshake, or has no valid server id.</exception>
     public static HandshakeMessage Read(FrameHeader header, ReadOnlySpan<byte> body)
     {
         if (header.Type is not (FrameType.Hello or FrameType.Welcome or FrameType.Refusal))

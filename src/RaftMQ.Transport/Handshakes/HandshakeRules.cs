@@ -5,16 +5,16 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Transport.Handshakes;
 
 /// <summary>
-/// Decides with which nodes this one communicates, by the table in <c>PROTOCOL.md</c>.
-/// <see cref="Links.PeerLink"/> checks whether another incarnation of the peer is connected.
+/// Decides which nodes this node communicates with, following the table in <c>PROTOCOL.md</c>. <see cref="Links.PeerLink"/>
+/// checks whether another incarnation of the peer is connected.
 /// </summary>
 internal static class HandshakeRules
 {
-    /// <summary>Returns why the node that connects is refused, or None.</summary>
+    /// <summary>Returns why the connecting node is refused, or None.</summary>
     /// <param name="self">The identity of this node.</param>
     /// <param name="versions">The cluster versions of this node.</param>
-    /// <param name="isMember">Whether this node knows the other one as a member.</param>
-    /// <param name="hello">The message of the node that connects.</param>
+    /// <param name="isMember">Whether this node knows the connecting node as a member.</param>
+    /// <param name="hello">The message of the connecting node.</param>
     public static RefusalReason ValidateHello(ServerIdentity self, SpokenVersions versions, bool isMember, HandshakeMessage hello)
     {
         NodeId peer = hello.Identity.Server.Node;
@@ -25,7 +25,7 @@ internal static class HandshakeRules
 
         if (!isMember)
         {
-            // A node of another cluster must not be added, as the advice for NotAMember says.
+            // The advice for NotAMember is to add the node, which would be wrong for a node of another cluster.
             return MayCommunicate(self.Cluster, hello.Identity.Cluster) ? RefusalReason.NotAMember : RefusalReason.OtherCluster;
         }
 
@@ -37,7 +37,7 @@ internal static class HandshakeRules
         return ValidateCluster(self, versions, hello);
     }
 
-    /// <summary>Returns why the node that answered is refused, or None.</summary>
+    /// <summary>Returns why this node refuses the node that sent the welcome, or None.</summary>
     public static RefusalReason ValidateWelcome(
         ServerIdentity self, SpokenVersions versions, NodeId dialled, HandshakeMessage welcome)
     {
@@ -56,9 +56,8 @@ internal static class HandshakeRules
     }
 
     /// <summary>
-    /// Whether the replica is informed about the other node, even if it is refused. It must be
-    /// another node than this one, and a member, or belong to a cluster that this node belongs to
-    /// or may join.
+    /// Whether to tell the replica about the peer, even if the peer is refused. True if the peer has a different node id and is
+    /// either a member, or belongs to a cluster that this node belongs to or may join.
     /// </summary>
     public static bool ShouldReport(ServerIdentity self, bool isMember, HandshakeMessage introduction) =>
         introduction.Identity.Server.Node != self.Server.Node
@@ -66,29 +65,24 @@ internal static class HandshakeRules
             || (introduction.Identity.Cluster.IsSet && MayCommunicate(self.Cluster, introduction.Identity.Cluster)));
 
     /// <summary>
-    /// Whether two nodes may exchange messages. Nodes of different clusters may not; a node that
-    /// belongs to no cluster yet may talk to all.
+    /// Whether two nodes may exchange messages. Nodes of different clusters may not. A node that belongs to no cluster yet may
+    /// exchange messages with any node.
     /// </summary>
     public static bool MayCommunicate(ClusterId mine, ClusterId theirs) => !mine.IsSet || !theirs.IsSet || mine == theirs;
 
-    /// <summary>
-    /// Whether the program of each node supports the cluster version of the other one.
-    /// </summary>
+    /// <summary>Whether each node's program supports the other node's cluster version.</summary>
     public static bool AreCompatible(SpokenVersions mine, SpokenVersions theirs) =>
         Understands(mine, theirs.Cluster) && Understands(theirs, mine.Cluster);
 
     /// <summary>
-    /// Whether a refusal ends without help. Nodes of one cluster whose logs name different members
-    /// accept each other from the second attempt on (decision 13).
+    /// Whether a refusal resolves itself without an operator. Two nodes of the same cluster whose logs name different members
+    /// accept each other at the second attempt (decision 13).
     /// </summary>
     public static bool IsTemporary(ClusterId mine, ClusterId theirs, RefusalReason reason) =>
         reason == RefusalReason.NotAMember && mine.IsSet && mine == theirs;
 
-    /// <summary>
-    /// Returns the cause of a refusal and what to do about it, as the end of a log line.
-    /// </summary>
-    /// <param name="reason">The reason of the refusal.</param>
-    /// <param name="byPeer">Whether the peer refused this node, or this node the peer.</param>
+    /// <summary>Returns the cause of a refusal and what to do about it, as the end of a log line.</summary>
+    /// <param name="byPeer">True if the peer refused this node, false if this node refused the peer.</param>
     /// <param name="mine">The cluster versions of this node.</param>
     /// <param name="theirs">The cluster versions of the peer.</param>
     public static string Advice(RefusalReason reason, bool byPeer, SpokenVersions mine, SpokenVersions theirs) =>

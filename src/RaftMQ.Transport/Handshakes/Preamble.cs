@@ -4,8 +4,7 @@ using RaftMQ.Transport.Codec;
 namespace RaftMQ.Transport.Handshakes;
 
 /// <summary>
-/// The first 12 bytes in each direction of a connection: magic, protocol version, and flags. No
-/// flag is defined yet.
+/// The first 12 bytes in each direction of a connection: magic, protocol version, and flags. No flag is defined yet.
 /// </summary>
 internal static class Preamble
 {
@@ -15,7 +14,7 @@ internal static class Preamble
 
     private const int MagicBytes = 8;
 
-    // The first two bytes of a record of TLS (RFC 8446, section 5.1).
+    // The first two bytes of a TLS record (RFC 8446, section 5.1).
     private const byte TlsAlert = 21;
     private const byte TlsHandshake = 22;
     private const byte TlsMajorVersion = 3;
@@ -28,7 +27,7 @@ internal static class Preamble
     }
 
     /// <summary>Reads the preamble of the other node.</summary>
-    /// <returns>False if it has another version or unknown flags.</returns>
+    /// <returns>False if the preamble has a different version or unknown flags.</returns>
     /// <exception cref="PeerProtocolException">The data does not begin with the magic.</exception>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ushort version)
     {

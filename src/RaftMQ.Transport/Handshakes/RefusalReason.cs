@@ -1,8 +1,7 @@
 namespace RaftMQ.Transport.Handshakes;
 
 /// <summary>
-/// The reason of a refused handshake. The values are part of the protocol. Unknown values are read
-/// as <see cref="Other"/>.
+/// The reason of a refused handshake. The values are part of the protocol. Unknown values are read as <see cref="Other"/>.
 /// </summary>
 internal enum RefusalReason : byte
 {
@@ -11,13 +10,13 @@ internal enum RefusalReason : byte
     /// <summary>The other node has another protocol version or unknown flags.</summary>
     Version = 1,
 
-    /// <summary>Both nodes have the same number.</summary>
+    /// <summary>Both nodes have the same node id.</summary>
     SameNode = 2,
 
     /// <summary>The other node is not a member.</summary>
     NotAMember = 3,
 
-    /// <summary>The node that connects expected another node.</summary>
+    /// <summary>The connecting node expected to reach a different node.</summary>
     WrongNode = 4,
 
     /// <summary>The nodes belong to different clusters.</summary>
@@ -26,14 +25,10 @@ internal enum RefusalReason : byte
     /// <summary>Another incarnation of the same node is connected.</summary>
     OtherIncarnation = 6,
 
-    /// <summary>
-    /// The identity of the refusing node has just changed. The next attempt may succeed.
-    /// </summary>
+    /// <summary>The identity of the refusing node has just changed. The next attempt may succeed.</summary>
     IdentityChanged = 7,
 
-    /// <summary>
-    /// The cluster of one node has a version that the program of the other one does not support.
-    /// </summary>
+    /// <summary>One node's program does not support the other node's cluster version.</summary>
     ClusterVersion = 8,
 
     /// <summary>A reason that this version does not know.</summary>

@@ -7,10 +7,7 @@ using RaftMQ.Transport.Handshakes;
 
 namespace RaftMQ.Transport.Links;
 
-/// <summary>
-/// Handles incoming connections: checks the handshake, accepts or refuses the node, and delivers
-/// its messages.
-/// </summary>
+/// <summary>Handles incoming connections: checks the handshake, accepts or refuses the node, and delivers its messages.</summary>
 internal sealed class Acceptor(LinkContext context)
 {
     private const int MaxHalfOpenConnectionsPerAddress = 8;
@@ -22,10 +19,7 @@ internal sealed class Acceptor(LinkContext context)
     private readonly ConnectionsPerAddress _handshakesPerAddress = new(MaxHalfOpenConnectionsPerAddress);
     private readonly UnfinishedHandshakes _handshakes = new(() => context.Options.MaxHalfOpenConnections);
 
-    /// <summary>
-    /// Serves an accepted connection until it ends. Errors of the other node never cause an
-    /// exception.
-    /// </summary>
+    /// <summary>Serves an accepted connection until the connection ends. Errors of the peer never cause an exception.</summary>
     public async Task ServeAsync(Stream stream, EndPoint? remote, CancellationToken cancellation)
     {
         var connection = new PeerConnection(stream, remote, context.Watch, cancellation, context.Options.Certificates?.Invoke());
@@ -102,7 +96,7 @@ internal sealed class Acceptor(LinkContext context)
 
         if (hello.Type == FrameType.Refusal)
         {
-            // The other node refuses the protocol version of this node, and has logged it.
+            // The peer refuses this node's protocol version, and has logged the refusal.
             return null;
         }
 
@@ -150,8 +144,8 @@ internal sealed class Acceptor(LinkContext context)
     }
 
     /// <summary>
-    /// Sends the welcome and delivers the messages. The connection is registered before, so that
-    /// the link is up when the first message arrives.
+    /// Sends the welcome and delivers the messages. The connection is already registered, so that the link is up when the first
+    /// message arrives.
     /// </summary>
     private async Task RunAsync(InboundConnection inbound)
     {
@@ -161,7 +155,7 @@ internal sealed class Acceptor(LinkContext context)
             byte[] welcome = HandshakeMessage.Welcome(inbound.Self, context.Versions).Encode(withPreamble: true);
             await inbound.Connection.WriteAsync(welcome).ConfigureAwait(false);
 
-            // A node that has just connected can probably be reached.
+            // A node that has just connected is probably reachable.
             link.RedialNow();
             RefusalReason refused = await inbound.RunAsync().ConfigureAwait(false);
             if (refused != RefusalReason.None && link.ShouldLogRefusal(refused, dialled: false))
@@ -184,10 +178,7 @@ internal sealed class Acceptor(LinkContext context)
         }
     }
 
-    /// <summary>
-    /// Records the addresses that a node of the same cluster sent: its own and those of other
-    /// members.
-    /// </summary>
+    /// <summary>Records the addresses that a node of the same cluster sent: its own and those of other members.</summary>
     private void RecordAddresses(HandshakeMessage hello)
     {
         foreach ((NodeId node, string text) in hello.Others.Append(new(hello.Identity.Server.Node, hello.Address)))
@@ -199,9 +190,7 @@ internal sealed class Acceptor(LinkContext context)
         }
     }
 
-    /// <summary>
-    /// Returns null if the text is not a valid address, as if the node had sent none.
-    /// </summary>
+    /// <summary>Returns null if the text is not a valid address, as if the node had sent none.</summary>
     private static EndPoint? ParseAddress(string text)
     {
         try
@@ -238,8 +227,8 @@ internal sealed class Acceptor(LinkContext context)
     }
 
     /// <summary>
-    /// Whether the refusal is to be logged. A node that is not a member tries again and again, so
-    /// each reason is logged once, for a limited number of nodes.
+    /// Whether to log the refusal. A node that is not a member retries forever, so each reason is logged once per node, for a
+    /// limited number of nodes.
     /// </summary>
     private bool ShouldLogRefusal(NodeId node, RefusalReason reason)
     {

@@ -3,11 +3,10 @@ using System.Diagnostics;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// Calculates the wait before the next attempt to connect. After a failure it is 20 ms, and doubles
-/// each time up to 500 ms. Up to a quarter of random delay is added, so that nodes that started
-/// together do not connect at the same moment. After a lost connection the first attempt follows at
-/// once, but only once per second: otherwise two nodes that keep closing each other's connections
-/// would use all processor time.
+/// Exponential backoff for reconnecting. The wait after a failure starts at 20 ms and doubles up to 500 ms. Up to a quarter is
+/// added as random jitter, so that nodes that started together do not connect at the same moment. After a lost connection the
+/// first retry is immediate, but at most once per second. Otherwise two nodes that keep closing each other's connections would
+/// use all CPU time.
 /// </summary>
 internal sealed class Backoff(PeerTimeouts timeouts)
 {
@@ -36,6 +35,6 @@ internal sealed class Backoff(PeerTimeouts timeouts)
         return TimeSpan.Zero;
     }
 
-    /// <summary>Starts again with the shortest wait, after a successful attempt.</summary>
+    /// <summary>Returns to the shortest wait. Call this after a successful attempt.</summary>
     public void Reset() => _next = timeouts.FirstRedial;
 }

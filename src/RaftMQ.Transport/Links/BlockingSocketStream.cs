@@ -3,10 +3,9 @@ using System.Net.Sockets;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// A socket as a stream whose asynchronous methods block. So the whole handling of a connection
-/// runs on one thread, and the kernel wakes exactly this thread when data arrives. Otherwise the
-/// kernel wakes an event thread, which wakes a thread of the pool. Each wake-up costs several
-/// microseconds between a follower's disk and the leader's answer. Disposing the stream on another
+/// A socket stream whose asynchronous methods block. So one thread handles the whole connection, and the kernel wakes exactly
+/// that thread when data arrives. With real asynchronous I/O, the kernel wakes an event thread, which wakes a pool thread. Each
+/// wake-up adds several microseconds between a follower's disk write and the leader's response. Disposing the stream on another
 /// thread ends a blocked call.
 /// </summary>
 internal sealed class BlockingSocketStream(Socket socket) : Stream
@@ -29,7 +28,7 @@ internal sealed class BlockingSocketStream(Socket socket) : Stream
     {
         cancellationToken.ThrowIfCancellationRequested();
 
-        // TLS reads zero bytes before each record, to save memory. That would cost a system call.
+        // TLS does a zero-byte read before each record, to save memory. Skip the system call for that read.
         return ValueTask.FromResult(buffer.IsEmpty ? 0 : socket.Receive(buffer.Span));
     }
 

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// Closes connections that no longer respond. One timer checks all of them, so that reads and
-/// writes need no timers. Limits are exceeded by at most a quarter.
+/// Closes stalled connections. One timer checks all connections, so that reads and writes need no timers. A timeout fires at most
+/// a quarter of its duration late.
 /// </summary>
 internal sealed class ConnectionWatch(PeerTimeouts timeouts)
 {

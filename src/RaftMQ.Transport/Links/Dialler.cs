@@ -8,8 +8,8 @@ using RaftMQ.Transport.Handshakes;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// Keeps the outgoing connection of a link open: connects, performs the handshake, sends, and
-/// starts again when the connection ends.
+/// Keeps the outgoing connection of a link open: connects, performs the handshake, sends, and reconnects when the connection
+/// ends.
 /// </summary>
 internal sealed class Dialler(LinkContext context, PeerLink link)
 {
@@ -21,7 +21,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     /// <summary>The address of the last attempt.</summary>
     private EndPoint? _address;
 
-    /// <summary>The address of the last connection after its handshake.</summary>
+    /// <summary>The address of the last connection that completed its handshake.</summary>
     private EndPoint? _reachedAt;
 
     private enum DialResult
@@ -29,23 +29,16 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         /// <summary>The link was up and has ended.</summary>
         Lost,
 
-        /// <summary>Nothing answered, or the answer was not that of a peer.</summary>
+        /// <summary>No response arrived, or the response was not from a peer.</summary>
         Failed,
 
-        /// <summary>
-        /// Nobody listens any more where the peer was reached last. So its process has ended.
-        /// </summary>
+        /// <summary>No process listens at the address where the peer was last reached, so the peer's process has ended.</summary>
         Ended,
 
-        /// <summary>
-        /// One of the two nodes refused. Somebody must correct the configuration.
-        /// </summary>
+        /// <summary>One of the two nodes refused. An operator must fix the configuration.</summary>
         Refused,
 
-        /// <summary>
-        /// One of the two nodes refused for a reason that disappears without help. The peer is
-        /// alive.
-        /// </summary>
+        /// <summary>One of the two nodes refused for a temporary reason. The peer is alive.</summary>
         RetrySoon,
     }
 
@@ -86,10 +79,9 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     }
 
     /// <summary>
-    /// Returns the address for the next attempt. Each known address may be out of date: that in the
-    /// log, the one that the peer sent, and those in the configuration files of this node and of
-    /// others. After each failure the next one is tried. The handshake shows whether the right node
-    /// answers.
+    /// Returns the address for the next attempt, and moves on to the next known address after each failure. Any address may be
+    /// stale: the address in the log, the address that the peer sent, or an address in the configuration file of this node or of
+    /// another node. The handshake shows whether the right node was reached.
     /// </summary>
     private EndPoint NextAddress()
     {
@@ -187,7 +179,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
 
         connection.EndHandshake(HandshakeMessage.MaxFrameBytes);
 
-        // Messages are sent on the caller's thread, which must never wait.
+        // Messages are sent on the caller's thread, which must never block.
         stream.Socket.Blocking = false;
         return await RunAsync(new OutboundConnection(context, connection, stream, self, answer)).ConfigureAwait(false);
     }
@@ -210,9 +202,8 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     }
 
     /// <summary>
-    /// Returns the result of a refusal. If a node's identity has just changed, or it still has a
-    /// connection of the peer's previous incarnation, the next attempt follows soon, and the peer
-    /// is not reported as down.
+    /// Classifies a refusal. Two reasons are temporary: a node's identity has just changed, or a node is still connected to the
+    /// previous incarnation of the other node. For those, the retry follows soon and the peer is not reported as down.
     /// </summary>
     private static DialResult ResultOf(RefusalReason reason) =>
         reason is RefusalReason.IdentityChanged or RefusalReason.OtherIncarnation ? DialResult.RetrySoon : DialResult.Refused;
@@ -241,7 +232,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     private async Task<DialResult> RefuseAsync(
         PeerConnection connection, ServerIdentity self, SpokenVersions theirs, RefusalReason reason)
     {
-        // It is already logged that the node is no longer a member.
+        // For NotAMember, the removal of the node has already been logged.
         if (reason != RefusalReason.NotAMember && link.ShouldLogRefusal(reason, dialled: true))
         {
             context.Logger.TargetRefused(

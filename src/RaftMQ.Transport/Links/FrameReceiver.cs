@@ -4,18 +4,16 @@ using RaftMQ.Transport.Codec;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// Splits a stream into verified frames. The length of a frame is checked against the limit first.
-/// Then the buffer grows only as data arrives, at most to twice its size and never beyond the
-/// frame. So a sender with a false length cannot make this node use more memory than it has sent.
+/// Splits a stream into verified frames. The length of a frame is checked against the limit first. The buffer then grows only as
+/// data arrives: it at most doubles, and never grows beyond the frame. So a sender cannot force a large allocation with a false
+/// length, without sending that much data.
 /// </summary>
 internal sealed class FrameReceiver(Stream stream, int maxFrameBytes) : IDisposable
 {
     private const int FirstBufferBytes = 4 * 1024;
     private const int UsualBufferBytes = 64 * 1024;
 
-    /// <summary>
-    /// A larger buffer is released when it is empty. The largest usual message fits into this size.
-    /// </summary>
+    /// <summary>A larger buffer is released when it becomes empty. This size is enough for all usual messages.</summary>
     private const int LargestKeptBytes = (1024 + 64) * 1024;
 
     private byte[] _buffer = ByteBuffers.Rent(FirstBufferBytes);
@@ -42,7 +40,7 @@ internal sealed class FrameReceiver(Stream stream, int maxFrameBytes) : IDisposa
     }
 
     /// <summary>
-    /// Takes bytes before the first frame. They are valid until the next <see cref="FillAsync"/>.
+    /// Consumes raw bytes that precede the first frame. The span is valid until the next <see cref="FillAsync"/>.
     /// </summary>
     public bool TryTake(int count, out ReadOnlySpan<byte> bytes)
     {
@@ -52,12 +50,8 @@ internal sealed class FrameReceiver(Stream stream, int maxFrameBytes) : IDisposa
         return available;
     }
 
-    /// <summary>
-    /// Takes the next frame if it is complete. Its body is valid until the next
-    /// <see cref="FillAsync"/>.
-    /// </summary>
-    /// <exception cref="PeerProtocolException">The frame is too large, or its checksum is
-    /// wrong.</exception>
+    /// <summary>Consumes the next frame, if complete. The body is valid until the next <see cref="FillAsync"/>.</summary>
+    /// <exception cref="PeerProtocolException">The frame is too large, or its checksum is wrong.</exception>
     public bool TryTakeFrame(out FrameHeader header, out ReadOnlySpan<byte> body)
     {
         ReadOnlySpan<byte> available = _buffer.AsSpan(_start, _end - _start);

@@ -7,9 +7,7 @@ using RaftMQ.Transport.Handshakes;
 
 namespace RaftMQ.Transport.Links;
 
-/// <summary>
-/// A connection that the peer opened, after the handshake. It receives the peer's messages.
-/// </summary>
+/// <summary>Receives the peer's messages on a connection that the peer opened. Exists only after the handshake.</summary>
 internal sealed class InboundConnection(
     LinkContext context, PeerConnection connection, PeerLink link, ServerIdentity self, HandshakeMessage hello)
 {
@@ -30,9 +28,7 @@ internal sealed class InboundConnection(
     /// <summary>Completes after the last message was delivered.</summary>
     public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>
-    /// The peer's cluster in its latest frame. It may have joined one since the handshake.
-    /// </summary>
+    /// <summary>The cluster id in the peer's latest frame. The peer may have joined a cluster since the handshake.</summary>
     public ClusterId PeerCluster { get; private set; } = hello.Identity.Cluster;
 
     /// <summary>Delivers messages until the connection ends.</summary>
@@ -74,8 +70,7 @@ internal sealed class InboundConnection(
     }
 
     /// <summary>
-    /// Delivers a message if it comes from the node of the handshake and is meant for this
-    /// incarnation of this node.
+    /// Delivers a message only if its sender is the peer of the handshake and its receiver is this incarnation of this node.
     /// </summary>
     private void Deliver(ClusterId cluster, PeerMessage message)
     {

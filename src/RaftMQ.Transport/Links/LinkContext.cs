@@ -5,12 +5,12 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Transport.Links;
 
-/// <summary>What all links of a network share.</summary>
+/// <summary>The state that all links of a network share.</summary>
 internal sealed class LinkContext(
     PeerNetworkOptions options, ILogger logger, ServerIdentity self, SpokenVersions versions, IPeerEvents events,
     CancellationToken stopping)
 {
-    // An identity has 28 bytes and cannot be replaced atomically. A reference to it can.
+    // An identity is too large to be replaced atomically, so the field holds a reference to a box.
     private volatile IdentityBox _self = new(self);
     private volatile VersionsBox _versions = new(versions);
     private volatile IReadOnlyDictionary<NodeId, PeerLink> _links = new Dictionary<NodeId, PeerLink>();
@@ -24,7 +24,7 @@ internal sealed class LinkContext(
         set => _links = value;
     }
 
-    /// <summary>The limit for the data that waits to be sent on one link, in bytes.</summary>
+    /// <summary>The limit for the send queue of one link, in bytes.</summary>
     public long MaxQueuedBytesPerLink => Options.MaxQueuedBytes / Math.Max(1, Links.Count);
 
     public PeerTimeouts Timeouts => Options.Timeouts;

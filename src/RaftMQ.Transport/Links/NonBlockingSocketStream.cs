@@ -3,21 +3,22 @@ using System.Net.Sockets;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// The socket under the TLS of an outgoing connection. A synchronous write never waits: it sends
-/// what the system accepts, and the rest follows in the background. So the replica's thread can
-/// encrypt and send a message itself. Only one write may be in progress at a time.
+/// The socket stream below TLS on an outgoing connection. A synchronous write never blocks: it sends what the operating system
+/// accepts, and the rest is sent in the background. So the replica's thread can encrypt and send a message itself. Only one write
+/// may be in progress at a time.
 /// </summary>
-/// <param name="socket">It must be set to non-blocking before the first synchronous write.</param>
+/// <param name="socket">Must be set to non-blocking before the first synchronous write.</param>
 internal sealed class NonBlockingSocketStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
 {
     private Task _rest = Task.CompletedTask;
 
-    /// <summary>Whether the system has accepted all bytes so far.</summary>
+    /// <summary>Whether the operating system has accepted all bytes written so far.</summary>
     public bool IsIdle => _rest.IsCompleted;
 
     /// <summary>Passes bytes to the operating system without waiting.</summary>
-    /// <returns>The number of bytes accepted. Also 0 if the connection has failed: the next
-    /// asynchronous write notices that.</returns>
+    /// <returns>
+    /// The number of bytes accepted. A failed connection returns 0; the next asynchronous write detects the failure.
+    /// </returns>
     public int SendNow(ReadOnlySpan<byte> bytes)
     {
         try
@@ -59,7 +60,7 @@ internal sealed class NonBlockingSocketStream(Socket socket) : NetworkStream(soc
         }
         catch (Exception end) when (PeerConnection.IsEnd(end))
         {
-            // Nothing may follow a gap. The reader notices that the socket is closed.
+            // Close the socket, because no data may be sent after a gap. The reader will detect the closed socket.
             Socket.Dispose();
         }
     }

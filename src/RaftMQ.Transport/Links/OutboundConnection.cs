@@ -8,14 +8,14 @@ using RaftMQ.Transport.Handshakes;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// A connection that this node opened, after the handshake. It sends this node's messages. The peer
-/// sends at most the reason why it closes the connection.
+/// Sends this node's messages on a connection that this node opened. Exists only after the handshake. The only frame that the
+/// peer may send on this connection is a refusal, before it closes the connection.
 /// </summary>
 internal sealed class OutboundConnection(
     LinkContext context, PeerConnection connection, NonBlockingSocketStream socket, ServerIdentity self,
     HandshakeMessage welcome)
 {
-    /// <summary>The most that the caller's thread encrypts at a time: one record of TLS.</summary>
+    /// <summary>The most bytes that the caller's thread encrypts at a time: one TLS record.</summary>
     private const int MaxEncryptedNowBytes = 16 * 1024;
 
     private readonly SendQueue _queue =
@@ -32,7 +32,7 @@ internal sealed class OutboundConnection(
 
     public PeerConnection Connection { get; } = connection;
 
-    /// <summary>The refusal with which the peer closed the connection, if it sent one.</summary>
+    /// <summary>The refusal that the peer sent before closing the connection, or null.</summary>
     public HandshakeMessage? RefusedBy { get; private set; }
 
     public bool TrySend(PeerMessage message)
@@ -77,8 +77,7 @@ internal sealed class OutboundConnection(
     }
 
     /// <summary>Passes a frame to the operating system without waiting.</summary>
-    /// <returns>The number of bytes accepted. Also 0 if the connection has failed: the writer
-    /// notices that.</returns>
+    /// <returns>The number of bytes accepted. A failed connection returns 0; the writer task detects the failure.</returns>
     private static int SendNow(NonBlockingSocketStream socket, SslStream? tls, ReadOnlySpan<byte> frame)
     {
         if (tls is null)
@@ -98,7 +97,7 @@ internal sealed class OutboundConnection(
         }
         catch (Exception end) when (PeerConnection.IsEnd(end))
         {
-            // A part of the frame may have been sent, so it must not be sent again.
+            // Close the socket: a part of the frame may have been sent, so the frame must not be sent again.
             socket.Dispose();
             return 0;
         }

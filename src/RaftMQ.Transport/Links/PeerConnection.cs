@@ -10,13 +10,13 @@ using RaftMQ.Transport.Tls;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// One connection in either direction: a stream, a receiver that splits it into frames, and the
-/// times by which <see cref="ConnectionWatch"/> sees that it no longer responds.
-/// <see cref="Close"/> may be called on any thread, and ends the read and the write in progress.
+/// One connection in either direction: a stream, a receiver that splits the stream into frames, and the timestamps that
+/// <see cref="ConnectionWatch"/> uses to detect a stall. <see cref="Close"/> may be called on any thread, and cancels any read or
+/// write in progress.
 /// </summary>
 internal sealed class PeerConnection : IDisposable
 {
-    /// <summary>The largest write, so that a slow connection still shows progress.</summary>
+    /// <summary>Larger writes are split, so that a slow connection still shows progress and does not count as stalled.</summary>
     private const int MaxWriteBytes = 256 * 1024;
 
     private const string UnknownAddress = "an unknown address";
@@ -57,16 +57,16 @@ internal sealed class PeerConnection : IDisposable
     public string? ClosedBecause => Volatile.Read(ref _closedBecause);
 
     /// <summary>
-    /// Whether the other side closed the connection in order (FIN) while this node still read from
-    /// it. The system does that for a process that ends, if the process has read everything. A
-    /// firewall resets the connection or lets it time out. Windows resets it in both cases.
+    /// Whether the peer closed the connection gracefully (FIN) while this node was still reading. The operating system sends a
+    /// FIN when a process exits with no unread data. A firewall instead resets the connection or lets it time out. On Windows,
+    /// both a process exit and a firewall cause a reset.
     /// </summary>
     public bool WasClosedByPeer { get; private set; }
 
     public TimeSpan Age => Stopwatch.GetElapsedTime(_opened);
 
-    /// <summary>Performs the handshake of TLS, if the connection has it.</summary>
-    /// <returns>Null if the protocol may begin; otherwise why not, and what to do.</returns>
+    /// <summary>Performs the TLS handshake, if the connection uses TLS.</summary>
+    /// <returns>Null on success; otherwise the problem and how to fix it.</returns>
     public Task<string?> AuthenticateAsync(bool isServer) =>
         _certificates is null ? Task.FromResult<string?>(null)
         : new PeerTls(_certificates).AuthenticateAsync(Tls!, isServer, _closing.Token);
@@ -78,7 +78,7 @@ internal sealed class PeerConnection : IDisposable
         _isHandshakeDone = true;
     }
 
-    /// <summary>Reads more data. If that fails, the connection is closed.</summary>
+    /// <summary>Reads more data. A failed read closes the connection.</summary>
     /// <returns>False at the end of the stream.</returns>
     public async ValueTask<bool> FillAsync()
     {
@@ -92,7 +92,7 @@ internal sealed class PeerConnection : IDisposable
         }
         catch (Exception failure) when (failure is IOException or SocketException)
         {
-            // TLS throws if the stream ends within a record.
+            // TLS throws if the stream ends in the middle of a record.
             WasClosedByPeer = ClosedBecause is null && (failure.GetBaseException() is not SocketException broken
                 || (broken.SocketErrorCode == SocketError.ConnectionReset && OperatingSystem.IsWindows()));
             Close((failure.InnerException ?? failure).Message);
@@ -122,7 +122,7 @@ internal sealed class PeerConnection : IDisposable
 
     /// <summary>Reads a message of the handshake.</summary>
     /// <returns>Null at the end of the stream.</returns>
-    /// <exception cref="PeerProtocolException">Other data arrived.</exception>
+    /// <exception cref="PeerProtocolException">The data is not a handshake message.</exception>
     public async ValueTask<HandshakeMessage?> ReadHandshakeMessageAsync()
     {
         while (true)
@@ -181,7 +181,7 @@ internal sealed class PeerConnection : IDisposable
             }
             catch (ObjectDisposedException)
             {
-                // The thread that reads has just disposed the connection.
+                // The reader thread has just disposed the connection.
             }
 
             _stream.Dispose();
@@ -189,8 +189,7 @@ internal sealed class PeerConnection : IDisposable
     }
 
     /// <summary>
-    /// Closes the connection and releases its buffer. Only the thread that reads may call this,
-    /// after its last read.
+    /// Closes the connection and releases its buffer. Only the reader thread may call this, after its last read.
     /// </summary>
     public void Dispose()
     {
@@ -209,9 +208,7 @@ internal sealed class PeerConnection : IDisposable
         exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException
             or AuthenticationException;
 
-    /// <summary>
-    /// Formats an address. A dual-stack socket reports IPv4 addresses as ::ffff:10.0.0.2.
-    /// </summary>
+    /// <summary>Formats an address. A dual-stack socket reports IPv4 addresses as ::ffff:10.0.0.2.</summary>
     private static string Describe(EndPoint? remote) => remote switch
     {
         IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped =>

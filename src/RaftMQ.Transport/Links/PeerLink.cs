@@ -6,23 +6,23 @@ using RaftMQ.Transport.Handshakes;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// The two connections between this node and one other member. This node sends on the one that it
-/// opened, and receives on the other. The link is up while both are open and lead to the same
-/// server. Events are raised while the lock is held, so that they have the right order.
+/// The two connections between this node and one other member. This node sends on the outgoing connection and receives on the
+/// incoming connection. The link is up while both are open and lead to the same server. Events are raised under the lock, to keep
+/// them in order.
 /// </summary>
 internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint address)
 {
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _redialNow = new(0, 1);
 
-    // Never disposed: it owns no timer, and the dialler may still use its token.
+    // Never disposed: the source owns no timer, and the dialler may still use its token.
     private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(context.Stopping);
     private volatile EndPoint _address = address;
     private OutboundConnection? _outbound;
     private InboundConnection? _inbound;
     private ServerId? _reportedUp;
 
-    /// <summary>The server that was reported as down, while its process may still run.</summary>
+    /// <summary>The server that was reported as down but whose process may still be running.</summary>
     private ServerId? _mayStillRun;
 
     /// <summary>See <see cref="PeerConnection.WasClosedByPeer"/>, for the last incoming connection.</summary>
@@ -32,7 +32,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
 
     public NodeId Node { get; } = node;
 
-    /// <summary>The address for the next attempts to connect. Open connections stay open.</summary>
+    /// <summary>The address for future connection attempts. Changing the address does not close open connections.</summary>
     public EndPoint Address
     {
         get => _address;
@@ -47,8 +47,8 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     public EndPoint? AddressFromPeer { get; private set; }
 
     /// <summary>
-    /// The member's address in the configuration file of another member, if this node does not know
-    /// it from elsewhere. Otherwise null.
+    /// The member's address according to another member's configuration file. Null if there is none, or if this node already
+    /// knows that address.
     /// </summary>
     public EndPoint? AddressFromOthers { get; private set; }
 
@@ -81,8 +81,8 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     }
 
     /// <summary>
-    /// Registers an incoming connection after its handshake. A second connection of the same
-    /// incarnation replaces the first one, which must be dead.
+    /// Registers an incoming connection after its handshake. A second connection from the same incarnation replaces the first
+    /// connection, which is assumed to be dead.
     /// </summary>
     public RefusalReason Open(InboundConnection connection)
     {
@@ -127,20 +127,21 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     }
 
     /// <summary>
-    /// Reports the peer as down after a failed or refused attempt to connect. The messages that it
-    /// had already sent are delivered first. Otherwise a late AppendEntries would look like a sign
-    /// of life.
+    /// Reports the peer as down after a failed or refused connection attempt. Messages that the peer has already sent are
+    /// delivered first. Otherwise a late AppendEntries would make the peer look alive.
     /// </summary>
-    /// <param name="hasEnded">Whether nobody listens at the peer's address. While its sockets are
-    /// being closed, the first attempt may fail in another way. A firewall may refuse connections,
-    /// too, so the process counts as ended only if it has also closed its own connection.</param>
+    /// <param name="hasEnded">
+    /// Whether no process listens at the peer's address. The first attempt may fail differently, while the peer's sockets are
+    /// still closing. A firewall may refuse connections too, so the process counts as ended only if the peer has also closed its
+    /// own connection.
+    /// </param>
     public async ValueTask DialFailedAsync(bool hasEnded)
     {
         InboundConnection? inbound = _inbound;
         if (_reportedUp is not null && inbound is not null)
         {
-            // A process that ended has closed its connection after its last message. A machine that
-            // cannot be reached has not, so the wait is limited.
+            // Drain the incoming connection. An exited process has closed it after the last message. An unreachable machine has
+            // not, so the wait has a timeout.
             await Task.WhenAny(inbound.Ended.Task, Task.Delay(context.Options.Timeouts.Drain)).ConfigureAwait(false);
             inbound.Connection.Close("the peer cannot be reached");
             await inbound.Ended.Task.ConfigureAwait(false);
@@ -150,7 +151,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         {
             if (_inbound is not null)
             {
-                // A peer that has connected in the meantime is alive. The next attempt shows it.
+                // The peer has connected in the meantime, so it is alive. The next attempt will confirm that.
                 return;
             }
 
@@ -167,10 +168,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         }
     }
 
-    /// <summary>
-    /// Closes connections that the previous incarnation of this node opened, or that lead to
-    /// another cluster.
-    /// </summary>
+    /// <summary>Closes connections that the previous incarnation of this node opened, or that lead to another cluster.</summary>
     public void OnSelfChanged()
     {
         OutboundConnection? outbound;
@@ -194,10 +192,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         RedialNow();
     }
 
-    /// <summary>
-    /// Closes all connections to a node that is no longer a member, and accepts no more. Never
-    /// blocks.
-    /// </summary>
+    /// <summary>Closes all connections to a node that is no longer a member, and refuses new connections. Never blocks.</summary>
     public void Retire()
     {
         OutboundConnection? outbound;
@@ -218,16 +213,16 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     }
 
     /// <summary>
-    /// Records an address of this member that a node of the same cluster sent. It is tried if the
-    /// other addresses fail.
+    /// Records a fallback address of this member, sent by a node of the same cluster. The address is tried if the other addresses
+    /// fail.
     /// </summary>
-    /// <param name="address">The address.</param>
-    /// <param name="isFromPeer">Whether the member itself sent it.</param>
+    /// <param name="isFromPeer">Whether the member itself sent the address.</param>
     public void RecordAddress(EndPoint address, bool isFromPeer)
     {
         if (!isFromPeer && (address.Equals(Address) || address.Equals(ConfiguredAddress)))
         {
-            // It comes from an old file, and must not replace the address from a new one.
+            // An address that is already known may come from an old configuration file. It must not replace an address from a
+            // newer file.
             return;
         }
 
@@ -239,9 +234,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         }
     }
 
-    /// <summary>
-    /// Ends the wait before the next attempt to connect, because something has changed.
-    /// </summary>
+    /// <summary>Skips the rest of the backoff, because something has changed.</summary>
     public void RedialNow()
     {
         lock (_gate)
@@ -257,11 +250,10 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     public Task WaitAsync(TimeSpan wait) => _redialNow.WaitAsync(wait, Stopping);
 
     /// <summary>
-    /// Whether a refusal is to be logged. The same refusal may repeat every second, so it is logged
-    /// only once until the link has been up again.
+    /// Whether to log a refusal. The same refusal may repeat every second, so it is logged only once until the link has been up
+    /// again.
     /// </summary>
-    /// <param name="reason">The reason of the refusal.</param>
-    /// <param name="dialled">Whether this node opened the connection, or the peer.</param>
+    /// <param name="dialled">True if this node opened the connection, false if the peer did.</param>
     public bool ShouldLogRefusal(RefusalReason reason, bool dialled)
     {
         lock (_gate)
@@ -308,8 +300,8 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         {
             context.Logger.LinkUp(server);
 
-            // During a restart one connection may belong to the old process and one to the new.
-            // Only versions that both support are reported.
+            // During a restart, one connection may lead to the old process and the other to the new process. Report only the
+            // versions that both processes support.
             context.Events.OnLinkUp(server, _outbound.PeerVersions.Understands.And(_inbound.PeerVersions.Understands));
         }
     }

@@ -5,17 +5,14 @@ using Microsoft.Extensions.Logging;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// Accepts connections on the peer port as soon as it is bound. Connections that arrive before the
-/// network starts are closed at once.
+/// Accepts connections on the peer port as soon as the port is bound. Connections that arrive before the network starts are
+/// closed at once.
 /// </summary>
 internal sealed class PeerListener : IDisposable
 {
     private const int Backlog = 128;
 
-    /// <summary>
-    /// The wait after a failed accept, for example because of too many open files. Without it the
-    /// loop would use all processor time.
-    /// </summary>
+    /// <summary>The wait after a failed accept, for example because of too many open files. Prevents a busy loop.</summary>
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(100);
 
     private readonly Socket _socket;

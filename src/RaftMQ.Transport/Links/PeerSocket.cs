@@ -5,24 +5,19 @@ using System.Net.Sockets;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// Opens sockets with the options for peers: small packets are sent at once, and a dead peer is
-/// noticed within seconds.
+/// Opens and configures peer sockets: small packets are sent at once, and a dead peer is detected within seconds.
 /// </summary>
 internal static class PeerSocket
 {
-    /// <summary>
-    /// The keep-alive settings for an idle connection. It is closed after the third probe without
-    /// an answer.
-    /// </summary>
+    /// <summary>TCP keep-alive: an idle connection is closed after three probes without a response.</summary>
     private const int KeepAliveIdleSeconds = 1;
     private const int KeepAliveIntervalSeconds = 1;
     private const int KeepAliveProbes = 3;
 
     /// <summary>
-    /// The limit for unacknowledged data. TCP sends lost data again after 0.2 s, 0.4 s, 0.8 s and
-    /// so on. So after a network failure an old connection stays silent about as long as the
-    /// failure lasted, while a new one works at once. With a lower limit, a few lost packets would
-    /// end the connection.
+    /// The timeout for unacknowledged data. TCP retransmits after 0.2 s, 0.4 s, 0.8 s and so on. So after a network outage, an
+    /// old connection stays silent for about as long as the outage lasted, while a new connection works at once. A lower timeout
+    /// would close the connection after only a few lost packets.
     /// </summary>
     private const int UserTimeoutMilliseconds = 4_000;
 
@@ -30,8 +25,9 @@ internal static class PeerSocket
     private const int LinuxTcpUserTimeout = 18;
 
     /// <summary>Opens a connection.</summary>
-    /// <returns>The socket; null if nothing answered in time. Then also whether the connection was
-    /// refused, because no process listens there.</returns>
+    /// <returns>
+    /// The socket, or null if the attempt failed or timed out. <c>IsRefused</c> is true if no process listens at the address.
+    /// </returns>
     public static async Task<(Socket? Socket, bool IsRefused)> ConnectAsync(
         EndPoint address, TimeSpan timeout, CancellationToken stopping)
     {
@@ -45,8 +41,8 @@ internal static class PeerSocket
             limit.CancelAfter(timeout);
             await socket.ConnectAsync(address, limit.Token).ConfigureAwait(false);
 
-            // TCP can connect a socket to itself, if the system picks the target port as the local
-            // port. That would also occupy the port on which the peer is to listen.
+            // TCP can connect a socket to itself, if the operating system picks the target port as the local port. That
+            // connection would also block the port on which the peer must listen.
             if (Equals(socket.LocalEndPoint, socket.RemoteEndPoint))
             {
                 socket.Dispose();
@@ -59,7 +55,7 @@ internal static class PeerSocket
         catch (Exception failure)
             when (failure is SocketException or OperationCanceledException or IOException or ArgumentException)
         {
-            // A peer may have sent the address. The system may not support it, or refuse its name.
+            // The address may come from a peer. The operating system may not support the address, or may reject its host name.
             socket?.Dispose();
             return (null, failure is SocketException { SocketErrorCode: SocketError.ConnectionRefused });
         }

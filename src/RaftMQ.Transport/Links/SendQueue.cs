@@ -7,9 +7,7 @@ using RaftMQ.Transport.Codec;
 
 namespace RaftMQ.Transport.Links;
 
-/// <summary>
-/// Passes bytes to the operating system without waiting, and returns how many it accepted.
-/// </summary>
+/// <summary>Passes bytes to the operating system without waiting, and returns how many it accepted.</summary>
 internal delegate int TrySendNow(ReadOnlySpan<byte> bytes);
 
 /// <summary>The result of <see cref="SendQueue.TryEnqueue"/>.</summary>
@@ -26,24 +24,20 @@ internal enum EnqueueOutcome
 }
 
 /// <summary>
-/// The messages that wait to be sent on one connection. If the connection is idle, a message is
-/// sent at once on the caller's thread, because waking the writer would cost as much as the send
-/// itself. Messages that follow shortly afterwards are collected in a buffer. The writer exchanges
-/// it for an empty one, and sends it with one call. No memory is allocated per message.
+/// The send queue of one connection. On an idle connection, a message is sent at once on the caller's thread, because waking the
+/// writer task would cost as much as the send itself. Messages that follow shortly afterwards are collected in a buffer. The
+/// writer task swaps that buffer for an empty buffer and sends the messages with one call. No memory is allocated per message.
 /// </summary>
 internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendNow? sendNow = null) : IValueTaskSource<bool>
 {
     private const int FirstBufferBytes = 64 * 1024;
 
-    /// <summary>
-    /// A larger buffer is released after it was written. The largest usual message fits into this
-    /// size.
-    /// </summary>
+    /// <summary>A larger buffer is released after it was written. This size is enough for all usual messages.</summary>
     private const int LargestKeptBytes = (1024 + 64) * 1024;
 
     /// <summary>
-    /// A message within this time after the previous one waits for the writer. So one system call
-    /// sends the many messages of one step of the replica.
+    /// A message that follows the previous message within this time is left to the writer task. So the many messages of one
+    /// replica step are sent with one system call.
     /// </summary>
     private static readonly long BurstTimestamps = Stopwatch.Frequency / 20_000;
 
@@ -54,15 +48,14 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
     private int _collectedBytes;
     private int _writingBytes;
 
-    // At the start of the collecting buffer: the bytes that were already sent, and the bytes that
-    // already have checksums.
+    // Two prefixes of the collecting buffer: the bytes that were already sent, and the bytes that already have checksums.
     private int _sentBytes;
     private int _sealedBytes;
     private long _lastImmediateSend;
     private bool _isWriterWaiting;
     private bool _isClosed;
 
-    /// <summary>The bytes that wait, including those that are being written.</summary>
+    /// <summary>The queued bytes, including the bytes that are being written.</summary>
     public long QueuedBytes
     {
         get
@@ -112,9 +105,7 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
         return EnqueueOutcome.Queued;
     }
 
-    /// <summary>
-    /// Waits until a message is queued. Only the writer calls it, one call at a time.
-    /// </summary>
+    /// <summary>Waits until a message is queued. Only the writer task may call this, one call at a time.</summary>
     /// <returns>False after the queue was closed.</returns>
     public ValueTask<bool> WaitAsync()
     {
@@ -132,8 +123,7 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
     }
 
     /// <summary>
-    /// Takes all queued frames, with checksums. The writer calls <see cref="Written"/> when it has
-    /// sent them.
+    /// Dequeues all frames and adds their checksums. The writer task must call <see cref="Written"/> after sending them.
     /// </summary>
     public ReadOnlyMemory<byte> Take()
     {
@@ -183,7 +173,7 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
         }
     }
 
-    /// <summary>Releases the buffers. Only the writer calls it, at its end.</summary>
+    /// <summary>Releases the buffers. Only the writer task may call this, when it finishes.</summary>
     public void Release()
     {
         lock (_gate)
@@ -205,8 +195,8 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
         _wake.OnCompleted(continuation, state, token, flags);
 
     /// <summary>
-    /// Sends the only queued frame on this thread, unless another one was sent so very recently.
-    /// Bytes that the system does not accept stay in the queue.
+    /// Sends the only queued frame on this thread, unless this frame is part of a burst (<see cref="BurstTimestamps"/>). Bytes
+    /// that the operating system does not accept stay in the queue.
     /// </summary>
     private bool TrySendNow()
     {

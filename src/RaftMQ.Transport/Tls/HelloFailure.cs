@@ -1,11 +1,11 @@
 namespace RaftMQ.Transport.Tls;
 
-/// <summary>How the TLS of .NET fails if it cannot read a hello. Anybody can send one.</summary>
+/// <summary>Recognises the exceptions that .NET throws for a malformed TLS hello, which any client can send.</summary>
 public static class HelloFailure
 {
     /// <summary>
-    /// Whether an exception of a handshake has that cause. Wrong lengths cause exceptions about
-    /// ranges. After other errors .NET asks for no certificate, and then reports that it has none.
+    /// Whether a malformed hello caused this handshake exception. Wrong lengths cause out-of-range exceptions. After other
+    /// errors, .NET does not ask for a certificate and then reports that it has no certificate.
     /// </summary>
     public static bool Is(Exception failure) =>
         failure is NotSupportedException or ArgumentOutOfRangeException or IndexOutOfRangeException;

@@ -6,15 +6,15 @@ using System.Security.Cryptography.X509Certificates;
 namespace RaftMQ.Transport.Tls;
 
 /// <summary>
-/// One handshake of mutual TLS 1.3. Both sides must show a node certificate. Host names are not
-/// checked, because the addresses of peers are only hints (docs/decisions/0022).
+/// One mutual TLS 1.3 handshake. Both sides must present a node certificate. Host names are not checked, because the addresses of
+/// peers are only hints (docs/decisions/0022).
 /// </summary>
 internal sealed class PeerTls(PeerCertificates certificates)
 {
     private string? _problem;
 
     /// <summary>Performs the handshake.</summary>
-    /// <returns>Null if the other end is a node; otherwise why not, and what to do.</returns>
+    /// <returns>Null if the other end is a node; otherwise the problem and how to fix it.</returns>
     /// <exception cref="IOException">The connection has ended.</exception>
     public async Task<string?> AuthenticateAsync(SslStream stream, bool isServer, CancellationToken cancellation)
     {

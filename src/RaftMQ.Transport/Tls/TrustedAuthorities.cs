@@ -4,10 +4,10 @@ using System.Security.Cryptography.X509Certificates;
 namespace RaftMQ.Transport.Tls;
 
 /// <summary>
-/// The certificate authorities that may vouch for a node or a user. The trust store of the system
-/// is never used, and nothing is downloaded: the sender of a certificate could name any address.
+/// The certificate authorities that are trusted to sign the certificates of nodes and users. The system's trust store is never
+/// used. Nothing is downloaded, because a certificate could point to any address.
 /// </summary>
-/// <param name="certificates">Their certificates.</param>
+/// <param name="certificates">The certificates of the authorities.</param>
 public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
 {
     /// <summary>The extended key usage of a TLS server (RFC 5280, section 4.2.1.12).</summary>
@@ -18,7 +18,7 @@ public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
 
     private const string CommonName = "2.5.4.3";
 
-    /// <summary>Their certificates.</summary>
+    /// <summary>The certificates of the authorities.</summary>
     public IReadOnlyList<X509Certificate2> Certificates { get; } = [.. certificates];
 
     /// <summary>The common name of a certificate; null if it has none or several.</summary>
@@ -27,7 +27,7 @@ public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
             .Where(part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonName)
             .ToArray() is [var only] ? only.GetSingleElementValue() : null;
 
-    /// <summary>Why a chain is invalid, as the end of a sentence about its certificate.</summary>
+    /// <summary>Why a chain is invalid, as text that completes the sentence "the certificate …".</summary>
     public static string ProblemOf(X509Chain? chain)
     {
         X509ChainStatusFlags flags = (chain?.ChainStatus ?? [])
