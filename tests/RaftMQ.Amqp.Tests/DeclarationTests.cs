@@ -34,7 +34,7 @@ public sealed class DeclarationTests : ChannelTest
         foreach (string queue in (string[])["of-amqp", "of-http"])
         {
             QueueRequest declare = QueueRequest.Of(new DeclareQueue(QueueName.Of(queue), QueueSettings.Default));
-            (await Cluster.Queues.SubmitAsync(declare, default)).Reply.Number.ShouldNotBe(0u);
+            (await Cluster.Queues.SubmitAsync(declare, default)).Reply.Declared.Id.ShouldNotBe(0u);
         }
 
         await DeclareAsync("of-http", ("x-queue-type", "classic"));

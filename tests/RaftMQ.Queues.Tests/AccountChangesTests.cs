@@ -45,7 +45,7 @@ public sealed class AccountChangesTests
     [Fact]
     public void A_change_keeps_what_it_does_not_name()
     {
-        _engine.Do(new SetUser("ada") { Role = UserRole.Admin }).Count.ShouldBe(0);
+        _engine.Do(new SetUser("ada") { Role = UserRole.Admin }).Declared.IsNew.ShouldBeFalse();
         _engine.Do(new SetUser("bob") { PasswordHash = "" });
 
         Accounts.Users.ShouldBe([new User("ada", UserRole.Admin, "hash"), new User("bob", UserRole.Monitor, "")]);

@@ -229,8 +229,8 @@ public sealed class AssignmentTests
         PublishMany("a", 5);
         uint length = _engine.Engine.Messages(QueueName.Of("a")).First().Message.Length;
 
-        _engine.Do(new Take(QueueName.Of("a"), 5, 1_000) { MaxBytes = 1 }).Count.ShouldBe(1);
-        _engine.Do(new Take(QueueName.Of("a"), 5, 1_000) { MaxBytes = 2 * length }).Count.ShouldBe(2);
+        _engine.Do(new Take(QueueName.Of("a"), 5, 1_000) { MaxBytes = 1 }).Received.DeliveryCount.ShouldBe(1);
+        _engine.Do(new Take(QueueName.Of("a"), 5, 1_000) { MaxBytes = 2 * length }).Received.DeliveryCount.ShouldBe(2);
     }
 
     [Fact]
@@ -238,7 +238,7 @@ public sealed class AssignmentTests
     {
         _engine.Declare("a");
         PublishMany("a", 1);
-        _engine.Do(new Take(QueueName.Of("a"), 1, 0) { Consumer = 1, Session = 4 }).Count.ShouldBe(1);
+        _engine.Do(new Take(QueueName.Of("a"), 1, 0) { Consumer = 1, Session = 4 }).Received.DeliveryCount.ShouldBe(1);
         _engine.Queue("a").Consumers.ShouldBe(1);
 
         _engine.Do(new EndSession(4, Lost: false));

@@ -144,7 +144,7 @@ public sealed class ConsumerRuleTests
 
         _engine.DoTogether(Encode(100, 0), Encode(1, 0), Encode(1, null), Encode(1, 1));
 
-        _engine.Results.Requests.Select(result => (result.Refusal, result.Number))
+        _engine.Results.Requests.Select(result => (result.Refusal, result.NextEpoch))
             .ShouldBe([(Refusal.LimitReached, 1u), (Refusal.StaleEpoch, 1u), (Refusal.None, 0u), (Refusal.None, 0u)]);
     }
 

@@ -96,7 +96,7 @@ public sealed class DeadLettersTests
         _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Discard);
 
         _engine.Queue("work").Parked.ShouldBe(1);
-        _engine.Do(new RedriveQueue(QueueName.Of("work"))).Count.ShouldBe(1);
+        _engine.Do(new RedriveQueue(QueueName.Of("work"))).Purged.Messages.ShouldBe(1);
         _engine.Take("work").ShouldHaveSingleItem();
     }
 
@@ -109,7 +109,7 @@ public sealed class DeadLettersTests
         _engine.Do(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("dead"), Utf8Text.Of("orders.*")));
         _engine.Do(
             new Publish(new MessageContent(Encoding.UTF8.GetBytes("amq.direct"), Encoding.UTF8.GetBytes("orders.new"), default)))
-            .Count.ShouldBe(1);
+            .Published.QueueCount.ShouldBe(1);
 
         _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
 
@@ -185,9 +185,14 @@ public sealed class DeadLettersTests
 
         var redrive = new RedriveQueue(QueueName.Of("dead")) { ToSource = true };
         RequestResult result = _engine.Do(redrive);
-        result.Count.ShouldBe(1);
-        redrive = redrive with { Number = result.Number, Below = result.ContinueBelow, From = result.ContinueFrom };
-        _engine.Do(redrive).ShouldBe(new RequestResult { Number = result.Number, Count = 2 });
+        result.Purged.Messages.ShouldBe(1);
+        redrive = redrive with
+        {
+            Number = result.Purged.QueueId,
+            Below = result.Purged.ContinueBelow,
+            From = result.Purged.ContinueFrom,
+        };
+        _engine.Do(redrive).ShouldBe(new RequestResult { Purged = new(result.Purged.QueueId, 2) });
 
         (_engine.Queue("dead").Ready, _engine.Queue("work").Ready).ShouldBe((1, 3));
         Delivery delivery = _engine.Take("work").Single();
@@ -211,7 +216,7 @@ public sealed class DeadLettersTests
         _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
         _engine.Publish("work", "new");
 
-        _engine.Do(new RedriveQueue(QueueName.Of("dead")) { ToSource = true }).Count.ShouldBe(0);
+        _engine.Do(new RedriveQueue(QueueName.Of("dead")) { ToSource = true }).Purged.Messages.ShouldBe(0);
 
         _engine.BodyOf(_engine.Take("work").Single().Message).ShouldBe("new");
         _engine.BodyOf(_engine.Take("dead").Single().Message).ShouldBe("old");
@@ -231,7 +236,7 @@ public sealed class DeadLettersTests
 
         _engine.Publish("work", "new");
 
-        _engine.Do(new RedriveQueue(QueueName.Of("work"))).Count.ShouldBe(1);
+        _engine.Do(new RedriveQueue(QueueName.Of("work"))).Purged.Messages.ShouldBe(1);
 
         _engine.Queue("work").Parked.ShouldBe(2);
         _engine.Take("work", max: 3);
@@ -253,7 +258,7 @@ public sealed class DeadLettersTests
         _engine.Queue("work").Ready.ShouldBe(2);
         RequestResult published = _engine.Results.Published.ShouldHaveSingleItem();
         _engine.Do(transaction, "key").IsDuplicate.ShouldBeTrue();
-        _engine.Results.Published.ShouldHaveSingleItem().Message.ShouldBe(published.Message);
+        _engine.Results.Published.ShouldHaveSingleItem().Published.Id.ShouldBe(published.Published.Id);
         _engine.Queue("work").Ready.ShouldBe(2);
     }
 

@@ -198,7 +198,7 @@ internal sealed class EngineInvariants
 
     private void CheckUnchanged(QueueEngine engine, EngineResults results, byte[][] chunks)
     {
-        bool hasNewEpoch = results.Requests.Any(result => result is { LacksSpace: true, Number: not 0 });
+        bool hasNewEpoch = results.Requests.Any(result => result is { LacksSpace: true, NextEpoch: not 0 });
         if (results.IsSkipped || (!hasNewEpoch && results.Requests.All(result => result.Refusal != Refusal.None)))
         {
             EngineRecord record = EngineRecord.Of(engine.State);

@@ -194,10 +194,10 @@ public sealed class KeyedRequestsTests
         Publish publish = TestEngine.Message("a", "1") with { Id = Encoding.UTF8.GetBytes("order 7") };
         RequestResult first = _engine.Do(publish);
 
-        _engine.Do(publish).ShouldBe(new RequestResult { IsDuplicate = true, Message = first.Message });
+        _engine.Do(publish).ShouldBe(new RequestResult { IsDuplicate = true, Published = new(first.Published.Id, 0) });
 
         _engine.Wait(1_000);
-        _engine.Do(publish).Count.ShouldBe(1);
+        _engine.Do(publish).Published.QueueCount.ShouldBe(1);
         _engine.Queue("a").Ready.ShouldBe(2);
     }
 

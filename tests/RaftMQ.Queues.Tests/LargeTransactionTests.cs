@@ -33,7 +33,7 @@ public sealed class LargeTransactionTests
 
         RequestResult result = _engine.Do(new Transaction([], [.. Enumerable.Repeat(publish, 801)]));
 
-        result.ShouldBe(new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = 100_000, First = 800 });
+        result.ShouldBe(new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = 100_000, RefusedOperation = 800 });
         _engine.Engine.MessageCount.ShouldBe(0);
     }
 }

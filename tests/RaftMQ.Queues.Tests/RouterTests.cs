@@ -25,9 +25,9 @@ public sealed class RouterTests
         Bind("x", "b", "red");
         Bind("x", "b", "blue");
 
-        Publish("x", "red").Count.ShouldBe(2);
-        Publish("x", "blue").Count.ShouldBe(1);
-        Publish("x", "green").Count.ShouldBe(0);
+        Publish("x", "red").Published.QueueCount.ShouldBe(2);
+        Publish("x", "blue").Published.QueueCount.ShouldBe(1);
+        Publish("x", "green").Published.QueueCount.ShouldBe(0);
         (_engine.Queue("a").Ready, _engine.Queue("b").Ready).ShouldBe((1, 2));
     }
 
@@ -42,7 +42,7 @@ public sealed class RouterTests
             Bind("x", queue, "red");
         }
 
-        MessageId id = Publish("x", "red").Message;
+        MessageId id = Publish("x", "red").Published.Id;
 
         foreach (string queue in queues)
         {
@@ -58,7 +58,7 @@ public sealed class RouterTests
         Bind("x", "a", "#");
         Bind("x", "a", "*");
 
-        Publish("x", "red").Count.ShouldBe(1);
+        Publish("x", "red").Published.QueueCount.ShouldBe(1);
     }
 
     [Theory]
@@ -81,7 +81,7 @@ public sealed class RouterTests
         Exchange("x", ExchangeType.Topic);
         Bind("x", "a", pattern);
 
-        Publish("x", routingKey).Count.ShouldBe(fits ? 1 : 0);
+        Publish("x", routingKey).Published.QueueCount.ShouldBe(fits ? 1 : 0);
     }
 
     [Theory]
@@ -100,7 +100,7 @@ public sealed class RouterTests
         {
             Properties = new MessageProperties { Headers = headers }.Encode(),
         };
-        _engine.Do(new Publish(content)).Count.ShouldBe(fits ? 1 : 0);
+        _engine.Do(new Publish(content)).Published.QueueCount.ShouldBe(fits ? 1 : 0);
     }
 
     [Fact]
@@ -113,8 +113,8 @@ public sealed class RouterTests
         Bind("x", "a", "");
         Bind("y", "b", "red");
 
-        Publish("x", "red").Count.ShouldBe(2);
-        Publish("x", "blue").Count.ShouldBe(1);
+        Publish("x", "red").Published.QueueCount.ShouldBe(2);
+        Publish("x", "blue").Published.QueueCount.ShouldBe(1);
     }
 
     [Fact]
@@ -137,11 +137,12 @@ public sealed class RouterTests
     {
         Exchange("x", ExchangeType.Direct);
         Bind("x", "a", "red");
-        Publish("x", "red").Count.ShouldBe(1);
+        Publish("x", "red").Published.QueueCount.ShouldBe(1);
 
-        Do(new Bind(0, Utf8Text.Of("x"), Utf8Text.Of("a"), Utf8Text.Of("red")) { Removes = true }).Count.ShouldBe(1);
+        Do(new Bind(0, Utf8Text.Of("x"), Utf8Text.Of("a"), Utf8Text.Of("red")) { Removes = true })
+            .Changed.HasEffect.ShouldBeTrue();
 
-        Publish("x", "red").Count.ShouldBe(0);
+        Publish("x", "red").Published.QueueCount.ShouldBe(0);
     }
 
     [Fact]
@@ -152,7 +153,7 @@ public sealed class RouterTests
         Do(new DeleteQueue(QueueName.Of("a")));
         _engine.Declare("a");
 
-        Publish("x", "").Count.ShouldBe(0);
+        Publish("x", "").Published.QueueCount.ShouldBe(0);
         _engine.Engine.Bindings().ShouldBeEmpty();
     }
 
@@ -174,7 +175,7 @@ public sealed class RouterTests
     public void Predefined_exchanges_exist_and_cannot_be_deleted()
     {
         Bind("amq.topic", "a", "#");
-        Publish("amq.topic", "any").Count.ShouldBe(1);
+        Publish("amq.topic", "any").Published.QueueCount.ShouldBe(1);
         _engine.Do(new DeleteExchange(0, Utf8Text.Of("amq.topic"))).Refusal.ShouldBe(Refusal.Reserved);
         _engine.Do(new DeclareExchange(0, Utf8Text.Of("amq.mine"), new ExchangeSettings(ExchangeType.Direct)))
             .Refusal.ShouldBe(Refusal.Reserved);
@@ -183,10 +184,10 @@ public sealed class RouterTests
     [Fact]
     public void Virtual_hosts_do_not_see_each_other()
     {
-        uint host = Do(new CreateVirtualHost(Utf8Text.Of("other"))).Number;
+        uint host = Do(new CreateVirtualHost(Utf8Text.Of("other"))).Declared.Id;
         var name = new QueueName(Encoding.UTF8.GetBytes("a"), host);
         Do(new DeclareQueue(name, QueueSettings.Default));
-        _engine.Do(new Publish(MessageContent.For(name, default)) { VirtualHost = host }).Count.ShouldBe(1);
+        _engine.Do(new Publish(MessageContent.For(name, default)) { VirtualHost = host }).Published.QueueCount.ShouldBe(1);
 
         _engine.Queue("a").Ready.ShouldBe(0);
         _engine.Engine.FindQueue(name)!.Ready.ShouldBe(1);

@@ -179,7 +179,7 @@ public sealed class SettlingTests
         _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Reject);
         _engine.Queue("a").Parked.ShouldBe(1);
 
-        _engine.Do(new RedriveQueue(QueueName.Of("a"))).Count.ShouldBe(1);
+        _engine.Do(new RedriveQueue(QueueName.Of("a"))).Purged.Messages.ShouldBe(1);
 
         _engine.Take("a", max: 2).Select(delivery => delivery.Message.Failures).ShouldBe([0, 0]);
         _engine.Delivered().ShouldBe(["1", "2"]);
@@ -196,13 +196,14 @@ public sealed class SettlingTests
         }
 
         RequestResult result = _engine.Do(new PurgeQueue(QueueName.Of("a")));
-        result.Count.ShouldBe(2);
+        result.Purged.Messages.ShouldBe(2);
         _engine.Publish("a", "new");
-        int purged = result.Count;
-        while (result.ContinueBelow != 0)
+        int purged = result.Purged.Messages;
+        while (!result.Purged.IsComplete)
         {
-            result = _engine.Do(new PurgeQueue(QueueName.Of("a")) { Number = result.Number, Below = result.ContinueBelow });
-            purged += result.Count;
+            result = _engine.Do(
+                new PurgeQueue(QueueName.Of("a")) { Number = result.Purged.QueueId, Below = result.Purged.ContinueBelow });
+            purged += result.Purged.Messages;
         }
 
         purged.ShouldBe(5);
@@ -216,7 +217,7 @@ public sealed class SettlingTests
         _engine.Declare("a");
         _engine.Publish("a", "old");
         Delivery old = _engine.Take("a").Single();
-        _engine.Do(new DeleteQueue(QueueName.Of("a"))).Count.ShouldBe(1);
+        _engine.Do(new DeleteQueue(QueueName.Of("a"))).QueueDeleted.Messages.ShouldBe(1);
         _engine.Declare("a");
         _engine.Publish("a", "new");
         Delivery successor = _engine.Take("a").Single();
@@ -232,7 +233,7 @@ public sealed class SettlingTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        _engine.Do(new Take(QueueName.Of("a"), 1, Lease) { RemoveAtDeadline = true }).Count.ShouldBe(1);
+        _engine.Do(new Take(QueueName.Of("a"), 1, Lease) { RemoveAtDeadline = true }).Received.DeliveryCount.ShouldBe(1);
 
         _engine.Wait(Lease);
 

@@ -16,7 +16,7 @@ public sealed class TenantTests
     private readonly uint _shop;
     private uint _lastConsumer;
 
-    public TenantTests() => _shop = _engine.Do(new CreateVirtualHost(Shop)).Number;
+    public TenantTests() => _shop = _engine.Do(new CreateVirtualHost(Shop)).Declared.Id;
 
     /// <summary>Memory cannot be used one byte at a time; see <see cref="Limits.MemoryLimitTests"/>.</summary>
     public static TheoryData<Resource> Resources =>
@@ -144,7 +144,7 @@ public sealed class TenantTests
         SetLimit(EngineLimit.WorkPerRequest, 2);
         SetLimit(EngineLimit.WorkPerAdvance, 4);
 
-        _engine.Do(new DeleteVirtualHost(Shop)).Count.ShouldBe(3);
+        _engine.Do(new DeleteVirtualHost(Shop)).VirtualHostDeleted.Queues.ShouldBe(3);
         (_engine.Engine.Used(Resource.Bindings), _engine.Engine.QueueCount).ShouldBe((1, 3));
         _engine.Apply(BatchWriter.Alone(default(AdvanceTime)));
         _engine.Engine.QueueCount.ShouldBe(2);
@@ -155,7 +155,7 @@ public sealed class TenantTests
 
         _engine.Wait(0);
         ResourceRow.OfEngine.ShouldAllBe(row => _engine.Engine.Used(row.Resource) == new QueueEngine().Used(row.Resource));
-        _engine.Do(new CreateVirtualHost(Shop)).Number.ShouldBe(_shop + 1);
+        _engine.Do(new CreateVirtualHost(Shop)).Declared.Id.ShouldBe(_shop + 1);
     }
 
     [Fact]

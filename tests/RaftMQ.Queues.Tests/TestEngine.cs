@@ -35,7 +35,7 @@ internal sealed class TestEngine
     public uint OpenRun(uint node, uint former)
     {
         Apply(BatchWriter.Alone(new OpenRun(node, former, Nonce: 7)));
-        return Results.Requests[0].Number;
+        return Results.Requests[0].RunOpened.Id;
     }
 
     public void EndRun(uint run) => Apply(BatchWriter.Alone(new EndRun(run)));
@@ -94,7 +94,7 @@ internal sealed class TestEngine
     {
         RequestResult result = Do(new DeclareQueue(QueueName.Of(queue), settings ?? QueueSettings.Default, owner));
         result.Refusal.ShouldBe(Refusal.None);
-        return result.Number;
+        return result.Declared.Id;
     }
 
     public RequestResult Publish(string queue, string body, string key = "") => Do(Message(queue, body), key);
@@ -107,7 +107,7 @@ internal sealed class TestEngine
     {
         RequestResult result = Do(new Take(QueueName.Of(queue), max, leaseMs), key);
         result.Refusal.ShouldBe(Refusal.None);
-        return [.. Results.Deliveries.Skip(result.First).Take(result.Count)];
+        return [.. Results.Deliveries.Take(result.Received.Deliveries)];
     }
 
     /// <summary>Settles one delivery.</summary>

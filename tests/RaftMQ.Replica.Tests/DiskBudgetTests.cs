@@ -36,7 +36,7 @@ public sealed class DiskBudgetTests
         cluster.Do(leader.Id, other).Outcome.ShouldBe(RequestOutcome.DiskFull);
         OperationResult again = cluster.Do(leader.Id, keyed);
 
-        (again.Outcome, again.Reply.Message).ShouldBe((RequestOutcome.Replied, first.Reply.Message));
+        (again.Outcome, again.Reply.Published.Id).ShouldBe((RequestOutcome.Replied, first.Reply.Published.Id));
     }
 
     [Fact]

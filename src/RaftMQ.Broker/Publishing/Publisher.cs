@@ -343,7 +343,7 @@ public sealed class Publisher
                 : PublishPause.ShortageOf(result.Outcome, reply);
             if (shortage is not null || reply.Refusal == Refusal.StaleEpoch)
             {
-                _pause.Epoch = result.Outcome == RequestOutcome.Replied ? reply.Number : _pause.Epoch;
+                _pause.Epoch = result.Outcome == RequestOutcome.Replied ? reply.NextEpoch : _pause.Epoch;
                 break;
             }
 

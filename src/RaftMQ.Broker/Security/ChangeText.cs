@@ -15,8 +15,9 @@ internal static class ChangeText
     /// <summary>Whether it has left everything as it was. Clients declare at each start.</summary>
     public static bool ChangedNothing(IOperation operation, in RequestResult reply) =>
         reply.Refusal != Refusal.None || reply.IsDuplicate || operation is ChangeQueue { Changes.IsEmpty: true }
-        || (operation is DeclareQueue or DeclareExchange or Bind or CreateVirtualHost or PurgeQueue or RedriveQueue
-            && reply.Count == 0);
+        || (operation is DeclareQueue or DeclareExchange or CreateVirtualHost && !reply.Declared.IsNew)
+        || (operation is Bind && !reply.Changed.HasEffect)
+        || (operation is PurgeQueue or RedriveQueue && reply.Purged.Messages == 0);
 
     /// <summary>What it is about, and the number of its virtual host if it has one.</summary>
     public static (string Target, uint? VirtualHost) TargetOf(IOperation operation) => operation switch

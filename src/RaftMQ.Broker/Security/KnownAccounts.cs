@@ -53,7 +53,7 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
                 Role = UserRole.Admin,
                 PasswordHash = adminPasswordHash,
             };
-            if ((await queues.SubmitAsync(QueueRequest.Of(admin), cancellation)).Reply.Count > 0)
+            if ((await queues.SubmitAsync(QueueRequest.Of(admin), cancellation)).Reply.Declared.IsNew)
             {
                 audit.RecordFirstAdmin();
             }

@@ -46,7 +46,7 @@ public sealed partial class BrokerSession
 
         try
         {
-            send(received.Messages[0], received.Reply.Left);
+            send(received.Messages[0], received.Reply.Received.ReadyCount);
             MessageSpans.RecordDeliveries(queue, received.Messages, _connection.Protocol);
             return true;
         }

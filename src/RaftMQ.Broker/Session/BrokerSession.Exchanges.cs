@@ -14,13 +14,15 @@ public sealed partial class BrokerSession
     /// <summary>Creates an exchange, or confirms that it exists with these settings.</summary>
     /// <returns>Whether the exchange is new.</returns>
     public async Task<bool> DeclareExchangeAsync(uint virtualHost, Utf8Text name, ExchangeSettings settings, string? key = null) =>
-        (await ExecuteAsync(new DeclareExchange(virtualHost, name, settings), OfExchange(name), key)).Reply.Count > 0;
+        (await ExecuteAsync(new DeclareExchange(virtualHost, name, settings), OfExchange(name), key))
+            .Reply.Declared.IsNew;
 
     /// <summary>Deletes an exchange with its bindings.</summary>
     /// <param name="ifUnused">Refuses to delete an exchange that is the source of a binding.</param>
     /// <returns>The number of deleted bindings.</returns>
     public async Task<int> DeleteExchangeAsync(uint virtualHost, Utf8Text name, bool ifUnused, string? key = null) =>
-        (await ExecuteAsync(new DeleteExchange(virtualHost, name) { IfUnused = ifUnused }, OfExchange(name), key)).Reply.Count;
+        (await ExecuteAsync(new DeleteExchange(virtualHost, name) { IfUnused = ifUnused }, OfExchange(name), key))
+            .Reply.ExchangeDeleted.Bindings;
 
     /// <summary>An exchange; null if it does not exist, and for the default exchange.</summary>
     public async Task<ExchangeInfo?> FindExchangeAsync(uint virtualHost, Utf8Text name)
@@ -54,7 +56,7 @@ public sealed partial class BrokerSession
         }
 
         RequestResult reply = (await ExecuteAsync(OperationOf(binding, removes: false), OfBinding(binding), key)).Reply;
-        return new BindResult(reply.Number, reply.Count > 0);
+        return new BindResult(reply.Changed.Id, reply.Changed.HasEffect);
     }
 
     /// <summary>Removes a binding. It is no error if both ends exist and the binding does not.</summary>

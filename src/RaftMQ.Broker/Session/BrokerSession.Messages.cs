@@ -44,7 +44,7 @@ public sealed partial class BrokerSession
         for (int i = 0; i < results.Length; i++)
         {
             RequestResult reply = results[i].Reply;
-            published[i] = new PublishResult(reply.Message, reply.Count, reply.IsDuplicate)
+            published[i] = new PublishResult(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate)
             {
                 Problem = ProblemOf(results[i], OfTarget(messages[i])) ?? ProblemOfFullQueue(reply),
             };
@@ -169,13 +169,14 @@ public sealed partial class BrokerSession
             _deadLetters?.OnSettled(settle, Task.CompletedTask);
         }
 
-        return [.. committed.Published.Select(reply => new PublishResult(reply.Message, reply.Count, reply.IsDuplicate))];
+        return [.. committed.Published.Select(
+            reply => new PublishResult(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate))];
 
         ValueTask<OperationResult> Submit() => SubmitAsync(request, Aborted);
 
         Problem? OfRefusedPart(in OperationResult result)
         {
-            int part = Math.Min(result.Reply.First, settlements.Count + messages.Count - 1);
+            int part = Math.Min(result.Reply.RefusedOperation, settlements.Count + messages.Count - 1);
             return (part < settlements.Count ? Usual($"{settlements[part].Queue}") : OfTarget(messages[part - settlements.Count]))(
                 result);
         }

@@ -21,7 +21,8 @@ public sealed partial class BrokerSession
     /// <returns>Whether the queue is new.</returns>
     public async Task<bool> DeclareQueueAsync(
         QueueName queue, QueueDeclaration declaration, bool mustBeNew = false, string? key = null) =>
-        (await ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = mustBeNew }, $"{queue}", key)).Reply.Count > 0;
+        (await ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = mustBeNew }, $"{queue}", key))
+            .Reply.Declared.IsNew;
 
     /// <summary>Declares a queue by RabbitMQ's rules, and refuses in RabbitMQ's words.</summary>
     /// <param name="host">Its default queue type applies if the arguments name no type.</param>
@@ -42,7 +43,7 @@ public sealed partial class BrokerSession
 
         try
         {
-            return (await DeclareWithRetryAsync(declare, InWordsOfRabbitMq)).Reply.Count > 0;
+            return (await DeclareWithRetryAsync(declare, InWordsOfRabbitMq)).Reply.Declared.IsNew;
         }
         catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.SettingsDiffer)
         {
@@ -72,7 +73,7 @@ public sealed partial class BrokerSession
             IgnoresDelivered = options.IgnoresDelivered,
         };
         await (_deadLetters?.WaitAsync(queue) ?? Task.CompletedTask);
-        return (await ExecuteAsync(delete, $"{queue}", key)).Reply.Count;
+        return (await ExecuteAsync(delete, $"{queue}", key)).Reply.QueueDeleted.Messages;
     }
 
     /// <summary>Deletes the messages that are in a queue now and that no consumer holds.</summary>
@@ -80,7 +81,7 @@ public sealed partial class BrokerSession
     public Task<long> PurgeAsync(QueueName queue, bool includeParked, string? key = null) => ExecuteInStepsAsync(
         queue, key, last => new PurgeQueue(queue, Id)
         {
-            Number = last.Number,
+            Number = last.QueueId,
             Below = last.ContinueBelow,
             IncludesParked = includeParked,
         });
@@ -92,7 +93,7 @@ public sealed partial class BrokerSession
         queue, key, last => new RedriveQueue(queue, Id)
         {
             ToSource = toSource,
-            Number = last.Number,
+            Number = last.QueueId,
             Below = last.ContinueBelow,
             From = last.ContinueFrom,
         });
@@ -197,13 +198,13 @@ public sealed partial class BrokerSession
     /// clients do not wait long.
     /// </summary>
     /// <param name="next">Makes the next step from the result of the previous step.</param>
-    private async Task<long> ExecuteInStepsAsync<T>(QueueName queue, string? key, Func<RequestResult, T> next)
+    private async Task<long> ExecuteInStepsAsync<T>(QueueName queue, string? key, Func<Purged, T> next)
         where T : IOperation
     {
         // The first step decides which messages are meant. So only the first step needs the idempotency key.
-        RequestResult last = (await ExecuteAsync(next(default), $"{queue}", key)).Reply;
-        long messages = last.Count;
-        while (last.ContinueBelow != 0)
+        Purged last = (await ExecuteAsync(next(default), $"{queue}", key)).Reply.Purged;
+        long messages = last.Messages;
+        while (!last.IsComplete)
         {
             OperationResult result = await SubmitAsync(Encode(next(last)), Aborted);
             if (ProblemOf(result, Usual($"{queue}")) is { } problem)
@@ -213,8 +214,8 @@ public sealed partial class BrokerSession
                     : new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}") { Refusal = problem.Refusal });
             }
 
-            last = result.Reply;
-            messages += last.Count;
+            last = result.Reply.Purged;
+            messages += last.Messages;
         }
 
         return messages;

@@ -47,7 +47,7 @@ public sealed partial class BrokerSession
             Limits = changes.Limits,
             PasswordHash = hash,
         };
-        bool isNew = (await ChangeAccountsAsync(set, name)).Reply.Count > 0;
+        bool isNew = (await ChangeAccountsAsync(set, name)).Reply.Declared.IsNew;
         if (changes.Password?.Length is > 0 and < UserRules.MinPasswordLength)
         {
             _broker.Audit.RecordShortPassword(name);
@@ -64,7 +64,7 @@ public sealed partial class BrokerSession
     public async Task<bool> SetPermissionAsync(Permission permission)
     {
         UserRules.RequirePatterns(permission);
-        return (await ChangeAccountsAsync(new SetPermission(permission), permission.User)).Reply.Count > 0;
+        return (await ChangeAccountsAsync(new SetPermission(permission), permission.User)).Reply.Declared.IsNew;
     }
 
     /// <summary>Removes a user's access to a virtual host.</summary>

@@ -41,7 +41,7 @@ public sealed partial class BrokerSession
     public async Task<bool> CreateVirtualHostAsync(string name, QueueType? defaultQueueType = null, string? key = null)
     {
         var create = new CreateVirtualHost(Utf8Text.Of(name)) { DefaultQueueType = defaultQueueType ?? QueueType.Native };
-        return (await ExecuteAsync(create, OfVirtualHost(name), key)).Reply.Count > 0;
+        return (await ExecuteAsync(create, OfVirtualHost(name), key)).Reply.Declared.IsNew;
     }
 
     /// <summary>Deletes a virtual host, and waits until the cluster has removed all its contents.</summary>
@@ -51,13 +51,13 @@ public sealed partial class BrokerSession
     {
         var delete = new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = ifEmpty };
         OperationResult result = await ExecuteAsync(delete, OfVirtualHost(name), key);
-        while (await ReadAsync(state => state.VirtualHosts().Any(host => host.Number == result.Reply.Number)))
+        while (await ReadAsync(state => state.VirtualHosts().Any(host => host.Number == result.Reply.VirtualHostDeleted.Id)))
         {
             await Task.Delay(RemovalPollMs, Aborted);
         }
 
         LastIndex = result.Index;
-        return result.Reply.Count;
+        return result.Reply.VirtualHostDeleted.Queues;
     }
 
     /// <summary>Changes limits of a virtual host. A null value removes a limit, and limits that are not named stay.</summary>

@@ -69,9 +69,9 @@ internal sealed class DroppedRequests
         RequestResult result = results.Requests[request.Place];
         return result.Refusal != Refusal.None ? JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString())
             : result.IsDuplicate ? null
-            : request.Kind == OperationKind.Publish && result.Count == 0 ? "no-route"
+            : request.Kind == OperationKind.Publish && result.Published.QueueCount == 0 ? "no-route"
             : request.Kind == OperationKind.Settle
-                && results.Settled.Skip(result.First).Take(result.Count).Any(settled => settled != SettleResult.Done)
+                && results.Settled.Take(result.Settled.Receipts).Any(settled => settled != SettleResult.Done)
                 ? "a receipt does not match"
             : null;
     }

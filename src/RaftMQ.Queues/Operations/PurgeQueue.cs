@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Removes messages that nobody holds: ready, delayed and isolated ones. One
-/// request removes a limited number; see <see cref="Results.RequestResult.ContinueBelow"/>.
+/// request removes a limited number; see <see cref="Results.Purged.ContinueBelow"/>.
 /// </summary>
 /// <param name="Queue">Its name.</param>
 /// <param name="Session">The number of the session that asks, within the run of the batch; 0 for

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>
 /// Returns parked messages to their places and sets their failures to 0. Or it sends the dead
 /// letters that wait here back to the queues that gave them up. One request treats a limited
-/// number; see <see cref="Results.RequestResult.ContinueBelow"/>.
+/// number; see <see cref="Results.Purged.ContinueBelow"/>.
 /// </summary>
 /// <param name="Queue">Its name.</param>
 /// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
@@ -28,7 +28,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
     public bool ToSource { get; init; }
 
     /// <summary>
-    /// 0 for the first request. To continue, <see cref="Results.RequestResult.ContinueFrom"/>.
+    /// 0 for the first request. To continue, <see cref="Results.Purged.ContinueFrom"/>.
     /// </summary>
     public ulong From { get; init; }
 

@@ -1,84 +1,172 @@
+using System.Text;
+
 namespace RaftMQ.Queues.Results;
 
-/// <summary>The result of one request. Fields that its operation does not set are 0.</summary>
+/// <summary>
+/// The result of one request: a refusal, or one typed value. <see cref="Kind"/> says which value, and reading another one throws.
+/// A result without a value, such as a refusal, reads as the default of every value: nothing was declared, published or received.
+/// </summary>
+/// <remarks>The values share their fields, so a result is small and needs no allocation.</remarks>
 public readonly record struct RequestResult
 {
-    /// <summary>Why it was refused, or <see cref="Refusal.None"/>.</summary>
+    private readonly uint _id;
+    private readonly int _count;
+    private readonly ulong _start;
+    private readonly ulong _rest;
+
+    /// <summary>Restores a value that <see cref="State.KeyResult"/> has stored as its <see cref="IdAndCount"/>.</summary>
+    internal RequestResult(ResultKind kind, uint id, int count) => (Kind, _id, _count) = (kind, id, count);
+
+    /// <summary>Which value the result holds.</summary>
+    public ResultKind Kind { get; private init; }
+
+    /// <summary>Why the request was refused, or <see cref="Refusal.None"/>.</summary>
     public Refusal Refusal { get; init; }
 
     /// <summary>
-    /// Whether it changed nothing because it had been carried out before: its key is remembered, or
-    /// all queues of a publish know the id. The other fields are those of the first time, if
-    /// remembered.
+    /// Whether the request changed nothing because it had been executed before: its key is remembered, or all queues of a publish
+    /// know the message id. The value is that of the first execution, as far as it is remembered.
     /// </summary>
     public bool IsDuplicate { get; init; }
 
-    /// <summary>With a refusal because of a setting of the queue: which setting.</summary>
+    /// <summary>The queue setting that caused the refusal, if one did.</summary>
     public QueueSetting Setting { get; init; }
 
-    /// <summary>With <see cref="Refusal.LimitReached"/>: what there is too little of.</summary>
+    /// <summary>With <see cref="Refusal.LimitReached"/>: the exhausted resource.</summary>
     public Resource Resource { get; init; }
 
-    /// <summary>With <see cref="Refusal.LimitReached"/>: whose limit it is. For a share, the limit is the cluster's.</summary>
+    /// <summary>With <see cref="Refusal.LimitReached"/>: whose limit was reached. A share has the limit of the cluster.</summary>
     public LimitScope Scope { get; init; }
 
-    /// <summary>Whether it was refused for a shared limit under which consumers can free space.</summary>
+    /// <summary>Whether the request was refused for a shared limit under which consumers can free space.</summary>
     public bool LacksSpace => Refusal == Refusal.LimitReached && ResourceRow.Of(Resource).IsSpace;
 
     /// <summary>
-    /// If a message does not fit into a queue: the name of this queue. Without a refusal, other queues have got the message;
-    /// see <see cref="Operations.Publish.MayBePartial"/>.
+    /// The name of a queue that had no space for the message. Without a refusal, other queues have stored the message; see
+    /// <see cref="Operations.Publish.MayBePartial"/>.
     /// </summary>
     public string? FullQueue { get; init; }
 
-    /// <summary>
-    /// With a refusal: the limit that was reached, or the value of the setting; −1 if that is null.
-    /// </summary>
+    /// <summary>With a refusal: the limit that was reached, or the value of <see cref="Setting"/> (−1 for null).</summary>
     public long Limit { get; init; }
 
-    /// <summary>
-    /// If too many keys or ids are remembered: when to try again, in milliseconds from now.
-    /// </summary>
+    /// <summary>If too many keys or ids are remembered: when to retry, in milliseconds from now.</summary>
     public long RetryAfterMs { get; init; }
 
-    /// <summary>Publish: the id of the message.</summary>
-    public MessageId Message { get; init; }
+    /// <summary>If a publish with an epoch lacks space or is stale: the epoch for the next attempt.</summary>
+    public uint NextEpoch { get; init; }
 
-    /// <summary>
-    /// Declare, change, delete, purge, redrive, take, subscribe: the number of the queue. OpenRun:
-    /// the number of the new run. Bind: the number of the binding, or 0 if none was removed.
-    /// CreateVirtualHost: its number. A publish with an epoch that lacks space or is stale: the epoch for the next attempt.
-    /// </summary>
-    public uint Number { get; init; }
+    /// <summary>If a transaction is refused: the index of the operation that caused it. The settles come first.</summary>
+    public int RefusedOperation { get; init; }
 
-    /// <summary>
-    /// Publish: how many queues got the message. Take: how many deliveries, from
-    /// <see cref="First"/> on. Settle: how many results, from <see cref="First"/> on. Delete,
-    /// purge, redrive: how many messages. DeleteExchange: how many bindings. DeleteVirtualHost: how many queues.
-    /// Transaction: how many results of publishes, from <see cref="First"/> on. Declarations and Bind: 1 if something
-    /// changed, 0 if it was so before. SetUser, SetPermission: 1 if it is new.
-    /// </summary>
-    public int Count { get; init; }
+    /// <inheritdoc cref="Results.Published"/>
+    public Published Published
+    {
+        get => Holds(ResultKind.Published) ? new(new MessageId(_start, _id), _count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Published, value.Id.Offset, value.QueueCount, value.Id.Entry, 0);
+    }
 
-    /// <summary>
-    /// Take: the place of its first delivery in <see cref="EngineResults.Deliveries"/>. Settle:
-    /// that of its first result in <see cref="EngineResults.Settled"/>. Transaction: that of its
-    /// first publish in <see cref="EngineResults.Published"/>. If a transaction is refused: the
-    /// place of the operation that was the reason, counted from the first settle.
-    /// </summary>
-    public int First { get; init; }
+    /// <inheritdoc cref="Results.Received"/>
+    public Received Received
+    {
+        get => Holds(ResultKind.Received) ? new(_id, (int)_start, _count, (uint)_rest) : default;
+        init => (Kind, _id, _count, _start, _rest) =
+            (ResultKind.Received, value.QueueId, value.DeliveryCount, (ulong)value.FirstDelivery, value.ReadyCount);
+    }
 
-    /// <summary>A take with a consumer: how many messages are still ready, at most 2³² − 1.</summary>
-    public uint Left { get; init; }
+    /// <inheritdoc cref="Results.Settled"/>
+    public Settled Settled
+    {
+        get => Holds(ResultKind.Settled) ? new((int)_start, _count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Settled, 0, value.ReceiptCount, (ulong)value.FirstReceipt, 0);
+    }
 
-    /// <summary>
-    /// Purge and redrive: 0 if all messages were treated. Otherwise send the same operation again,
-    /// with this as its Below and <see cref="Number"/> as its Number.
-    /// </summary>
-    public ulong ContinueBelow { get; init; }
+    /// <inheritdoc cref="Results.Committed"/>
+    public Committed Committed
+    {
+        get => Holds(ResultKind.Committed) ? new((int)_start, _count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Committed, 0, value.PublishCount, (ulong)value.FirstPublish, 0);
+    }
 
-    /// <summary>
-    /// Redrive: the position of the next message; its From when it continues.
-    /// </summary>
-    public ulong ContinueFrom { get; init; }
+    /// <inheritdoc cref="Results.Subscribed"/>
+    public Subscribed Subscribed
+    {
+        get => Holds(ResultKind.Subscribed) ? new(_id) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Subscribed, value.QueueId, 0, 0, 0);
+    }
+
+    /// <inheritdoc cref="Results.Declared"/>
+    public Declared Declared
+    {
+        get => Holds(ResultKind.Declared) ? new(_id, _count != 0) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Declared, value.Id, value.IsNew ? 1 : 0, 0, 0);
+    }
+
+    /// <inheritdoc cref="Results.Changed"/>
+    public Changed Changed
+    {
+        get => Holds(ResultKind.Changed) ? new(_id, _count != 0) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Changed, value.Id, value.HasEffect ? 1 : 0, 0, 0);
+    }
+
+    /// <inheritdoc cref="Results.Purged"/>
+    public Purged Purged
+    {
+        get => Holds(ResultKind.Purged) ? new(_id, _count, _rest, _start) : default;
+        init => (Kind, _id, _count, _start, _rest) =
+            (ResultKind.Purged, value.QueueId, value.Messages, value.ContinueFrom, value.ContinueBelow);
+    }
+
+    /// <inheritdoc cref="Results.QueueDeleted"/>
+    public QueueDeleted QueueDeleted
+    {
+        get => Holds(ResultKind.QueueDeleted) ? new(_id, _count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.QueueDeleted, value.Id, value.Messages, 0, 0);
+    }
+
+    /// <inheritdoc cref="Results.ExchangeDeleted"/>
+    public ExchangeDeleted ExchangeDeleted
+    {
+        get => Holds(ResultKind.ExchangeDeleted) ? new(_count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.ExchangeDeleted, 0, value.Bindings, 0, 0);
+    }
+
+    /// <inheritdoc cref="Results.VirtualHostDeleted"/>
+    public VirtualHostDeleted VirtualHostDeleted
+    {
+        get => Holds(ResultKind.VirtualHostDeleted) ? new(_id, _count) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.VirtualHostDeleted, value.Id, value.Queues, 0, 0);
+    }
+
+    /// <inheritdoc cref="Results.RunOpened"/>
+    public RunOpened RunOpened
+    {
+        get => Holds(ResultKind.RunOpened) ? new(_id) : default;
+        init => (Kind, _id, _count, _start, _rest) = (ResultKind.RunOpened, value.Id, 0, 0, 0);
+    }
+
+    /// <summary>The two numbers that <see cref="State.KeyResult"/> stores of most values.</summary>
+    internal (uint Id, int Count) IdAndCount => (_id, _count);
+
+    /// <summary>The result without its index into the lists of <see cref="EngineResults"/>, for comparisons.</summary>
+    internal RequestResult WithoutIndex() => Kind switch
+    {
+        ResultKind.Received => this with { Received = Received with { FirstDelivery = 0 } },
+        ResultKind.Settled => this with { Settled = Settled with { FirstReceipt = 0 } },
+        ResultKind.Committed => this with { Committed = Committed with { FirstPublish = 0 } },
+        _ => this,
+    };
+
+    private bool Holds(ResultKind kind) => Kind == kind || Kind == ResultKind.None
+        ? Kind == kind
+        : throw new InvalidOperationException($"this result holds {Kind}, not {kind}");
+
+    /// <summary>The generated method would read every value, and throw.</summary>
+    private bool PrintMembers(StringBuilder text)
+    {
+        text.Append($"{Kind} ({_id}, {_count}, {_start}, {_rest}), Refusal = {Refusal}, IsDuplicate = {IsDuplicate}, ")
+            .Append($"Setting = {Setting}, Resource = {Resource}, Scope = {Scope}, FullQueue = {FullQueue}, Limit = {Limit}, ")
+            .Append($"RetryAfterMs = {RetryAfterMs}, NextEpoch = {NextEpoch}, RefusedOperation = {RefusedOperation}");
+        return true;
+    }
 }

@@ -32,7 +32,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             Tags = set.Tags ?? former?.Tags,
         };
         bool hasHadFirstAdmin = Accounts.HasHadFirstAdmin || set.Name == User.FirstAdmin;
-        return Change(Accounts.With(user) with { HasHadFirstAdmin = hasHadFirstAdmin }, isNew: former is null);
+        return Declare(Accounts.With(user) with { HasHadFirstAdmin = hasHadFirstAdmin }, isNew: former is null);
     }
 
     public RequestResult Apply(DeleteUser delete) => Accounts.FindUser(delete.Name) is null
@@ -48,7 +48,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         Permission permission = set.Permission;
         return Accounts.FindUser(permission.User) is null ? Refused(Refusal.NoSuchUser)
             : !state.VirtualHosts.Exists(permission.VirtualHost) ? Refused(Refusal.NoSuchVirtualHost)
-            : Change(Accounts.With(permission), isNew: Accounts.FindPermission(permission.User, permission.VirtualHost) is null);
+            : Declare(Accounts.With(permission), isNew: Accounts.FindPermission(permission.User, permission.VirtualHost) is null);
     }
 
     public RequestResult Apply(DeletePermission delete) => Accounts.FindUser(delete.User) is null
@@ -74,7 +74,10 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         }
     }
 
-    private RequestResult Change(Accounts changed, bool isNew = false)
+    private RequestResult Declare(Accounts changed, bool isNew) =>
+        Change(changed) is { Refusal: not Refusal.None } refused ? refused : new RequestResult { Declared = new(0, isNew) };
+
+    private RequestResult Change(Accounts changed)
     {
         // Some changes look at all records.
         scope.Work += Work.Definition + Accounts.PermissionSet.Count + Accounts.TokenSet.Count;
@@ -90,7 +93,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         }
 
         state.Accounts = changed with { Version = Accounts.Version + 1 };
-        return new RequestResult { Count = isNew ? 1 : 0 };
+        return default;
     }
 
     private static RequestResult Refused(Refusal refusal) => new() { Refusal = refusal };

@@ -17,7 +17,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         if (state.VirtualHosts.Find(create.Name) is { } existing)
         {
             return existing.Info.IsDeleted ? new RequestResult { Refusal = Refusal.VirtualHostBeingDeleted }
-                : new RequestResult { Number = state.VirtualHosts.Set(create.ApplyTo(existing.Info)).Number };
+                : new() { Declared = new(state.VirtualHosts.Set(create.ApplyTo(existing.Info)).Number, IsNew: false) };
         }
 
         if (state.VirtualHosts.All.Count > VirtualHostTable.MaxHosts)
@@ -35,7 +35,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         state.VirtualHosts.NextNumber = number + 1;
         VirtualHostState host = state.VirtualHosts.Set(create.ApplyTo(new VirtualHostInfo(number, create.Name.Copy())));
         state.Topology.AddPredefined(host);
-        return new RequestResult { Number = host.Number, Count = 1 };
+        return new RequestResult { Declared = new(host.Number, IsNew: true) };
     }
 
     public RequestResult Apply(in DeleteVirtualHost delete)
@@ -50,7 +50,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             return new RequestResult { Refusal = refusal };
         }
 
-        var result = new RequestResult { Number = host!.Number, Count = (int)host.Used(Resource.Queues) };
+        var result = new RequestResult { VirtualHostDeleted = new(host!.Number, (int)host.Used(Resource.Queues)) };
         state.VirtualHosts.Set(host.Info with { IsDeleted = true });
         accounts.RemovePermissionsIn(host.Number);
         cleanup.Remove(host, state.Limits.WorkPerRequest);
@@ -79,7 +79,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
                 state.VirtualHosts.Find(policy.VirtualHost)!, Resource.Policies, former is null ? 1 : 0,
                 policy.MemoryBytes - (former?.MemoryBytes ?? 0));
         refused = refused.Refusal == Refusal.None ? Replace(former, policy) : refused;
-        return refused.Refusal == Refusal.None ? new RequestResult { Count = 1 } : refused;
+        return refused.Refusal == Refusal.None ? new RequestResult { Changed = new(0, HasEffect: true) } : refused;
     }
 
     public RequestResult Apply(in DeletePolicy delete) =>

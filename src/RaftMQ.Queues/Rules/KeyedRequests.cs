@@ -28,7 +28,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             }
 
             result = ResultOf(request, record.Result) with { IsDuplicate = true };
-            if (request.Kind != OperationKind.Take || result.Count > 0)
+            if (request.Kind != OperationKind.Take || result.Received.DeliveryCount > 0)
             {
                 return true;
             }
@@ -52,19 +52,19 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     public void Remember(in Request request, in RequestResult result)
     {
         OperationKind kind = request.Kind;
-        if (kind == OperationKind.Take ? result.Count == 0 : kind == OperationKind.Settle && !AllDone(result))
+        if (kind == OperationKind.Take ? result.Received.DeliveryCount == 0
+            : kind == OperationKind.Settle && !AllDone(result.Settled))
         {
             return;
         }
 
         KeyResult remembered = kind switch
         {
-            OperationKind.Publish => KeyResult.OfPublish(result),
-            OperationKind.Take => new KeyResult(scope.Results.Deliveries[result.First].Holder, result.Number),
-            OperationKind.Transaction => KeyResult.OfPublish(new RequestResult
-            {
-                Message = new MessageId(state.LastIndex, FirstOffsetOf((Transaction)request.ReadOperation())),
-            }),
+            OperationKind.Publish => KeyResult.Of(result.Published),
+            OperationKind.Take =>
+                new KeyResult(scope.Results.Deliveries[result.Received.FirstDelivery].Holder, result.Received.QueueId),
+            OperationKind.Transaction => KeyResult.Of(
+                new Published(new MessageId(state.LastIndex, FirstOffsetOf((Transaction)request.ReadOperation())), 0)),
             _ => KeyResult.OfOther(result),
         };
         state.RequestKeys.Put(_host, _key, remembered, _request, state.NowMs, state.Limits.IdempotencyKeyWindowMs);
@@ -110,19 +110,31 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         switch (request.Kind)
         {
             case OperationKind.Transaction:
-                return RepeatTransaction((Transaction)request.ReadOperation(), remembered.ToPublish().Message);
+                return RepeatTransaction((Transaction)request.ReadOperation(), remembered.ToPublished().Id);
             case OperationKind.Publish:
-                return remembered.ToPublish();
+                return new RequestResult { Published = remembered.ToPublished() };
             case OperationKind.Take:
                 return DeliverAgain(remembered.Value, remembered.SmallValue);
             case OperationKind.Settle:
-                RequestResult settled = remembered.ToOther() with { First = scope.Results.Settled.Count };
-                AddDone(settled.Count);
-                return settled;
+                int receipts = remembered.ToOther(ResultKind.Settled).Settled.ReceiptCount;
+                AddDone(receipts);
+                return new RequestResult { Settled = new(scope.Results.Settled.Count - receipts, receipts) };
             default:
-                return remembered.ToOther();
+                return remembered.ToOther(ResultKindOf(request.Kind));
         }
     }
+
+    private static ResultKind ResultKindOf(OperationKind kind) => kind switch
+    {
+        OperationKind.DeclareQueue or OperationKind.ChangeQueue or OperationKind.DeclareExchange
+            or OperationKind.CreateVirtualHost => ResultKind.Declared,
+        OperationKind.Bind or OperationKind.SetPolicy => ResultKind.Changed,
+        OperationKind.PurgeQueue or OperationKind.RedriveQueue => ResultKind.Purged,
+        OperationKind.DeleteQueue => ResultKind.QueueDeleted,
+        OperationKind.DeleteExchange => ResultKind.ExchangeDeleted,
+        OperationKind.DeleteVirtualHost => ResultKind.VirtualHostDeleted,
+        _ => ResultKind.None,
+    };
 
     private static uint FirstOffsetOf(in Transaction transaction) =>
         transaction.Publishes.Count == 0 ? 0 : (uint)transaction.Publishes[0].Content.Offset;
@@ -149,11 +161,11 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             scope.Results.AddPublished(new RequestResult
             {
                 IsDuplicate = true,
-                Message = firstId with { Offset = firstId.Offset + distance },
+                Published = new(firstId with { Offset = firstId.Offset + distance }, QueueCount: 0),
             });
         }
 
-        return new RequestResult { First = first, Count = transaction.Publishes.Count };
+        return new RequestResult { Committed = new(first, transaction.Publishes.Count) };
     }
 
     /// <summary>
@@ -175,14 +187,14 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             });
         }
 
-        return new RequestResult { Number = number, First = first, Count = scope.Results.Deliveries.Count - first };
+        return new RequestResult { Received = new(number, first, scope.Results.Deliveries.Count - first) };
     }
 
-    private bool AllDone(in RequestResult settled)
+    private bool AllDone(Settled settled)
     {
-        for (int i = 0; i < settled.Count; i++)
+        for (int i = 0; i < settled.ReceiptCount; i++)
         {
-            if (scope.Results.Settled[settled.First + i] != SettleResult.Done)
+            if (scope.Results.Settled[settled.FirstReceipt + i] != SettleResult.Done)
             {
                 return false;
             }

@@ -112,14 +112,14 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         if (_reply is { } reply)
         {
             scope.Results.Add(reply);
-            return new RequestResult { Message = id, Count = 1 };
+            return new RequestResult { Published = new(id, QueueCount: 1) };
         }
 
         if (_targets.Count == 0)
         {
             state.Unroutable += _first is null ? 1 : 0;
-            return _first is { } first ? first.ToPublish() with { IsDuplicate = true, Count = 0 }
-                : new RequestResult { Message = id };
+            MessageId firstId = _first?.ToPublished().Id ?? id;
+            return new RequestResult { Published = new(firstId, QueueCount: 0), IsDuplicate = _first is not null };
         }
 
         long published = Math.Min(state.NowMs + _delayMs, Message.MaxTimeMs);
@@ -135,12 +135,12 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             arrivals.Add(queue, message, origin, isRefused ? Holder.DeadLetter : _delayMs > 0 ? Holder.Delayed : 0, published);
             if (!isRefused && !publish.Id.IsEmpty && queue.Settings.DeduplicationWindowMs > 0)
             {
-                KeyResult result = KeyResult.OfPublish(new RequestResult { Message = id });
+                KeyResult result = KeyResult.Of(new Published(id, QueueCount: 0));
                 queue.Ids.Put(queue.Host, _id, result, request: 0, state.NowMs, queue.Settings.DeduplicationWindowMs);
             }
         }
 
-        return _full with { Refusal = Refusal.None, Message = id, Count = _targets.Count };
+        return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }
 
     /// <summary>Removes the full queues from the plan, except those that make a dead letter of the message.</summary>

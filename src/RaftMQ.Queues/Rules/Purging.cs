@@ -33,7 +33,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
         Queue queue = state.Queues.Find(name)!;
         if (number != 0 && number != queue.Number)
         {
-            return default;
+            return new RequestResult { Purged = default };
         }
 
         scope.Change(queue);
@@ -46,13 +46,8 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
         {
             if (seen == state.Limits.MaxMessagesPerPurge)
             {
-                return new RequestResult
-                {
-                    Number = queue.Number,
-                    Count = count,
-                    ContinueBelow = below,
-                    ContinueFrom = treatment is Treatment.Purge or Treatment.PurgeWithParked ? 0 : from,
-                };
+                ulong next = treatment is Treatment.Purge or Treatment.PurgeWithParked ? 0 : from;
+                return new RequestResult { Purged = new(queue.Number, count, below, next) };
             }
 
             scope.Work += Work.Comparison;
@@ -60,7 +55,7 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
             from = stored.Position + 1;
         }
 
-        return new RequestResult { Number = queue.Number, Count = count };
+        return new RequestResult { Purged = new(queue.Number, count) };
     }
 
     private bool TryTreat(Queue queue, in StoredMessage stored, Treatment treatment)

@@ -78,7 +78,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         queue.UsedAtMs = state.NowMs;
         scope.Change(queue);
-        return new RequestResult { Number = queue.Number, Count = isNew ? 1 : 0 };
+        return new RequestResult { Declared = new(queue.Number, isNew) };
     }
 
     /// <summary>Checks an operation on an existing queue.</summary>
@@ -106,7 +106,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         state.Queues.Declare(queue, declared);
         PolicyTable.Change(queue, queue.Policy, queue.OperatorPolicy, state.NowMs);
         scope.Change(queue);
-        return new RequestResult { Number = queue.Number };
+        return new RequestResult { Declared = new(queue.Number, IsNew: false) };
     }
 
     public RequestResult Check(in DeleteQueue delete)
@@ -130,7 +130,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
     {
         Queue queue = state.Queues.Find(delete.Queue)!;
         long messages = delete.IgnoresDelivered ? queue.Messages.Waiting : queue.Messages.Count;
-        var result = new RequestResult { Number = queue.Number, Count = int.CreateSaturating(messages) };
+        var result = new RequestResult { QueueDeleted = new(queue.Number, int.CreateSaturating(messages)) };
         removal.Remove(queue);
         return result;
     }

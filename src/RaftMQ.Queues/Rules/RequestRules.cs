@@ -124,7 +124,7 @@ internal sealed class RequestRules
         VirtualHostState? host = epoch is null ? null : _state.VirtualHosts.Find(publish.VirtualHost);
         if (host is not null && host.Info.Epoch != epoch)
         {
-            return new RequestResult { Refusal = Refusal.StaleEpoch, Number = host.Info.Epoch };
+            return new RequestResult { Refusal = Refusal.StaleEpoch, NextEpoch = host.Info.Epoch };
         }
 
         RequestResult refused = _publishing.Check(publish);
@@ -132,7 +132,7 @@ internal sealed class RequestRules
         {
             _scope.Work += _state.VirtualHosts.All.Count;
             _state.VirtualHosts.Set(host.Info with { Epoch = host.Info.Epoch + 1 });
-            return refused with { Number = host.Info.Epoch };
+            return refused with { NextEpoch = host.Info.Epoch };
         }
 
         return refused.Refusal != Refusal.None ? refused : _publishing.Execute(publish, _state.LastIndex);

@@ -17,7 +17,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
         Execute(new EndRun(open.Former));
         var run = new RunInfo(open.Node, state.Runs.NextNumber++, open.Nonce, LastBatch: 0, HasEnded: false);
         state.Runs.Set(run with { LostAfterMs = open.LostAfterMs });
-        return new RequestResult { Number = run.Number };
+        return new RequestResult { RunOpened = new(run.Number) };
     }
 
     public RequestResult Execute(in EndRun end)

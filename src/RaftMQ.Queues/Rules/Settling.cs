@@ -25,7 +25,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             scope.Change(queue);
         }
 
-        return new RequestResult { First = first, Count = settle.Receipts.Count };
+        return new RequestResult { Settled = new(first, settle.Receipts.Count) };
     }
 
     /// <summary>What a receipt would lead to.</summary>

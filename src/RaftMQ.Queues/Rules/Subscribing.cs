@@ -52,7 +52,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         scope.Change(queue);
-        return new RequestResult { Number = queue.Number };
+        return new RequestResult { Subscribed = new(queue.Number) };
     }
 
     /// <summary>Checks a credit or cancel.</summary>

@@ -37,13 +37,8 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
         }
 
         scope.Change(queue);
-        return new RequestResult
-        {
-            Number = queue.Number,
-            First = first,
-            Count = scope.Results.Deliveries.Count - first,
-            Left = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready),
-        };
+        uint ready = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready);
+        return new RequestResult { Received = new(queue.Number, first, scope.Results.Deliveries.Count - first, ready) };
     }
 
     private void HandOut(Queue queue, in Take take, ulong holder, Consumer? consumer)

@@ -18,9 +18,14 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             : exchange is not null ? (exchange.Settings.Fits(declare.Settings) ? Refusal.None : Refusal.SettingsDiffer)
             : Topology.IsPredefined(declare.Exchange) ? Refusal.Reserved
             : Refusal.None;
-        if (refusal != Refusal.None || exchange is not null)
+        if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };
+        }
+
+        if (exchange is not null)
+        {
+            return new RequestResult { Declared = new(0, IsNew: false) };
         }
 
         VirtualHostState host = state.VirtualHosts.Find(declare.VirtualHost)!;
@@ -33,7 +38,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         Topology.NextExchange = exchange.Number + 1;
         scope.Work += state.Policies.Apply(exchange);
         Topology.Add(exchange);
-        return new RequestResult { Count = 1 };
+        return new RequestResult { Declared = new(0, IsNew: true) };
     }
 
     public RequestResult Apply(in DeleteExchange delete)
@@ -50,7 +55,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 
         int bindings = exchange!.Bindings.Count(binding => !binding.IsDead);
         Topology.Remove(exchange);
-        return new RequestResult { Count = bindings };
+        return new RequestResult { ExchangeDeleted = new(bindings) };
     }
 
     public RequestResult Apply(in Bind bind)
@@ -75,7 +80,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             Exchange = exchange,
         };
         Binding? existing = Topology.Find(binding.Identity);
-        return existing is null && bind.Removes ? default
+        return existing is null && bind.Removes ? new RequestResult { Changed = new(0, HasEffect: false) }
             : queue?.IsLockedFor(scope.Run, bind.Session) == true ? new RequestResult { Refusal = Refusal.Locked }
             : existing is not null ? Change(existing, bind.Removes)
             : Add(binding);
@@ -88,7 +93,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             Topology.Remove(existing);
         }
 
-        return new RequestResult { Number = existing.Number, Count = removes ? 1 : 0 };
+        return new RequestResult { Changed = new(existing.Number, HasEffect: removes) };
     }
 
     private RequestResult Add(Binding binding)
@@ -102,6 +107,6 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 
         Topology.NextBinding = binding.Number + 1;
         Topology.Add(binding);
-        return new RequestResult { Number = binding.Number, Count = 1 };
+        return new RequestResult { Changed = new(binding.Number, HasEffect: true) };
     }
 }

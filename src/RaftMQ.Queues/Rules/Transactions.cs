@@ -33,7 +33,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             scope.Results.AddPublished(publishing.Execute(publish, state.LastIndex));
         }
 
-        return new RequestResult { First = first, Count = transaction.Publishes.Count };
+        return new RequestResult { Committed = new(first, transaction.Publishes.Count) };
     }
 
     private RequestResult Check(in Transaction transaction)
@@ -48,7 +48,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         {
             if (!Check(settle) && !(transaction.SkipsDeletedQueues && state.Queues.Find(settle.Queue) is null))
             {
-                return new RequestResult { Refusal = Refusal.StaleReceipt, First = place };
+                return new RequestResult { Refusal = Refusal.StaleReceipt, RefusedOperation = place };
             }
 
             place++;
@@ -59,7 +59,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         {
             if (publishing.Check(publish) is { Refusal: not Refusal.None } refused)
             {
-                return refused with { First = place };
+                return refused with { RefusedOperation = place };
             }
 
             routed += publishing.RoutedQueues;
@@ -69,7 +69,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
                 {
                     Refusal = Refusal.TooManyRoutedMessages,
                     Limit = Transaction.MaxRoutedMessages,
-                    First = place,
+                    RefusedOperation = place,
                 };
             }
 
@@ -83,7 +83,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
             steps += publishing.Steps;
             if (state.CheckWork(steps + (space.PlannedQueues * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
             {
-                return tooMuch with { First = place };
+                return tooMuch with { RefusedOperation = place };
             }
 
             place++;

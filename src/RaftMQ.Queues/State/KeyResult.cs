@@ -11,24 +11,20 @@ internal readonly record struct KeyResult(ulong Value, uint SmallValue)
     private const int EntryBits = 48;
     private const int NumberBits = 32;
 
-    public static KeyResult OfPublish(in RequestResult result) =>
-        new(result.Message.Entry | ((ulong)Math.Min(result.Count, ushort.MaxValue) << EntryBits), result.Message.Offset);
+    public static KeyResult Of(in Published published) =>
+        new(published.Id.Entry | ((ulong)Math.Min(published.QueueCount, ushort.MaxValue) << EntryBits), published.Id.Offset);
 
     /// <summary>
-    /// A purge or redrive that must be continued keeps its bound instead of its count, because both
-    /// do not fit. So a repetition can finish it without touching newer messages.
+    /// A purge or redrive that must be continued keeps its bound instead of its count, because there is no space for both. So a
+    /// retry can finish the work without touching newer messages.
     /// </summary>
-    public static KeyResult OfOther(in RequestResult result) => result.ContinueBelow != 0
-        ? new(result.ContinueBelow, result.Number)
-        : new(((ulong)result.Number << NumberBits) | (uint)result.Count, 0);
+    public static KeyResult OfOther(in RequestResult result) => result is { Kind: ResultKind.Purged, Purged.IsComplete: false }
+        ? new(result.Purged.ContinueBelow, result.Purged.QueueId)
+        : new(((ulong)result.IdAndCount.Id << NumberBits) | (uint)result.IdAndCount.Count, 0);
 
-    public RequestResult ToPublish() => new()
-    {
-        Message = new MessageId(Value & ((1UL << EntryBits) - 1), SmallValue),
-        Count = (int)(Value >> EntryBits),
-    };
+    public Published ToPublished() => new(new MessageId(Value & ((1UL << EntryBits) - 1), SmallValue), (int)(Value >> EntryBits));
 
-    public RequestResult ToOther() => SmallValue != 0
-        ? new() { Number = SmallValue, ContinueBelow = Value }
-        : new() { Number = (uint)(Value >> NumberBits), Count = (int)(uint)Value };
+    public RequestResult ToOther(ResultKind kind) => SmallValue != 0
+        ? new() { Purged = new(SmallValue, Messages: 0, ContinueBelow: Value) }
+        : new(kind, (uint)(Value >> NumberBits), (int)(uint)Value);
 }

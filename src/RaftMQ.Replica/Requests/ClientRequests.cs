@@ -248,7 +248,7 @@ internal sealed class ClientRequests(
     private void Serve(PendingOperation take)
     {
         QueueInfo? queue = context.Machine.FindQueue(take.Request.TakesFrom!.Value);
-        take.Applied = (new RequestResult { Number = queue?.Number ?? 0 }, context.Applied.Index);
+        take.Applied = (new RequestResult { Received = new(queue?.Number ?? 0) }, context.Applied.Index);
         if (queue is null)
         {
             take.Applied = (new RequestResult { Refusal = Refusal.NoSuchQueue }, context.Applied.Index);
@@ -313,15 +313,15 @@ internal sealed class ClientRequests(
                 Reply = reply,
                 Index = index.Value,
                 Settled = operation.Request.Kind == OperationKind.Settle
-                    ? [.. results.Settled.Skip(reply.First).Take(reply.Count)] : [],
+                    ? [.. results.Settled.Take(reply.Settled.Receipts)] : [],
                 Published = operation.Request.Kind == OperationKind.Transaction && reply.Refusal == Refusal.None
-                    ? [.. results.Published.Skip(reply.First).Take(reply.Count)] : [],
+                    ? [.. results.Published.Take(reply.Committed.Publishes)] : [],
             });
             return;
         }
 
         operation.Applied = (reply, index);
-        operation.Taken = [.. results.Deliveries.Skip(reply.First).Take(reply.Count)];
+        operation.Taken = [.. results.Deliveries.Take(reply.Received.Deliveries)];
         if (operation.HasEnded)
         {
             ReturnUnseen(operation);

@@ -35,7 +35,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
             return false;
         }
 
-        uint queue = take.Applied.Reply.Number;
+        uint queue = take.Applied.Reply.Received.QueueId;
         if (!_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? takes))
         {
             takes = new LinkedList<PendingOperation>();

@@ -62,7 +62,7 @@ public sealed class MemoryLimitTests
 
         delivered.Length.ShouldBe(40);
         _test.Engine.MemoryBytes.ShouldBeLessThan(before);
-        _test.Do(new PurgeQueue(QueueName.Of("jobs"))).Count.ShouldBePositive();
+        _test.Do(new PurgeQueue(QueueName.Of("jobs"))).Purged.Messages.ShouldBePositive();
     }
 
     [Fact]
@@ -149,12 +149,13 @@ public sealed class MemoryLimitTests
     public void A_full_virtual_host_leaves_memory_for_another_one()
     {
         _test.Declare("jobs");
-        uint other = _test.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Number;
+        uint other = _test.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Declared.Id;
         Fill("jobs").Scope.ShouldBe(LimitScope.VirtualHostShare);
 
         var replies = QueueName.Of("replies", other);
         _test.Do(new DeclareQueue(replies, QueueSettings.Default)).Refusal.ShouldBe(Refusal.None);
-        _test.Do(new Publish(MessageContent.For(replies, "m"u8.ToArray())) { VirtualHost = other }).Count.ShouldBe(1);
+        _test.Do(new Publish(MessageContent.For(replies, "m"u8.ToArray())) { VirtualHost = other })
+            .Published.QueueCount.ShouldBe(1);
     }
 
     [Fact]

@@ -59,13 +59,13 @@ public sealed class WorkTests
             });
         }
 
-        _test.Do(publish).Count.ShouldBe(1);
+        _test.Do(publish).Published.QueueCount.ShouldBe(1);
         _ = deleted == "exchange" ? _test.Do(new DeleteExchange(0, source)) : _test.Do(new DeleteQueue(QueueName.Of("q")));
         Declare();
 
         _test.Engine.Used(Resource.Bindings).ShouldBeGreaterThanOrEqualTo(Bindings);
         _test.Engine.Bindings().ShouldNotContain(binding => binding.Exchange == source);
-        _test.Do(publish).Count.ShouldBe(0);
+        _test.Do(publish).Published.QueueCount.ShouldBe(0);
         _test.Wait(1_000);
         _test.Engine.Used(Resource.Bindings).ShouldBe(_test.Engine.Bindings().Count());
 
@@ -86,7 +86,7 @@ public sealed class WorkTests
         var target = new DeadLetterTarget(Utf8Text.Of("amq.fanout"), null);
         for (int i = 0; i < 10; i++)
         {
-            uint host = _test.Do(new CreateVirtualHost(Utf8Text.Of($"host{i}"))).Number;
+            uint host = _test.Do(new CreateVirtualHost(Utf8Text.Of($"host{i}"))).Declared.Id;
             var (jobs, dead) = (QueueName.Of("jobs", host), QueueName.Of("dead", host));
             _test.Do(new DeclareQueue(jobs, QueueSettings.Default with { DeadLetters = target, TimeToLiveMs = 100 }));
             _test.Do(new DeclareQueue(dead, QueueSettings.Default));
@@ -181,7 +181,7 @@ public sealed class WorkTests
     [Fact]
     public void A_backlog_of_expired_messages_does_not_delay_what_is_due_in_another_virtual_host()
     {
-        var calm = QueueName.Of("calm", _test.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Number);
+        var calm = QueueName.Of("calm", _test.Do(new CreateVirtualHost(Utf8Text.Of("other"))).Declared.Id);
         _test.Declare("backlog", QueueSettings.Default with { TimeToLiveMs = 10 });
         _test.Do(new DeclareQueue(calm, QueueSettings.Default));
         _test.DoTogether([.. Enumerable.Repeat(Request.Encode(TestEngine.Message("backlog", "m")), 50)]);

@@ -49,12 +49,12 @@ public sealed class WrappingCounterTests
         state.Topology.NextExchange = state.Topology.NextBinding = uint.MaxValue;
 
         (uint, uint, uint)[] numbers = [.. "ab".Select(letter => (
-            Do(new DeclareQueue(QueueName.Of($"{letter}"), QueueSettings.Default)).Number,
-            Do(new Bind(0, Utf8Text.Of("amq.fanout"), Utf8Text.Of($"{letter}"), default)).Number,
-            Do(new CreateVirtualHost(Utf8Text.Of($"{letter}"))).Number))];
+            Do(new DeclareQueue(QueueName.Of($"{letter}"), QueueSettings.Default)).Declared.Id,
+            Do(new Bind(0, Utf8Text.Of("amq.fanout"), Utf8Text.Of($"{letter}"), default)).Changed.Id,
+            Do(new CreateVirtualHost(Utf8Text.Of($"{letter}"))).Declared.Id))];
 
         numbers.ShouldBe([(uint.MaxValue, uint.MaxValue, uint.MaxValue), (2, 2, 1)]);
-        Do(new Publish(new MessageContent("amq.fanout"u8.ToArray(), default, default))).Count.ShouldBe(3);
+        Do(new Publish(new MessageContent("amq.fanout"u8.ToArray(), default, default))).Published.QueueCount.ShouldBe(3);
         RequireSnapshot();
     }
 

@@ -243,8 +243,9 @@ internal sealed class Comparison
     /// <summary>The model does not say when a key is forgotten to make room.</summary>
     private static RequestResult WithoutRetry(RequestResult result) => result with { RetryAfterMs = 0 };
 
-    private static RequestResult WithoutEntry(RequestResult result) =>
-        result with { RetryAfterMs = 0, First = 0, Message = default };
+    private static RequestResult WithoutEntry(RequestResult result) => WithoutRetry(
+        result.Kind == ResultKind.Published ? result with { Published = result.Published with { Id = default } }
+            : result.WithoutIndex());
 
     private static ModelDelivery WithoutEntry(ModelDelivery delivery) =>
         delivery with { Message = delivery.Message.WithoutEntry() };

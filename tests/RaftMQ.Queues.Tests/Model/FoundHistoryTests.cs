@@ -35,7 +35,7 @@ public sealed class FoundHistoryTests
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())) { DelayMs = 1_000 });
         Do(new ChangeQueue(Name, AutoDelete));
 
-        Do(new Take(Name, 1, 1_000) { Consumer = 2 }).Count.ShouldBe(0);
+        Do(new Take(Name, 1, 1_000) { Consumer = 2 }).Received.DeliveryCount.ShouldBe(0);
 
         _comparison.Engine.FindQueue(Name).ShouldNotBeNull().Delayed.ShouldBe(1);
     }
@@ -54,11 +54,11 @@ public sealed class FoundHistoryTests
         Do(new DeclareQueue(Name, QueueSettings.Default));
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())));
         var take = new Take(Name, 1, 1_000);
-        Do(take, "key").Count.ShouldBe(1);
+        Do(take, "key").Received.DeliveryCount.ShouldBe(1);
         Do(new PurgeQueue(Name));
         Do(new Settle(1, SettleOutcome.Accept, ReceiptList.Of(new Receipt(Position.Of(0, 1), 1))));
 
-        Do(take, "key").Count.ShouldBe(0);
+        Do(take, "key").Received.DeliveryCount.ShouldBe(0);
 
         Do(new DeleteQueue(Name), "key").Refusal.ShouldBe(Refusal.KeyReused);
     }
@@ -71,7 +71,7 @@ public sealed class FoundHistoryTests
     {
         Do(new DeclareQueue(Name, QueueSettings.Default));
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())));
-        Do(new Take(Name, 1, 1_000), "key").Count.ShouldBe(1);
+        Do(new Take(Name, 1, 1_000), "key").Received.DeliveryCount.ShouldBe(1);
         var results = new EngineResults();
         var writer = new BatchWriter();
         for (uint batch = 0; batch < 200; batch++)

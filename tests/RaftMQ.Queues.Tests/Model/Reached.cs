@@ -95,16 +95,16 @@ internal sealed class Reached
         Add($"{result.Refusal} {result.Setting}", result.Setting != QueueSetting.None);
         Add($"{result.Resource} {result.Scope}", result.Refusal == Refusal.LimitReached);
         Add($"{operation.Kind} duplicate", result.IsDuplicate);
-        Add($"{operation.Kind} continued", result.ContinueBelow != 0);
+        Add($"{operation.Kind} continued", result is { Kind: ResultKind.Purged, Purged.IsComplete: false });
         if (operation is RedriveQueue { ToSource: true })
         {
-            Add("returned to its source", result.Count > 0);
-            Add("to source continued", result.ContinueFrom != 0);
+            Add("returned to its source", result.Purged.Messages > 0);
+            Add("to source continued", result.Purged.ContinueFrom != 0);
         }
 
-        if (operation is Publish publish && result.Count > 0)
+        if (operation is Publish publish && result.Published.QueueCount > 0)
         {
-            Add("to several queues", result.Count > 1);
+            Add("to several queues", result.Published.QueueCount > 1);
             Add("past a full queue", result.FullQueue is not null);
             var exchange = new Utf8Text(publish.Content.Exchange);
             Add($"through {model.Exchanges.Find(publish.VirtualHost, exchange)?.Settings.Type}");
@@ -112,7 +112,7 @@ internal sealed class Reached
 
         if (operation is Settle settle && result.Refusal == Refusal.None)
         {
-            results.Settled.Skip(result.First).Take(result.Count).ToList().ForEach(one => Add($"{settle.Outcome} {one}"));
+            results.Settled.Take(result.Settled.Receipts).ToList().ForEach(one => Add($"{settle.Outcome} {one}"));
         }
     }
 

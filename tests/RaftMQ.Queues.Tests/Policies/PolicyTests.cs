@@ -88,7 +88,8 @@ public sealed class PolicyTests
         void Declare(string name, ExchangeSettings settings) => _engine.Do(new DeclareExchange(0, Utf8Text.Of(name), settings));
 
         int Routed(string exchange) =>
-            _engine.Do(new Publish(new MessageContent(Utf8Text.Of(exchange).Bytes, default, "m"u8.ToArray()))).Count;
+            _engine.Do(new Publish(new MessageContent(Utf8Text.Of(exchange).Bytes, default, "m"u8.ToArray())))
+                .Published.QueueCount;
     }
 
     [Fact]
@@ -111,7 +112,7 @@ public sealed class PolicyTests
     {
         (var engine, var results, ulong index) = (new QueueEngine(), new EngineResults(), 1);
         engine.Apply(new CommittedEntry(index, 0, BatchWriter.Alone(new OpenRun(1, 0, 1))), results);
-        uint run = results.Requests[0].Number;
+        uint run = results.Requests[0].RunOpened.Id;
 
         // One virtual host gets nine tenths of the limit.
         Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxQueues, 40_000)));

@@ -23,7 +23,7 @@ public sealed class SlowClientTests
     {
         _cluster.StartAndElect();
         _node = _cluster.Follower.Id;
-        _calm = QueueName.Of("calm", Do(new CreateVirtualHost(Utf8Text.Of("other"))).Number);
+        _calm = QueueName.Of("calm", Do(new CreateVirtualHost(Utf8Text.Of("other"))).Declared.Id);
         Do(new DeclareQueue(_calm, QueueSettings.Default));
         Do(new DeclareQueue(QueueName.Of("calm"), QueueSettings.Default));
         for (int i = 0; i < Subscribers; i++)

@@ -16,7 +16,7 @@ public sealed class DiskShareTests
         var cluster = new TestCluster(seed: 3, nodes);
         cluster.StartAndElect();
         uint asked = nodes == 1 ? 1 : cluster.Follower.Id;
-        uint other = cluster.Do(asked, QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of("other")))).Reply.Number;
+        uint other = cluster.Do(asked, QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of("other")))).Reply.Declared.Id;
         var queue = QueueName.Of("orders", other);
         cluster.Do(asked, Ask.Create("orders"));
         cluster.Do(asked, QueueRequest.Of(new DeclareQueue(queue, QueueSettings.Default)));
@@ -36,7 +36,7 @@ public sealed class DiskShareTests
         var publish = new Publish(MessageContent.For(queue, new byte[4_000])) { VirtualHost = other };
         for (int i = 0; i < 10; i++)
         {
-            cluster.Do(asked, QueueRequest.Of(publish)).Reply.Count.ShouldBe(1);
+            cluster.Do(asked, QueueRequest.Of(publish)).Reply.Published.QueueCount.ShouldBe(1);
         }
     }
 }

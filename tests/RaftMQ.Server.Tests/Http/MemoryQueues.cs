@@ -26,7 +26,7 @@ internal sealed class MemoryQueues
     {
         Append(BatchWriter.Alone(new ChangeLimits(LimitChanges.To(limits))));
         Append(BatchWriter.Alone(new OpenRun(1, 0, 1)));
-        _run = _results.Requests[0].Number;
+        _run = _results.Requests[0].RunOpened.Id;
     }
 
     /// <summary>The index of the last entry.</summary>
@@ -57,7 +57,7 @@ internal sealed class MemoryQueues
     {
         if (request.TakesFrom is { } queue && _engine.FindQueue(queue) is { } info && !_engine.CanTakeFrom(queue))
         {
-            return ResultOf(new RequestResult { Number = info.Number });
+            return ResultOf(new RequestResult { Received = new(info.Number) });
         }
 
         _writer.TryAdd(request.Encoded.Span).ShouldBeTrue();
@@ -67,11 +67,11 @@ internal sealed class MemoryQueues
         return ResultOf(reply) with
         {
             Messages = isDone && request.Kind == OperationKind.Take
-                ? [.. _results.Deliveries.Skip(reply.First).Take(reply.Count).Select(MessageOf)] : [],
+                ? [.. _results.Deliveries.Take(reply.Received.Deliveries).Select(MessageOf)] : [],
             Settled = isDone && request.Kind == OperationKind.Settle
-                ? [.. _results.Settled.Skip(reply.First).Take(reply.Count)] : [],
+                ? [.. _results.Settled.Take(reply.Settled.Receipts)] : [],
             Published = isDone && request.Kind == OperationKind.Transaction
-                ? [.. _results.Published.Skip(reply.First).Take(reply.Count)] : [],
+                ? [.. _results.Published.Take(reply.Committed.Publishes)] : [],
         };
     }
 

@@ -38,7 +38,8 @@ public sealed class ChangedHistoryTests
         ["a transaction is told the id of another message"] = (operations, _, random) =>
             Change(random.OneOf([.. Transactions(operations)]), result => result with
             {
-                Published = [result.Published[0] with { Message = new MessageId(1, 1) }, .. result.Published.Skip(1)],
+                Published = [result.Published[0] with { Published = result.Published[0].Published with { Id = new(1, 1) } },
+                    .. result.Published.Skip(1)],
             }),
         ["a publish that was done is refused"] = (operations, _, random) =>
             Change(Publish(operations, random), result =>

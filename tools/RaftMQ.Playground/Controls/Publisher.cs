@@ -70,7 +70,7 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
     {
         if (result is { Reply: { Refusal: Refusal.None } reply })
         {
-            (publication.State, publication.Entry) = ("confirmed", reply.Message.Entry);
+            (publication.State, publication.Entry) = ("confirmed", reply.Published.Id.Entry);
             journal.Add(NoteKind.Client, $"The publisher gets the confirmation of {publication.Name}.");
             Waiting--;
         }

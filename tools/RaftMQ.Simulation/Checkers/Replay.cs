@@ -150,9 +150,9 @@ internal sealed class Replay
             entry.Index, entry.TimeMs, RequestIdentity.Of(request), request.ReadOperation(), Comparable(reply))
         {
             HasKey = !request.Key.IsEmpty,
-            Deliveries = isTake ? [.. expected.Deliveries.Skip(reply.First).Take(reply.Count)] : [],
-            Settled = isSettle ? [.. expected.Settled.Skip(reply.First).Take(reply.Count)] : [],
-            Published = isTransaction ? [.. expected.Published.Skip(reply.First).Take(reply.Count)] : [],
+            Deliveries = isTake ? [.. expected.Deliveries.Take(reply.Received.Deliveries)] : [],
+            Settled = isSettle ? [.. expected.Settled.Take(reply.Settled.Receipts)] : [],
+            Published = isTransaction ? [.. expected.Published.Take(reply.Committed.Publishes)] : [],
         };
         _requests.Add(applied);
         if (!_byIndex.TryGetValue(entry.Index, out List<AppliedRequest>? atIndex))
@@ -189,10 +189,6 @@ internal sealed class Replay
         }
     }
 
-    /// <summary>
-    /// The place of a result among others does not matter, and the model does not say when a key is
-    /// forgotten. With a refusal, First is the operation of a transaction that was the reason.
-    /// </summary>
-    public static RequestResult Comparable(RequestResult reply) =>
-        reply with { First = reply.Refusal == Refusal.None ? 0 : reply.First, RetryAfterMs = 0 };
+    /// <summary>The place of a result among others does not matter, and the model does not say when a key is forgotten.</summary>
+    public static RequestResult Comparable(RequestResult reply) => reply.WithoutIndex() with { RetryAfterMs = 0 };
 }

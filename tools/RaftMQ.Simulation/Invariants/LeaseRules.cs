@@ -40,7 +40,7 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
             IReadOnlyList<Settle> settles = operation is Settle one ? [one] : operation is Transaction all ? all.Settles : [];
             foreach (Settle settle in settles)
             {
-                int place = result.First;
+                int place = operation is Settle ? result.Settled.FirstReceipt : 0;
                 foreach (Receipt receipt in settle.Receipts)
                 {
                     if (operation is Transaction || results.Settled[place++] == SettleResult.Done)
@@ -54,9 +54,9 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
         Lease[] leases = [.. results.Deliveries.Select(OnHandedOut)];
         foreach ((IOperation operation, RequestResult result) in done)
         {
-            for (int i = 0; i < result.Count && operation is Take { LeaseMs: > 0 } take; i++)
+            for (int i = 0; operation is Take { LeaseMs: > 0 } take && i < result.Received.DeliveryCount; i++)
             {
-                leases[result.First + i].UntilMs = machine.LastTimeMs + take.LeaseMs;
+                leases[result.Received.FirstDelivery + i].UntilMs = machine.LastTimeMs + take.LeaseMs;
             }
         }
 

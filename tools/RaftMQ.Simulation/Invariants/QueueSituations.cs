@@ -71,10 +71,10 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
     {
         switch (operation)
         {
-            case RedriveQueue redrive when result.Count > 0:
+            case RedriveQueue redrive when result.Purged.Messages > 0:
                 situations.Count(redrive.ToSource ? Situation.DeadLetterReturned : Situation.MessageRedriven);
                 break;
-            case Publish { Content.Exchange: { IsEmpty: false } exchange } publish when result.Count > 0:
+            case Publish { Content.Exchange: { IsEmpty: false } exchange } publish when result.Published.QueueCount > 0:
                 ExchangeType? type = machine.FindExchange(publish.VirtualHost, new Utf8Text(exchange))?.Settings.Type;
                 situations.CountIf(type == ExchangeType.Direct, Situation.RoutedByKey);
                 situations.CountIf(type == ExchangeType.Headers, Situation.RoutedByHeaders);

@@ -17,11 +17,12 @@ internal sealed class SettleSituations(SituationCounts situations, QueueEngine m
         switch (operation)
         {
             case Settle settle when result is { Refusal: Refusal.None, IsDuplicate: false }:
-                Count(settle, results.Settled.Skip(result.First), results.Run);
+                Count(settle, results.Settled.Take(result.Settled.Receipts), results.Run);
                 break;
             case Transaction { Publishes.Count: > 0 } transaction when result.Refusal == Refusal.StaleReceipt:
                 situations.CountIf(
-                    LeasesOf(transaction.Settles[result.First]).Exists(lease => lease is { ExpiredAt: > 0, Next: not null }),
+                    LeasesOf(transaction.Settles[result.RefusedOperation])
+                        .Exists(lease => lease is { ExpiredAt: > 0, Next: not null }),
                     Situation.LateTransactionRefused);
                 break;
             case Cancel cancel:

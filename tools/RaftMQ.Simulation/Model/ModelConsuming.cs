@@ -42,7 +42,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
         }
 
         uint left = take.Consumer == 0 ? 0 : (uint)queue.Messages.Count(message => message.Holder == 0);
-        return new RequestResult { Number = queue.Number, First = first, Count = count, Left = left };
+        return new RequestResult { Received = new(queue.Number, first, count, left) };
     }
 
     public RequestResult Do(Settle settle)
@@ -60,7 +60,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
             engine.MarkChanged(queue);
         }
 
-        return new RequestResult { First = first, Count = settle.Receipts.Count };
+        return new RequestResult { Settled = new(first, settle.Receipts.Count) };
     }
 
     public RequestResult Do(Subscribe subscribe)
@@ -94,7 +94,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
             IsMetered = subscribe.Mode == CreditMode.Metered && !isQuorum,
         });
         engine.MarkChanged(queue);
-        return new RequestResult { Number = queue.Number };
+        return new RequestResult { Subscribed = new(queue.Number) };
     }
 
     public RequestResult Do(Credit credit)

@@ -121,8 +121,8 @@ internal sealed class ModelEngine
     /// <param name="place">Because of which operation of a transaction.</param>
     public RequestResult? RefusalOfEngine(Resource resource, int place) =>
         _answers.Requests[Place] is { Refusal: Refusal.LimitReached } answer
-        && (answer.Resource, answer.First) == (resource, place)
-            ? answer with { RetryAfterMs = 0, First = 0 }
+        && (answer.Resource, answer.RefusedOperation) == (resource, place)
+            ? answer with { RetryAfterMs = 0, RefusedOperation = 0 }
             : null;
 
     /// <summary>What the engine made of the next attempt to send a dead letter.</summary>
@@ -188,11 +188,11 @@ internal sealed class ModelEngine
 
         VirtualHostInfo before = Exchanges.VirtualHosts[host];
         RequestResult result = before.Epoch == request.Epoch ? Apply(request, operation)
-            : new RequestResult { Refusal = Refusal.StaleEpoch, Number = before.Epoch };
+            : new RequestResult { Refusal = Refusal.StaleEpoch, NextEpoch = before.Epoch };
         if (result.LacksSpace)
         {
             Exchanges.VirtualHosts[host] = before with { Epoch = before.Epoch + 1 };
-            return result with { Number = before.Epoch + 1 };
+            return result with { NextEpoch = before.Epoch + 1 };
         }
 
         return result;

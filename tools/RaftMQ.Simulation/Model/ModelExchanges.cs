@@ -111,7 +111,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         }
 
         VirtualHosts[VirtualHosts.IndexOf(existing)] = create.ApplyTo(existing);
-        return new RequestResult { Number = existing.Number, Count = isNew ? 1 : 0 };
+        return new RequestResult { Declared = new(existing.Number, isNew) };
     }
 
     public RequestResult Do(DeleteVirtualHost delete)
@@ -126,7 +126,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             int queues = engine.Queues.Count(queue => queue.Name.VirtualHost == host.Number);
             VirtualHosts[VirtualHosts.IndexOf(host)] = host with { IsDeleted = true };
             RemoveContents(host.Number, engine.Limits.WorkPerRequest);
-            return new RequestResult { Number = host.Number, Count = queues };
+            return new RequestResult { VirtualHostDeleted = new(host.Number, queues) };
         }
 
         return new RequestResult { Refusal = refusal };
@@ -174,9 +174,14 @@ internal sealed class ModelExchanges(ModelEngine engine)
                 ? Refusal.SettingsDiffer
             : existing is null && exchange.IsPredefined ? Refusal.Reserved
             : Refusal.None;
-        if (refusal != Refusal.None || existing is not null)
+        if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };
+        }
+
+        if (existing is not null)
+        {
+            return new RequestResult { Declared = new(0, IsNew: false) };
         }
 
         if (engine.Shared.Check(declare.VirtualHost, Resource.Exchanges, 1) is { Refusal: not Refusal.None } refused)
@@ -185,7 +190,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         }
 
         All.Add(exchange);
-        return new RequestResult { Count = 1 };
+        return new RequestResult { Declared = new(0, IsNew: true) };
     }
 
     public RequestResult Do(DeleteExchange delete)
@@ -197,7 +202,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             : delete.IfUnused && BindingsFrom(exchange).Any() ? Refusal.InUse
             : Refusal.None;
         return refusal == Refusal.None
-            ? new RequestResult { Count = Delete(exchange!) }
+            ? new RequestResult { ExchangeDeleted = new(Delete(exchange!)) }
             : new RequestResult { Refusal = refusal };
     }
 
@@ -237,7 +242,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             Bindings.Add(existing);
         }
 
-        return new RequestResult { Number = existing?.Number ?? 0, Count = changes ? 1 : 0 };
+        return new RequestResult { Changed = new(existing?.Number ?? 0, changes) };
     }
 
     /// <summary>A binding of a topic exchange counts once for each 16 words or part of them.</summary>

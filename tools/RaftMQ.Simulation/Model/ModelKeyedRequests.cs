@@ -35,14 +35,14 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
         int settled = engine.Results.Settled.Count;
         RequestResult result = engine.Do(operation);
         bool isSuccess = result.Refusal == Refusal.None
-            && (operation is not Take || result.Count > 0)
+            && (operation is not Take || result.Received.DeliveryCount > 0)
             && (operation is not Settle || engine.Results.Settled.Skip(settled).All(one => one == SettleResult.Done));
         if (isSuccess)
         {
             _keys.Add(new ModelKey(name, host, engine.NowMs, engine.Limits.IdempotencyKeyWindowMs)
             {
                 Operation = bytes,
-                Result = result with { FullQueue = null, Setting = QueueSetting.None, Limit = 0, Left = 0 },
+                Result = result with { FullQueue = null, Setting = QueueSetting.None, Limit = 0 },
                 Holder = operation is Take take ? consuming.HolderOf(take) : 0,
                 Published = operation is Transaction done ? [.. done.Publishes.Select(engine.Publishing.IdOf)] : [],
             });
@@ -62,20 +62,23 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
         {
             case Settle settle:
                 AddDone(settle);
-                return known.Result with { First = results.Settled.Count - settle.Receipts.Count };
+                return new RequestResult { Settled = new(results.Settled.Count - settle.Receipts.Count, settle.Receipts.Count) };
             case Transaction transaction:
                 transaction.Settles.ToList().ForEach(AddDone);
-                results.Published.AddRange(known.Published.Select(id => new RequestResult { IsDuplicate = true, Message = id }));
-                return known.Result with { First = results.Published.Count - known.Published.Count };
+                results.Published.AddRange(
+                    known.Published.Select(id => new RequestResult { IsDuplicate = true, Published = new(id, QueueCount: 0) }));
+                int publishes = known.Published.Count;
+                return new RequestResult { Committed = new(results.Published.Count - publishes, publishes) };
             case Take:
-                ModelMessage[] held = [.. engine.Queues.Where(queue => queue.Number == known.Result.Number)
+                uint queueId = known.Result.Received.QueueId;
+                ModelMessage[] held = [.. engine.Queues.Where(queue => queue.Number == queueId)
                     .SelectMany(queue => queue.HeldBy(known.Holder))];
                 results.Deliveries.AddRange(
-                    held.Select(message => new ModelDelivery(known.Result.Number, message with { UntilMs = 0 })));
+                    held.Select(message => new ModelDelivery(queueId, message with { UntilMs = 0 })));
                 return held.Length == 0 ? null
-                    : known.Result with { First = results.Deliveries.Count - held.Length, Count = held.Length };
-            case not null when known.Result.ContinueBelow != 0:
-                return known.Result with { Count = 0, ContinueFrom = 0 };
+                    : new RequestResult { Received = new(queueId, results.Deliveries.Count - held.Length, held.Length) };
+            case not null when known.Result is { Kind: ResultKind.Purged, Purged: { IsComplete: false } purged }:
+                return known.Result with { Purged = purged with { Messages = 0, ContinueFrom = 0 } };
             default:
                 return known.Result;
         }

@@ -52,7 +52,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
         if (refused.Refusal == Refusal.None)
         {
             Replace(existing, policy);
-            return new RequestResult { Count = 1 };
+            return new RequestResult { Changed = new(0, HasEffect: true) };
         }
 
         return refused;

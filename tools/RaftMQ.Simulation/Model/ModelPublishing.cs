@@ -79,7 +79,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
         ModelQueue[] queues = [.. all.Where(queue => FindId(queue, publish) is null)];
         if (queues.Length == 0 && all.Length > 0)
         {
-            return new RequestResult { IsDuplicate = true, Message = FindId(all[0], publish)!.Result.Message };
+            return new RequestResult { IsDuplicate = true, Published = FindId(all[0], publish)!.Result.Published };
         }
 
         if (queues.Length < all.Length)
@@ -98,7 +98,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
             {
                 Ids.Add(new ModelKey(
                     NameOf(queue, publish), publish.VirtualHost, engine.NowMs, queue.Settings.DeduplicationWindowMs)
-                { Result = new RequestResult { Message = id } });
+                { Result = new RequestResult { Published = new(id, QueueCount: 0) } });
             }
 
             queue.Add(message with
@@ -108,7 +108,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
             });
         }
 
-        return firstFull with { Refusal = Refusal.None, Message = id, Count = queues.Length };
+        return firstFull with { Refusal = Refusal.None, Published = new(id, queues.Length) };
     }
 
     /// <summary>Whether a full queue makes a dead letter of the message that it refuses.</summary>

@@ -61,7 +61,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         queue.UsedMs = engine.NowMs;
         engine.MarkChanged(queue);
-        return new RequestResult { Number = queue.Number, Count = isNew ? 1 : 0 };
+        return new RequestResult { Declared = new(queue.Number, isNew) };
     }
 
     public RequestResult Do(ChangeQueue change)
@@ -78,7 +78,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
         queue.UsedMs = change.Changes.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);
-        return new RequestResult { Number = queue.Number };
+        return new RequestResult { Declared = new(queue.Number, IsNew: false) };
     }
 
     public RequestResult Do(DeleteQueue delete)
@@ -96,7 +96,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         int count = delete.IgnoresDelivered ? queue!.Waiting.Count() : queue!.Messages.Count;
         Delete(queue);
-        return new RequestResult { Number = queue.Number, Count = count };
+        return new RequestResult { QueueDeleted = new(queue.Number, count) };
     }
 
     public RequestResult Do(PurgeQueue purge)
@@ -104,13 +104,13 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         (ModelQueue? queue, Refusal refusal) = engine.Find(purge.Queue, purge.Session);
         if (refusal != Refusal.None || (purge.Number != 0 && purge.Number != queue!.Number))
         {
-            return new RequestResult { Refusal = refusal };
+            return refusal == Refusal.None ? new RequestResult { Purged = default } : new RequestResult { Refusal = refusal };
         }
 
         ulong below = purge.Below == 0 ? queue!.NextSequence : purge.Below;
         (int count, bool isMoreLeft) = queue!.Purge(below, purge.IncludesParked);
         engine.MarkChanged(queue);
-        return new RequestResult { Number = queue.Number, Count = count, ContinueBelow = isMoreLeft ? below : 0 };
+        return new RequestResult { Purged = new(queue.Number, count, isMoreLeft ? below : 0) };
     }
 
     public RequestResult Do(RedriveQueue redrive)
@@ -118,7 +118,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         (ModelQueue? queue, Refusal refusal) = engine.Find(redrive.Queue, redrive.Session);
         if (refusal != Refusal.None || (redrive.Number != 0 && redrive.Number != queue!.Number))
         {
-            return new RequestResult { Refusal = refusal };
+            return refusal == Refusal.None ? new RequestResult { Purged = default } : new RequestResult { Refusal = refusal };
         }
 
         ulong below = redrive.Below == 0 ? queue!.NextSequence : redrive.Below;
@@ -126,13 +126,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         (int count, ulong next) = redrive.ToSource
             ? queue!.RedriveToSource(redrive.From, below)
             : queue!.Redrive(redrive.From, below);
-        return new RequestResult
-        {
-            Number = queue.Number,
-            Count = count,
-            ContinueBelow = next == 0 ? 0 : below,
-            ContinueFrom = next,
-        };
+        return new RequestResult { Purged = new(queue.Number, count, next == 0 ? 0 : below, next) };
     }
 
     /// <summary>Deletes a queue with all that is in it.</summary>

@@ -43,7 +43,7 @@ internal sealed class ModelRuns(ModelEngine engine)
         Do(new EndRun(open.Former));
         All.RemoveAll(run => run.Node == open.Node);
         All.Add(new RunInfo(open.Node, ++_lastRun, open.Nonce, 0, HasEnded: false) { LostAfterMs = open.LostAfterMs });
-        return new RequestResult { Number = _lastRun };
+        return new RequestResult { RunOpened = new(_lastRun) };
     }
 
     public RequestResult Do(EndRun end)

@@ -28,7 +28,7 @@ internal sealed class ModelTransactions(ModelEngine engine)
             engine.Results.Published.Add(engine.Publishing.Store(publish));
         }
 
-        return new RequestResult { First = first, Count = transaction.Publishes.Count };
+        return new RequestResult { Committed = new(first, transaction.Publishes.Count) };
     }
 
     private RequestResult Check(Transaction transaction)
@@ -54,7 +54,7 @@ internal sealed class ModelTransactions(ModelEngine engine)
                 if (queue?.CheckReceipt(receipt, settle.Outcome) != SettleResult.Done
                     || !settled.Add((settle.Queue, receipt.Position)))
                 {
-                    return new RequestResult { Refusal = Refusal.StaleReceipt, First = i };
+                    return new RequestResult { Refusal = Refusal.StaleReceipt, RefusedOperation = i };
                 }
 
                 if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
@@ -73,13 +73,13 @@ internal sealed class ModelTransactions(ModelEngine engine)
             RequestResult refused = engine.Publishing.Check(transaction.Publishes[i], changes, place);
             if (refused.Refusal != Refusal.None)
             {
-                return refused with { First = place };
+                return refused with { RefusedOperation = place };
             }
 
             routed += engine.Publishing.Route(transaction.Publishes[i]).Length;
             if (routed > MaxRouted)
             {
-                return new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = MaxRouted, First = place };
+                return new RequestResult { Refusal = Refusal.TooManyRoutedMessages, Limit = MaxRouted, RefusedOperation = place };
             }
         }
 

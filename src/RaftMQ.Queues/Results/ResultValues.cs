@@ -1,0 +1,122 @@
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Queues.Results;
+
+/// <summary>Which value a <see cref="RequestResult"/> holds. The kind is never stored.</summary>
+public enum ResultKind : byte
+{
+    /// <summary>The request was refused, or its operation returns no value.</summary>
+    None,
+
+    /// <inheritdoc cref="Results.Published"/>
+    Published,
+
+    /// <inheritdoc cref="Results.Received"/>
+    Received,
+
+    /// <inheritdoc cref="Results.Settled"/>
+    Settled,
+
+    /// <inheritdoc cref="Results.Committed"/>
+    Committed,
+
+    /// <inheritdoc cref="Results.Subscribed"/>
+    Subscribed,
+
+    /// <inheritdoc cref="Results.Declared"/>
+    Declared,
+
+    /// <inheritdoc cref="Results.Changed"/>
+    Changed,
+
+    /// <inheritdoc cref="Results.Purged"/>
+    Purged,
+
+    /// <inheritdoc cref="Results.QueueDeleted"/>
+    QueueDeleted,
+
+    /// <inheritdoc cref="Results.ExchangeDeleted"/>
+    ExchangeDeleted,
+
+    /// <inheritdoc cref="Results.VirtualHostDeleted"/>
+    VirtualHostDeleted,
+
+    /// <inheritdoc cref="Results.RunOpened"/>
+    RunOpened,
+}
+
+/// <summary>The result of a <see cref="Publish"/>.</summary>
+/// <param name="QueueCount">How many queues stored the message. A direct reply counts as 1.</param>
+public readonly record struct Published(MessageId Id, int QueueCount);
+
+/// <summary>Identifies a published message in the cluster, whatever queues it is in.</summary>
+/// <param name="Entry">The log index of its entry.</param>
+/// <param name="Offset">Where the message begins in that entry, in bytes.</param>
+public readonly record struct MessageId(ulong Entry, uint Offset);
+
+/// <summary>The result of a <see cref="Take"/>.</summary>
+/// <param name="FirstDelivery">An index into <see cref="EngineResults.Deliveries"/>.</param>
+/// <param name="ReadyCount">For a receive with a consumer: how many messages are still ready, at most 2³² − 1.</param>
+public readonly record struct Received(uint QueueId, int FirstDelivery = 0, int DeliveryCount = 0, uint ReadyCount = 0)
+{
+    /// <summary>The part of <see cref="EngineResults.Deliveries"/> that the request received.</summary>
+    public Range Deliveries => FirstDelivery..(FirstDelivery + DeliveryCount);
+}
+
+/// <summary>The result of a <see cref="Settle"/>.</summary>
+/// <param name="FirstReceipt">An index into <see cref="EngineResults.Settled"/>.</param>
+public readonly record struct Settled(int FirstReceipt, int ReceiptCount)
+{
+    /// <summary>The part of <see cref="EngineResults.Settled"/> that has the results of the receipts.</summary>
+    public Range Receipts => FirstReceipt..(FirstReceipt + ReceiptCount);
+}
+
+/// <summary>The result of a <see cref="Transaction"/>.</summary>
+/// <param name="FirstPublish">An index into <see cref="EngineResults.Published"/>.</param>
+public readonly record struct Committed(int FirstPublish, int PublishCount)
+{
+    /// <summary>The part of <see cref="EngineResults.Published"/> that has the results of the publishes.</summary>
+    public Range Publishes => FirstPublish..(FirstPublish + PublishCount);
+}
+
+/// <summary>The result of a <see cref="Subscribe"/>.</summary>
+public readonly record struct Subscribed(uint QueueId);
+
+/// <summary>The result of declaring or changing a queue, an exchange, a virtual host, a user or a permission.</summary>
+/// <param name="Id">The id of the queue or virtual host; 0 for the others.</param>
+/// <param name="IsNew">Whether the request created the object.</param>
+public readonly record struct Declared(uint Id, bool IsNew);
+
+/// <summary>The result of a <see cref="Bind"/> or a <see cref="SetPolicy"/>.</summary>
+/// <param name="Id">The id of the binding; 0 for a policy, or if there was no binding to remove.</param>
+/// <param name="HasEffect">Whether the binding was added or removed. Setting a policy always has an effect.</param>
+public readonly record struct Changed(uint Id, bool HasEffect);
+
+/// <summary>
+/// The result of a <see cref="PurgeQueue"/> or a <see cref="RedriveQueue"/>. One request processes a limited number of messages.
+/// </summary>
+/// <param name="QueueId">0 if the request continued the work on a queue that has been deleted since.</param>
+/// <param name="Messages">How many messages this request removed or redrove.</param>
+/// <param name="ContinueBelow">0 if the work is complete. Otherwise send the operation again, with this value as its Below and
+/// <paramref name="QueueId"/> as its Number.</param>
+/// <param name="ContinueFrom">For a redrive that continues: its From, the position of the next message.</param>
+public readonly record struct Purged(uint QueueId, int Messages, ulong ContinueBelow = 0, ulong ContinueFrom = 0)
+{
+    /// <summary>Whether no further request is needed.</summary>
+    public bool IsComplete => ContinueBelow == 0;
+}
+
+/// <summary>The result of a <see cref="DeleteQueue"/>.</summary>
+/// <param name="Messages">How many messages the queue had; see <see cref="DeleteQueue.IgnoresDelivered"/>.</param>
+public readonly record struct QueueDeleted(uint Id, int Messages);
+
+/// <summary>The result of a <see cref="DeleteExchange"/>.</summary>
+/// <param name="Bindings">How many bindings led from the exchange or to it.</param>
+public readonly record struct ExchangeDeleted(int Bindings);
+
+/// <summary>The result of a <see cref="DeleteVirtualHost"/>.</summary>
+/// <param name="Queues">How many queues the virtual host had.</param>
+public readonly record struct VirtualHostDeleted(uint Id, int Queues);
+
+/// <summary>The result of an <see cref="OpenRun"/>.</summary>
+public readonly record struct RunOpened(uint Id);
