@@ -1,9 +1,11 @@
 using System.Net;
+using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Node;
 using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker.Security;
@@ -62,16 +64,19 @@ public sealed partial class AuditLog
     /// <summary>Records an operation that has changed something, or may have.</summary>
     internal void Record(Caller caller, IOperation operation, in OperationResult result)
     {
+        AuditedChange change = operation.ChangeOf(result.Reply);
         string? outcome = result.Outcome switch
         {
-            RequestOutcome.Replied => ChangeText.ChangedNothing(operation, result.Reply) ? null : "done",
+            RequestOutcome.Replied => change.HasEffect && result.Reply is { Refusal: Refusal.None, IsDuplicate: false }
+                ? "done"
+                : null,
             RequestOutcome.OutcomeUnknown or RequestOutcome.Cancelled => "unknown",
             _ => null,
         };
         if (outcome is not null)
         {
-            (string target, uint? host) = ChangeText.TargetOf(operation);
-            Write(caller, ChangeText.ActionOf(operation), target, host is { } number ? NameOf(number) : "", outcome);
+            string host = change.VirtualHost is { } id ? NameOf(id) : "";
+            Write(caller, change.Action ?? KebabCase(operation.Kind), change.Target, host, outcome);
         }
     }
 
@@ -81,10 +86,13 @@ public sealed partial class AuditLog
 
     private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
     {
-        string login = caller.Login.TokenId is { } id ? $"token {id}" : ChangeText.NameOf(caller.Login.Method);
+        string login = caller.Login.TokenId is { } id ? $"token {id}" : KebabCase(caller.Login.Method);
         target = OneLine(target);
         LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
     }
+
+    /// <summary>For example <c>declare-queue</c>.</summary>
+    private static string KebabCase(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 
     /// <summary>Clients choose these texts, and must not write log lines of their own.</summary>
     private static string OneLine(string text) =>

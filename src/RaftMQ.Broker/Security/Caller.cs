@@ -13,7 +13,7 @@ namespace RaftMQ.Broker.Security;
 
 /// <summary>
 /// A client that has logged in. Protocols let it check each request of the client with
-/// <see cref="PermissionTable"/>. Each check uses the users as they are then.
+/// <see cref="IOperation.MissingPermission"/>. Each check uses the users as they are then.
 /// </summary>
 public sealed class Caller
 {
@@ -100,7 +100,7 @@ public sealed class Caller
         Func<uint, QueueName?> queues = await _access.QueueNumbers.FindAsync(operation, cancellation);
         await RequireAsync(
             (operation, queues),
-            static (rights, wanted) => PermissionTable.Missing(rights, wanted.operation, wanted.queues),
+            static (rights, wanted) => wanted.operation.MissingPermission(rights with { SettledQueues = wanted.queues }),
             cancellation);
     }
 
@@ -116,7 +116,7 @@ public sealed class Caller
     /// <param name="cancellation">The client has gone.</param>
     /// <exception cref="ProblemException">It is refused.</exception>
     public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
-        Role == UserRole.Admin && !ChangeText.IsChange(request.Kind)
+        Role == UserRole.Admin && !OperationTraits.Of(request.Kind).IsAudited
             ? _access.Node.SubmitAsync(AsSender(request), cancellation)
             : SubmitAsync(request, null, cancellation);
 
@@ -129,7 +129,7 @@ public sealed class Caller
     {
         await RequireAsync(request, cancellation);
         OperationResult result = await _access.Node.SubmitAsync(AsSender(request), consumer, cancellation);
-        if (ChangeText.IsChange(request.Kind))
+        if (OperationTraits.Of(request.Kind).IsAudited)
         {
             _access.Audit.Record(this, Request.Decode(request.Encoded), result);
         }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
@@ -12,7 +13,7 @@ namespace RaftMQ.Broker.Security;
 /// <param name="User">The name of the user.</param>
 /// <param name="Role">Its role.</param>
 /// <param name="Accounts">Its permissions are among these.</param>
-internal readonly record struct Rights(string User, UserRole Role, Accounts Accounts)
+internal readonly record struct Rights(string User, UserRole Role, Accounts Accounts) : IRights
 {
     /// <summary>A pattern that needs longer for a name does not fit it.</summary>
     private static readonly TimeSpan _matchTime = TimeSpan.FromMilliseconds(250);
@@ -20,9 +21,16 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>An entry goes when its pattern leaves the state.</summary>
     private static readonly ConditionalWeakTable<string, Regex> _compiled = [];
 
+    /// <summary>The names of the queues that the checked operation settles; see <see cref="QueueNumbers"/>.</summary>
+    public Func<uint, QueueName?>? SettledQueues { get; init; }
+
+    public bool MayPublishWithQueuePermission => Accounts.FindUser(User)?.Tags is null;
+
     /// <summary>Compiles a pattern.</summary>
     /// <exception cref="ArgumentException">It is not a regular expression.</exception>
     public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, _matchTime);
+
+    public QueueName? NameOfSettledQueue(uint id) => SettledQueues!(id);
 
     public string? MissingRole(UserRole role) => Role >= role ? null : $"\"{User}\" needs the role {UserRules.NameOf(role)}";
 
@@ -30,10 +38,6 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         Role == UserRole.Admin || Accounts.FindPermission(User, virtualHost) is not null ? null
             : $"\"{User}\" has no permission in this virtual host";
 
-    /// <param name="access">What it wants to do.</param>
-    /// <param name="kind">"queue" or "exchange".</param>
-    /// <param name="virtualHost">The number of the virtual host.</param>
-    /// <param name="utf8Name">The name of the queue or exchange.</param>
     public string? Missing(Access access, string kind, uint virtualHost, ReadOnlyMemory<byte> utf8Name)
     {
         if (Role == UserRole.Admin)
@@ -67,12 +71,4 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
             return false;
         }
     }
-}
-
-/// <summary>The three patterns of a <see cref="Permission"/>.</summary>
-internal enum Access
-{
-    Configure,
-    Write,
-    Read,
 }

@@ -213,7 +213,7 @@ internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempot
     public static IReadOnlyList<RequestReport> AllOf(Batch batch) =>
     [
         .. batch.WithUsers().Select(sent => new RequestReport(
-            EntryText.NameOf(sent.Request.Kind), EntryText.QueueOf(sent.Request), !sent.Request.Key.IsEmpty,
+            EntryText.NameOf(sent.Request.Kind), sent.Request.ReadOperation().QueueText, !sent.Request.Key.IsEmpty,
             sent.User.IsEmpty ? null : sent.User.ToString())),
     ];
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Entries;
 
@@ -51,9 +52,10 @@ public readonly struct Batch
         while (requests.MoveNext())
         {
             Request request = requests.Current;
-            bool fits = run != 0 ? !OperationFormat.MustStandAlone(request.Kind)
-                : OperationFormat.MayStandAlone(request.Kind) && count == 0 && request.Key.IsEmpty;
-            if (!fits || ++count > BatchWriter.MaxRequests)
+            Placement placement = request.Type.Traits.Placement;
+            bool isAllowed = run != 0 ? placement != Placement.Alone
+                : placement != Placement.InRun && count == 0 && request.Key.IsEmpty;
+            if (!isAllowed || ++count > BatchWriter.MaxRequests)
             {
                 return false;
             }

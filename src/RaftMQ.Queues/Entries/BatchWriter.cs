@@ -95,7 +95,7 @@ public sealed class BatchWriter
     public static byte[] Alone<T>(in T operation)
         where T : IOperation
     {
-        if (!OperationFormat.MayStandAlone(operation.Kind))
+        if (OperationTraits.Of(operation.Kind).Placement == Placement.InRun)
         {
             throw new ArgumentException($"{operation.Kind} belongs to a run", nameof(operation));
         }

@@ -47,6 +47,8 @@ public readonly struct Request
     /// <summary>Its operation, from after the kind.</summary>
     internal PayloadReader Reader => new(_payload, _start + 1);
 
+    internal OperationType Type => OperationType.Find(Kind)!;
+
     /// <summary>The bytes of a request, for <see cref="BatchWriter.TryAdd"/>.</summary>
     /// <param name="operation">The operation.</param>
     /// <param name="key">At most 255 bytes; empty for none.</param>
@@ -91,12 +93,8 @@ public readonly struct Request
         }
     }
 
-    /// <summary>The operation. The engine reads the frequent ones without allocating.</summary>
-    public IOperation ReadOperation()
-    {
-        PayloadReader reader = Reader;
-        return OperationFormat.Read(Kind, ref reader)!;
-    }
+    /// <summary>Reads and boxes the operation.</summary>
+    public IOperation ReadOperation() => Type.ReadBoxed(Reader);
 
     /// <summary>Reads a request that ends where <paramref name="payload"/> ends.</summary>
     /// <param name="payload">The payload of the entry, up to the end of the request.</param>
@@ -120,9 +118,14 @@ public readonly struct Request
             return true;
         }
 
-        reader.Require(key.IsEmpty || OperationFormat.MayHaveKey(kind));
+        if (OperationType.Find(kind) is not { } type)
+        {
+            return false;
+        }
+
+        reader.Require(key.IsEmpty || type.Traits.MayHaveKey);
         reader.Require(epoch is null || kind == OperationKind.Publish);
-        OperationFormat.Check(kind, ref reader);
+        type.Check(ref reader);
         return reader.IsValid && reader.IsAtEnd;
     }
 }

@@ -1,16 +1,32 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Adds a token, and removes those that have expired.</summary>
 /// <param name="Token">The token.</param>
-public readonly record struct AddToken(Token Token) : IOperation
+public readonly record struct AddToken(Token Token) : IOperation<AddToken>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.AddToken;
 
+    static OperationTraits IOperation<AddToken>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{Token.Id} for {Token.User}", null);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Accounts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer) => ((IAccountRecord)Token).Write(writer);
 
-    internal static AddToken Read(ref PayloadReader reader) => new(Token.Read(ref reader));
+    static AddToken IOperation<AddToken>.Read(ref PayloadReader reader) => new(Token.Read(ref reader));
 }

@@ -1,5 +1,8 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -11,7 +14,7 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Exchange">The exchange.</param>
 /// <param name="Target">The queue or exchange that gets the messages.</param>
 /// <param name="RoutingKey">The routing key, or the pattern for a topic exchange.</param>
-public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey) : IOperation
+public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey) : IOperation<Bind>
 {
     /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
     public const int MaxArgumentBytes = 16 * 1024;
@@ -41,6 +44,26 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Bind;
 
+    static OperationTraits IOperation<Bind>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);
+
+    bool IOperation.NeedsSpace => !Removes;
+
+    uint IOperation.ChargedVirtualHost => VirtualHost;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) =>
+        rights.Missing(Access.Write, ToExchange ? "exchange" : "queue", VirtualHost, Target.Bytes)
+        ?? rights.MissingOnExchange(Access.Read, VirtualHost, Exchange);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new($"{Exchange} to {Target} with \"{RoutingKey}\"", VirtualHost, result.Changed.HasEffect)
+        {
+            Action = Removes ? "unbind" : null,
+        };
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Topology.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Number(VirtualHost);
@@ -65,7 +88,7 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
         return parts;
     }
 
-    internal static Bind Read(ref PayloadReader reader) =>
+    static Bind IOperation<Bind>.Read(ref PayloadReader reader) =>
         new(reader.SmallNumber(), reader.Text(), reader.Text(), reader.Text())
         {
             ToExchange = reader.Flag(),

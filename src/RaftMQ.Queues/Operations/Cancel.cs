@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -6,10 +9,25 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Consumer">The number of the consumer within the run of the batch.</param>
 /// <param name="ReturnHeld">Whether its messages return at once. Otherwise it keeps them until they
 /// are settled.</param>
-public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperation
+public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperation<Cancel>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Cancel;
+
+    static OperationTraits IOperation<Cancel>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    // A connection can only name its own consumers.
+    string? IOperation.MissingPermission(IRights rights) => null;
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Subscribing.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -17,5 +35,5 @@ public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperatio
         writer.Flag(ReturnHeld);
     }
 
-    internal static Cancel Read(ref PayloadReader reader) => new(reader.SmallNumber(), reader.Flag());
+    static Cancel IOperation<Cancel>.Read(ref PayloadReader reader) => new(reader.SmallNumber(), reader.Flag());
 }

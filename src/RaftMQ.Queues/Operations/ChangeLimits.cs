@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -6,12 +9,26 @@ namespace RaftMQ.Queues.Operations;
 /// Changes limits. They hold for the requests that follow; what is above a new limit stays.
 /// </summary>
 /// <param name="Changes">The new values.</param>
-public readonly record struct ChangeLimits(LimitChanges Changes) : IOperation
+public readonly record struct ChangeLimits(LimitChanges Changes) : IOperation<ChangeLimits>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeLimits;
 
+    static OperationTraits IOperation<ChangeLimits>.Traits => new(Placement.InRunOrAlone, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Operator);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Changes.ToString(), null);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer) => Changes.Write(writer);
 
-    internal static ChangeLimits Read(ref PayloadReader reader) => new(LimitChanges.Read(ref reader));
+    static ChangeLimits IOperation<ChangeLimits>.Read(ref PayloadReader reader) => new(LimitChanges.Read(ref reader));
 }

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -10,10 +13,28 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Changes">The new values.</param>
 /// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
 /// none.</param>
-public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Changes, uint Session = 0) : IOperation
+public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Changes, uint Session = 0) : IOperation<ChangeQueue>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeQueue;
+
+    static OperationTraits IOperation<ChangeQueue>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    // An empty change is a passive declaration.
+    string? IOperation.MissingPermission(IRights rights) => Changes.IsEmpty
+        ? rights.MissingVirtualHost(Queue.VirtualHost)
+        : rights.MissingToConfigure(Queue, Changes.ApplyTo(QueueSettings.Default));
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{Queue}: {Changes}", Queue.VirtualHost, !Changes.IsEmpty);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Queues.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -22,7 +43,7 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
         Changes.Write(writer);
     }
 
-    internal static ChangeQueue Read(ref PayloadReader reader)
+    static ChangeQueue IOperation<ChangeQueue>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         uint session = reader.SmallNumber();

@@ -1,14 +1,32 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Changes limits of a virtual host. They hold for later requests; what is above a new limit stays.</summary>
 /// <param name="VirtualHost">The number of the virtual host.</param>
 /// <param name="Changes">The new values; null removes a limit. Other limits stay.</param>
-public readonly record struct ChangeVirtualHostLimits(uint VirtualHost, ResourceLimits Changes) : IOperation
+public readonly record struct ChangeVirtualHostLimits(uint VirtualHost, ResourceLimits Changes)
+    : IOperation<ChangeVirtualHostLimits>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeVirtualHostLimits;
+
+    static OperationTraits IOperation<ChangeVirtualHostLimits>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Changes.ToString(), VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -16,6 +34,6 @@ public readonly record struct ChangeVirtualHostLimits(uint VirtualHost, Resource
         Changes.Write(writer);
     }
 
-    internal static ChangeVirtualHostLimits Read(ref PayloadReader reader) =>
+    static ChangeVirtualHostLimits IOperation<ChangeVirtualHostLimits>.Read(ref PayloadReader reader) =>
         new(reader.SmallNumber(), ResourceLimits.Read(ref reader));
 }

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -6,7 +9,7 @@ namespace RaftMQ.Queues.Operations;
 /// Creates a virtual host with its predefined exchanges. If it exists, only its default queue type may change.
 /// </summary>
 /// <param name="Name">Its name.</param>
-public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation
+public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<CreateVirtualHost>
 {
     /// <summary>Classic or quorum sets <see cref="VirtualHostInfo.DefaultQueueType"/>. Native leaves it as it is.</summary>
     public QueueType DefaultQueueType { get; init; }
@@ -14,13 +17,28 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.CreateVirtualHost;
 
+    static OperationTraits IOperation<CreateVirtualHost>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
+
+    bool IOperation.NeedsSpace => true;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Name.ToString(), null, result.Declared.IsNew);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Text(Name);
         writer.Number((long)DefaultQueueType);
     }
 
-    internal static CreateVirtualHost Read(ref PayloadReader reader) =>
+    static CreateVirtualHost IOperation<CreateVirtualHost>.Read(ref PayloadReader reader) =>
         new(reader.Text()) { DefaultQueueType = (QueueType)reader.Number((long)QueueType.Quorum) };
 
     /// <summary>A new or existing virtual host after this operation.</summary>

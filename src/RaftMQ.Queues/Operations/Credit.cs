@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -7,13 +10,28 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Consumer">The number of the consumer within the run of the batch.</param>
 /// <param name="Messages">The new credit, 0 to 65,535.</param>
-public readonly record struct Credit(uint Consumer, int Messages) : IOperation
+public readonly record struct Credit(uint Consumer, int Messages) : IOperation<Credit>
 {
     /// <summary>What <see cref="Messages"/> limits.</summary>
     public CreditMode Mode { get; init; }
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Credit;
+
+    static OperationTraits IOperation<Credit>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    // A connection can only name its own consumers.
+    string? IOperation.MissingPermission(IRights rights) => null;
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Subscribing.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -22,10 +40,11 @@ public readonly record struct Credit(uint Consumer, int Messages) : IOperation
         writer.Byte((byte)Mode);
     }
 
-    internal static Credit Read(ref PayloadReader reader) => new(reader.SmallNumber(), (int)reader.Number(Subscribe.MaxCredit))
-    {
-        Mode = (CreditMode)reader.Number((long)CreditMode.More),
-    };
+    static Credit IOperation<Credit>.Read(ref PayloadReader reader) =>
+        new(reader.SmallNumber(), (int)reader.Number(Subscribe.MaxCredit))
+        {
+            Mode = (CreditMode)reader.Number((long)CreditMode.More),
+        };
 }
 
 /// <summary>What the credit of a consumer limits. The numbers are part of the log format.</summary>

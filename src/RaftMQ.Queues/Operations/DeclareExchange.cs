@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -8,10 +11,29 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="VirtualHost">The number of the virtual host.</param>
 /// <param name="Exchange">Its name.</param>
 /// <param name="Settings">Its settings.</param>
-public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchange, ExchangeSettings Settings) : IOperation
+public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchange, ExchangeSettings Settings)
+    : IOperation<DeclareExchange>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeclareExchange;
+
+    static OperationTraits IOperation<DeclareExchange>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
+
+    bool IOperation.NeedsSpace => true;
+
+    uint IOperation.ChargedVirtualHost => VirtualHost;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) =>
+        rights.MissingOnExchange(Access.Configure, VirtualHost, Exchange) ?? (Settings.Alternate.IsEmpty ? null
+            : rights.MissingOnExchange(Access.Read, VirtualHost, Exchange)
+                ?? rights.MissingOnExchange(Access.Write, VirtualHost, Settings.Alternate));
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Exchange.ToString(), VirtualHost, result.Declared.IsNew);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Topology.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -20,6 +42,6 @@ public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchang
         Settings.Write(writer);
     }
 
-    internal static DeclareExchange Read(ref PayloadReader reader) =>
+    static DeclareExchange IOperation<DeclareExchange>.Read(ref PayloadReader reader) =>
         new(reader.SmallNumber(), reader.Text(), ExchangeSettings.Read(ref reader));
 }

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -9,7 +12,8 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Declaration">Its type and arguments.</param>
 /// <param name="Owner">The number of the session that has it alone, within the run of the batch; 0
 /// for none.</param>
-public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Declaration, uint Owner = 0) : IOperation
+public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Declaration, uint Owner = 0)
+    : IOperation<DeclareQueue>
 {
     /// <summary>Declares a queue by its settings, as <c>/v1</c> does.</summary>
     public DeclareQueue(QueueName Queue, QueueSettings Settings, uint Owner = 0)
@@ -29,6 +33,22 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeclareQueue;
 
+    static OperationTraits IOperation<DeclareQueue>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
+
+    bool IOperation.NeedsSpace => true;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) =>
+        MustExist ? rights.MissingOnQueue(Access.Configure, Queue) : rights.MissingToConfigure(Queue, Settings);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Queue.ToString(), Queue.VirtualHost, result.Declared.IsNew);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Queues.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Name(Queue);
@@ -38,7 +58,7 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
         Declaration.Write(writer);
     }
 
-    internal static DeclareQueue Read(ref PayloadReader reader)
+    static DeclareQueue IOperation<DeclareQueue>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         uint owner = reader.SmallNumber();

@@ -1,17 +1,35 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes an exchange with all its bindings.</summary>
 /// <param name="VirtualHost">The number of the virtual host.</param>
 /// <param name="Exchange">Its name.</param>
-public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange) : IOperation
+public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange) : IOperation<DeleteExchange>
 {
     /// <summary>Whether it is refused if a binding leads from the exchange.</summary>
     public bool IfUnused { get; init; }
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteExchange;
+
+    static OperationTraits IOperation<DeleteExchange>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.ExchangeDeleted, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => VirtualHost;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingOnExchange(Access.Configure, VirtualHost, Exchange);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Exchange.ToString(), VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Topology.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -20,6 +38,6 @@ public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange
         writer.Flag(IfUnused);
     }
 
-    internal static DeleteExchange Read(ref PayloadReader reader) =>
+    static DeleteExchange IOperation<DeleteExchange>.Read(ref PayloadReader reader) =>
         new(reader.SmallNumber(), reader.Text()) { IfUnused = reader.Flag() };
 }

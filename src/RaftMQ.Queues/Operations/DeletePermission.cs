@@ -1,14 +1,31 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Takes a virtual host away from a user.</summary>
 /// <param name="User">The name of the user.</param>
 /// <param name="VirtualHost">The number of the virtual host.</param>
-public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation
+public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation<DeletePermission>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeletePermission;
+
+    static OperationTraits IOperation<DeletePermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(User, VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Accounts.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -16,5 +33,6 @@ public readonly record struct DeletePermission(string User, uint VirtualHost) : 
         writer.Number(VirtualHost);
     }
 
-    internal static DeletePermission Read(ref PayloadReader reader) => new(reader.String(), reader.SmallNumber());
+    static DeletePermission IOperation<DeletePermission>.Read(ref PayloadReader reader) =>
+        new(reader.String(), reader.SmallNumber());
 }

@@ -1,17 +1,34 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes a policy.</summary>
 /// <param name="VirtualHost">The number of the virtual host.</param>
 /// <param name="Policy">Its name.</param>
-public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : IOperation
+public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : IOperation<DeletePolicy>
 {
     /// <summary>Whether it is an operator policy.</summary>
     public bool IsOperator { get; init; }
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeletePolicy;
+
+    static OperationTraits IOperation<DeletePolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.None, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => VirtualHost;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(IsOperator ? UserRole.Admin : UserRole.Operator);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Policy.ToString(), VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -20,6 +37,6 @@ public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : 
         writer.Flag(IsOperator);
     }
 
-    internal static DeletePolicy Read(ref PayloadReader reader) =>
+    static DeletePolicy IOperation<DeletePolicy>.Read(ref PayloadReader reader) =>
         new(reader.SmallNumber(), reader.Text()) { IsOperator = reader.Flag() };
 }

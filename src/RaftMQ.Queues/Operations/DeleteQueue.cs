@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -6,7 +9,7 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Queue">Its name.</param>
 /// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
 /// none.</param>
-public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : IOperation
+public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : IOperation<DeleteQueue>
 {
     /// <summary>Whether it is refused if the queue has subscribed consumers.</summary>
     public bool IfUnused { get; init; }
@@ -20,6 +23,21 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteQueue;
 
+    static OperationTraits IOperation<DeleteQueue>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.QueueDeleted, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Configure, Queue);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Queue.ToString(), Queue.VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Queues.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Name(Queue);
@@ -29,7 +47,7 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
         writer.Flag(IgnoresDelivered);
     }
 
-    internal static DeleteQueue Read(ref PayloadReader reader)
+    static DeleteQueue IOperation<DeleteQueue>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         return new DeleteQueue(queue, reader.SmallNumber())

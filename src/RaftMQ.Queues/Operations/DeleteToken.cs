@@ -1,15 +1,32 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Revokes a token.</summary>
 /// <param name="Id">Its id.</param>
-public readonly record struct DeleteToken(string Id) : IOperation
+public readonly record struct DeleteToken(string Id) : IOperation<DeleteToken>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteToken;
 
+    static OperationTraits IOperation<DeleteToken>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Id, null);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Accounts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer) => writer.String(Id);
 
-    internal static DeleteToken Read(ref PayloadReader reader) => new(reader.String());
+    static DeleteToken IOperation<DeleteToken>.Read(ref PayloadReader reader) => new(reader.String());
 }

@@ -1,15 +1,32 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes a user with its permissions and tokens.</summary>
 /// <param name="Name">Its name.</param>
-public readonly record struct DeleteUser(string Name) : IOperation
+public readonly record struct DeleteUser(string Name) : IOperation<DeleteUser>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteUser;
 
+    static OperationTraits IOperation<DeleteUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Name, null);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Accounts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer) => writer.String(Name);
 
-    internal static DeleteUser Read(ref PayloadReader reader) => new(reader.String());
+    static DeleteUser IOperation<DeleteUser>.Read(ref PayloadReader reader) => new(reader.String());
 }

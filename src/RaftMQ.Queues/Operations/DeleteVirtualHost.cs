@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -6,7 +9,7 @@ namespace RaftMQ.Queues.Operations;
 /// Deletes a virtual host with all that is in it. <see cref="AdvanceTime"/> goes on with what is too much for one request.
 /// </summary>
 /// <param name="Name">Its name.</param>
-public readonly record struct DeleteVirtualHost(Utf8Text Name) : IOperation
+public readonly record struct DeleteVirtualHost(Utf8Text Name) : IOperation<DeleteVirtualHost>
 {
     /// <summary>Whether it is refused if the virtual host has a queue.</summary>
     public bool IfEmpty { get; init; }
@@ -14,11 +17,27 @@ public readonly record struct DeleteVirtualHost(Utf8Text Name) : IOperation
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteVirtualHost;
 
+    static OperationTraits IOperation<DeleteVirtualHost>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.VirtualHostDeleted, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Name.ToString(), null);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Text(Name);
         writer.Flag(IfEmpty);
     }
 
-    internal static DeleteVirtualHost Read(ref PayloadReader reader) => new(reader.Text()) { IfEmpty = reader.Flag() };
+    static DeleteVirtualHost IOperation<DeleteVirtualHost>.Read(ref PayloadReader reader) =>
+        new(reader.Text()) { IfEmpty = reader.Flag() };
 }

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -7,12 +10,26 @@ namespace RaftMQ.Queues.Operations;
 /// exclusive queues are deleted.
 /// </summary>
 /// <param name="Run">The number of the run.</param>
-public readonly record struct EndRun(uint Run) : IOperation
+public readonly record struct EndRun(uint Run) : IOperation<EndRun>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.EndRun;
 
+    static OperationTraits IOperation<EndRun>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Runs.Execute(this);
+
     void IOperation.Write(PayloadWriter writer) => writer.Number(Run);
 
-    internal static EndRun Read(ref PayloadReader reader) => new(reader.SmallNumber());
+    static EndRun IOperation<EndRun>.Read(ref PayloadReader reader) => new(reader.SmallNumber());
 }

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -6,10 +9,25 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Session">The number of the session within the run of the batch, from 1.</param>
 /// <param name="Lost">Whether the client went without closing. Then each message that its consumers
 /// hold counts a failure.</param>
-public readonly record struct EndSession(uint Session, bool Lost) : IOperation
+public readonly record struct EndSession(uint Session, bool Lost) : IOperation<EndSession>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.EndSession;
+
+    static OperationTraits IOperation<EndSession>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    // A connection can only name its own session.
+    string? IOperation.MissingPermission(IRights rights) => null;
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Runs.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -17,7 +35,7 @@ public readonly record struct EndSession(uint Session, bool Lost) : IOperation
         writer.Flag(Lost);
     }
 
-    internal static EndSession Read(ref PayloadReader reader)
+    static EndSession IOperation<EndSession>.Read(ref PayloadReader reader)
     {
         var end = new EndSession(reader.SmallNumber(), reader.Flag());
         reader.Require(end.Session != 0);

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -9,13 +12,27 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Node">The node.</param>
 /// <param name="Former">The number of its last run, or 0 if it never had one.</param>
 /// <param name="Nonce">What the process chose to recognise its run.</param>
-public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOperation
+public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOperation<OpenRun>
 {
     /// <inheritdoc cref="RunInfo.LostAfterMs"/>
     public uint LostAfterMs { get; init; }
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.OpenRun;
+
+    static OperationTraits IOperation<OpenRun>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Runs.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -25,6 +42,6 @@ public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOp
         writer.Number(LostAfterMs);
     }
 
-    internal static OpenRun Read(ref PayloadReader reader) =>
+    static OpenRun IOperation<OpenRun>.Read(ref PayloadReader reader) =>
         new(reader.SmallNumber(), reader.SmallNumber(), reader.UInt64()) { LostAfterMs = reader.SmallNumber() };
 }

@@ -1,101 +1,118 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>The operations. The numbers are part of the log format.</summary>
 public enum OperationKind : byte
 {
-    /// <summary><see cref="Operations.Publish"/>.</summary>
+#pragma warning disable CS1591 // The record of the same name describes each operation.
     Publish = 1,
-
-    /// <summary><see cref="Operations.Take"/>.</summary>
     Take = 2,
-
-    /// <summary><see cref="Operations.Settle"/>.</summary>
     Settle = 3,
-
-    /// <summary><see cref="Operations.Subscribe"/>.</summary>
     Subscribe = 4,
-
-    /// <summary><see cref="Operations.Credit"/>.</summary>
     Credit = 5,
-
-    /// <summary><see cref="Operations.Cancel"/>.</summary>
     Cancel = 6,
-
-    /// <summary><see cref="Operations.EndSession"/>.</summary>
     EndSession = 7,
-
-    /// <summary><see cref="Operations.OpenRun"/>; alone in an entry of run 0.</summary>
     OpenRun = 8,
-
-    /// <summary><see cref="Operations.EndRun"/>; alone in an entry of run 0.</summary>
     EndRun = 9,
-
-    /// <summary><see cref="Operations.AdvanceTime"/>; alone in an entry of run 0.</summary>
     AdvanceTime = 10,
-
-    /// <summary><see cref="Operations.DeclareQueue"/>.</summary>
     DeclareQueue = 11,
-
-    /// <summary><see cref="Operations.ChangeQueue"/>.</summary>
     ChangeQueue = 12,
-
-    /// <summary><see cref="Operations.DeleteQueue"/>.</summary>
     DeleteQueue = 13,
-
-    /// <summary><see cref="Operations.PurgeQueue"/>.</summary>
     PurgeQueue = 14,
-
-    /// <summary><see cref="Operations.RedriveQueue"/>.</summary>
     RedriveQueue = 15,
-
-    /// <summary><see cref="Operations.ChangeLimits"/>; also alone in an entry of run 0.</summary>
     ChangeLimits = 16,
-
-    /// <summary><see cref="Operations.Transaction"/>.</summary>
     Transaction = 17,
-
-    /// <summary><see cref="Operations.DeclareExchange"/>.</summary>
     DeclareExchange = 18,
-
-    /// <summary><see cref="Operations.DeleteExchange"/>.</summary>
     DeleteExchange = 19,
-
-    /// <summary><see cref="Operations.Bind"/>.</summary>
     Bind = 20,
-
-    /// <summary><see cref="Operations.CreateVirtualHost"/>.</summary>
     CreateVirtualHost = 21,
-
-    /// <summary><see cref="Operations.DeleteVirtualHost"/>.</summary>
     DeleteVirtualHost = 22,
-
-    /// <summary><see cref="Operations.SetPolicy"/>.</summary>
     SetPolicy = 23,
-
-    /// <summary><see cref="Operations.DeletePolicy"/>.</summary>
     DeletePolicy = 24,
-
-    /// <summary><see cref="Operations.SetUser"/>.</summary>
     SetUser = 25,
-
-    /// <summary><see cref="Operations.DeleteUser"/>.</summary>
     DeleteUser = 26,
-
-    /// <summary><see cref="Operations.SetPermission"/>.</summary>
     SetPermission = 27,
-
-    /// <summary><see cref="Operations.DeletePermission"/>.</summary>
     DeletePermission = 28,
-
-    /// <summary><see cref="Operations.AddToken"/>.</summary>
     AddToken = 29,
-
-    /// <summary><see cref="Operations.DeleteToken"/>.</summary>
     DeleteToken = 30,
-
-    /// <summary><see cref="Operations.ChangeVirtualHostLimits"/>.</summary>
     ChangeVirtualHostLimits = 31,
-
-    /// <summary><see cref="Operations.RouteDeadLetters"/>.</summary>
     RouteDeadLetters = 32,
+#pragma warning restore CS1591
+}
+
+/// <summary>Leads from the kind in a log entry to the type of its operation. Only <see cref="ReadBoxed"/> boxes.</summary>
+internal abstract class OperationType(OperationTraits traits)
+{
+    private static readonly OperationType?[] _byKind = [.. Enumerable.Range(0, byte.MaxValue + 1)
+        .Select(number => Enum.IsDefined((OperationKind)number) ? Create((OperationKind)number) : null)];
+
+    public OperationTraits Traits { get; } = traits;
+
+    /// <summary>Null if this program does not know the kind.</summary>
+    public static OperationType? Find(OperationKind kind) => _byKind[(byte)kind];
+
+    public static T Read<T>(ref PayloadReader reader)
+        where T : struct, IOperation<T> => T.Read(ref reader);
+
+    /// <summary>Checks an operation without keeping it.</summary>
+    public abstract void Check(ref PayloadReader reader);
+
+    public abstract IOperation ReadBoxed(PayloadReader reader);
+
+    public abstract uint ReadChargedVirtualHost(PayloadReader reader);
+
+    public abstract RequestResult Execute(PayloadReader reader, RequestRules rules);
+
+#pragma warning disable CS8524 // Only named kinds come here. Without a default, a missing kind is a compiler error.
+    private static OperationType Create(OperationKind kind) => kind switch
+    {
+        OperationKind.Publish => new Of<Publish>(),
+        OperationKind.Take => new Of<Take>(),
+        OperationKind.Settle => new Of<Settle>(),
+        OperationKind.Subscribe => new Of<Subscribe>(),
+        OperationKind.Credit => new Of<Credit>(),
+        OperationKind.Cancel => new Of<Cancel>(),
+        OperationKind.EndSession => new Of<EndSession>(),
+        OperationKind.OpenRun => new Of<OpenRun>(),
+        OperationKind.EndRun => new Of<EndRun>(),
+        OperationKind.AdvanceTime => new Of<AdvanceTime>(),
+        OperationKind.DeclareQueue => new Of<DeclareQueue>(),
+        OperationKind.ChangeQueue => new Of<ChangeQueue>(),
+        OperationKind.DeleteQueue => new Of<DeleteQueue>(),
+        OperationKind.PurgeQueue => new Of<PurgeQueue>(),
+        OperationKind.RedriveQueue => new Of<RedriveQueue>(),
+        OperationKind.ChangeLimits => new Of<ChangeLimits>(),
+        OperationKind.Transaction => new Of<Transaction>(),
+        OperationKind.DeclareExchange => new Of<DeclareExchange>(),
+        OperationKind.DeleteExchange => new Of<DeleteExchange>(),
+        OperationKind.Bind => new Of<Bind>(),
+        OperationKind.CreateVirtualHost => new Of<CreateVirtualHost>(),
+        OperationKind.DeleteVirtualHost => new Of<DeleteVirtualHost>(),
+        OperationKind.SetPolicy => new Of<SetPolicy>(),
+        OperationKind.DeletePolicy => new Of<DeletePolicy>(),
+        OperationKind.SetUser => new Of<SetUser>(),
+        OperationKind.DeleteUser => new Of<DeleteUser>(),
+        OperationKind.SetPermission => new Of<SetPermission>(),
+        OperationKind.DeletePermission => new Of<DeletePermission>(),
+        OperationKind.AddToken => new Of<AddToken>(),
+        OperationKind.DeleteToken => new Of<DeleteToken>(),
+        OperationKind.ChangeVirtualHostLimits => new Of<ChangeVirtualHostLimits>(),
+        OperationKind.RouteDeadLetters => new Of<RouteDeadLetters>(),
+    };
+#pragma warning restore CS8524
+
+    private sealed class Of<T>() : OperationType(T.Traits)
+        where T : struct, IOperation<T>
+    {
+        public override void Check(ref PayloadReader reader) => T.Read(ref reader);
+
+        public override IOperation ReadBoxed(PayloadReader reader) => T.Read(ref reader);
+
+        public override uint ReadChargedVirtualHost(PayloadReader reader) => T.Read(ref reader).ChargedVirtualHost;
+
+        public override RequestResult Execute(PayloadReader reader, RequestRules rules) => T.Read(ref reader).Execute(rules);
+    }
 }

@@ -1,4 +1,8 @@
+using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -7,7 +11,7 @@ namespace RaftMQ.Queues.Operations;
 /// has an empty name and leads to the queue whose name is the routing key.
 /// </summary>
 /// <param name="Content">Exchange, routing key, properties and body.</param>
-public readonly record struct Publish(MessageContent Content) : IOperation
+public readonly record struct Publish(MessageContent Content) : IOperation<Publish>
 {
     private const byte HasTimeToLive = 1;
     private const byte HasDelay = 2;
@@ -44,7 +48,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation
 
     /// <summary>
     /// Whether the other queues get the message if one is full, unless that one has <see cref="QueueSettings.AllOrNone"/>. The
-    /// result then names the <see cref="Results.RequestResult.FullQueue"/>. Not in a transaction.
+    /// result then names the <see cref="RequestResult.FullQueue"/>. Not in a transaction.
     /// </summary>
     public bool MayBePartial { get; init; }
 
@@ -56,6 +60,23 @@ public readonly record struct Publish(MessageContent Content) : IOperation
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Publish;
+
+    static OperationTraits IOperation<Publish>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Published, IsAudited: false);
+
+    bool IOperation.NeedsSpace => true;
+
+    uint IOperation.ChargedVirtualHost => VirtualHost;
+
+    string? IOperation.QueueText => Encoding.UTF8.GetString(Content.RoutingKey.Span);
+
+    // The further routing keys may name any queue.
+    string? IOperation.MissingPermission(IRights rights) =>
+        rights.MissingToPublish(VirtualHost, new(Content.Exchange), HasMoreKeys ? default : new(Content.RoutingKey));
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Publishing.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -89,7 +110,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation
         Content.Write(writer);
     }
 
-    internal static Publish Read(ref PayloadReader reader)
+    static Publish IOperation<Publish>.Read(ref PayloadReader reader)
     {
         byte flags = reader.Byte();
         uint virtualHost = reader.SmallNumber();

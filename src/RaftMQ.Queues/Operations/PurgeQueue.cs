@@ -1,15 +1,18 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Removes messages that nobody holds: ready, delayed and isolated ones. One
-/// request removes a limited number; see <see cref="Results.Purged.ContinueBelow"/>.
+/// request removes a limited number; see <see cref="Purged.ContinueBelow"/>.
 /// </summary>
 /// <param name="Queue">Its name.</param>
 /// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
 /// none.</param>
-public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IOperation
+public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IOperation<PurgeQueue>
 {
     /// <summary>
     /// 0 for the first request. To continue, the queue's number from the first result.
@@ -27,6 +30,21 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.PurgeQueue;
 
+    static OperationTraits IOperation<PurgeQueue>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new(Queue.ToString(), Queue.VirtualHost, result.Purged.Messages > 0);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Purging.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Name(Queue);
@@ -36,7 +54,7 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
         writer.Flag(IncludesParked);
     }
 
-    internal static PurgeQueue Read(ref PayloadReader reader)
+    static PurgeQueue IOperation<PurgeQueue>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         return new PurgeQueue(queue, reader.SmallNumber())

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -8,13 +11,27 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Letters">1 to 256, as <see cref="QueueEngine.DeadLettersWithoutHeaders"/> lists them. One that is not the next
 /// letter of its queue is left out, so repeating the operation is harmless.</param>
-public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters) : IOperation
+public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters) : IOperation<RouteDeadLetters>
 {
     /// <summary>The most letters of one operation.</summary>
     public const int MaxLetters = 256;
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.RouteDeadLetters;
+
+    static OperationTraits IOperation<RouteDeadLetters>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Moves.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -28,7 +45,7 @@ public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> 
         }
     }
 
-    internal static RouteDeadLetters Read(ref PayloadReader reader)
+    static RouteDeadLetters IOperation<RouteDeadLetters>.Read(ref PayloadReader reader)
     {
         var letters = new DeadLetterHeaders[reader.Number(MaxLetters)];
         for (int i = 0; i < letters.Length && reader.IsValid; i++)

@@ -1,16 +1,34 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Sets what a user may do in a virtual host.</summary>
 /// <param name="Permission">The permission.</param>
-public readonly record struct SetPermission(Permission Permission) : IOperation
+public readonly record struct SetPermission(Permission Permission) : IOperation<SetPermission>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetPermission;
 
+    static OperationTraits IOperation<SetPermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new(
+        $"{Permission.User}: configure \"{Permission.Configure}\", write \"{Permission.Write}\", read \"{Permission.Read}\"",
+        Permission.VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Accounts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer) => ((IAccountRecord)Permission).Write(writer);
 
-    internal static SetPermission Read(ref PayloadReader reader) => new(Permission.ReadFrom(ref reader));
+    static SetPermission IOperation<SetPermission>.Read(ref PayloadReader reader) => new(Permission.ReadFrom(ref reader));
 }

@@ -1,15 +1,34 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Adds a policy, or replaces the one of the same name.</summary>
 /// <param name="Policy">The policy.</param>
-public readonly record struct SetPolicy(Policy Policy) : IOperation
+public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetPolicy;
 
+    static OperationTraits IOperation<SetPolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);
+
+    bool IOperation.NeedsSpace => true;
+
+    uint IOperation.ChargedVirtualHost => Policy.VirtualHost;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) =>
+        rights.MissingRole(Policy.IsOperator ? UserRole.Admin : UserRole.Operator);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new($"{Policy.Name} for {Policy.Pattern}: {Policy.Settings}", Policy.VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Hosts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer) => Policy.Write(writer);
 
-    internal static SetPolicy Read(ref PayloadReader reader) => new(Policy.Read(ref reader));
+    static SetPolicy IOperation<SetPolicy>.Read(ref PayloadReader reader) => new(Policy.Read(ref reader));
 }

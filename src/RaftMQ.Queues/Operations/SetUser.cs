@@ -1,4 +1,6 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
@@ -6,7 +8,7 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Creates a user, or changes one.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="Condition">When it is done.</param>
-public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always) : IOperation
+public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always) : IOperation<SetUser>
 {
     /// <summary>Its role; null to keep it.</summary>
     public UserRole? Role { get; init; }
@@ -26,6 +28,25 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     /// <summary>Without the hash, so that it gets into no log.</summary>
     public override string ToString() => $"SetUser {Name}";
 
+    static OperationTraits IOperation<SetUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result)
+    {
+        string role = Role is { } newRole ? $", role {newRole.ToString().ToLowerInvariant()}" : "";
+        string password = PasswordHash switch { null => "", "" => ", no password", _ => ", new password" };
+        return new(Name + role + password + (Limits.Resources.Any() ? $", {Limits}" : ""), null);
+    }
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Accounts.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.String(Name);
@@ -41,7 +62,7 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
         writer.OptionalString(Tags);
     }
 
-    internal static SetUser Read(ref PayloadReader reader) =>
+    static SetUser IOperation<SetUser>.Read(ref PayloadReader reader) =>
         new(reader.String(), (UserCondition)reader.Number((byte)UserCondition.IfFirstAdmin))
         {
             Role = reader.Flag() ? (UserRole)reader.Number((byte)UserRole.Admin) : null,

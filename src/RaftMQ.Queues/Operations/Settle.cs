@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -7,7 +10,7 @@ namespace RaftMQ.Queues.Operations;
 /// a new queue of the same name.</param>
 /// <param name="Outcome">What happens to the messages.</param>
 /// <param name="Receipts">Which messages, 1 to 10,000.</param>
-public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptList Receipts) : IOperation
+public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptList Receipts) : IOperation<Settle>
 {
     /// <summary>
     /// In milliseconds. For <see cref="SettleOutcome.Extend"/> the new lease, from now on. For
@@ -20,6 +23,21 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Settle;
 
+    static OperationTraits IOperation<Settle>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Settled, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) =>
+        rights.NameOfSettledQueue(Queue) is { } queue ? rights.MissingOnQueue(Access.Read, queue) : null;
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Settling.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Number(Queue);
@@ -29,7 +47,7 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
         writer.Bytes(Receipts.Encoded.Span);
     }
 
-    internal static Settle Read(ref PayloadReader reader)
+    static Settle IOperation<Settle>.Read(ref PayloadReader reader)
     {
         uint queue = reader.SmallNumber();
         var outcome = (SettleOutcome)reader.Byte();

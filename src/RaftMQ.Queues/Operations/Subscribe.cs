@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -11,7 +14,7 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Session">The number of the session that it belongs to, within the run of the batch;
 /// 0 for none.</param>
 /// <param name="Credit">The most messages that it holds at a time, 0 to 65,535.</param>
-public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Credit) : IOperation
+public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Credit) : IOperation<Subscribe>
 {
     /// <summary>The highest credit.</summary>
     public const int MaxCredit = ushort.MaxValue;
@@ -31,6 +34,20 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Subscribe;
 
+    static OperationTraits IOperation<Subscribe>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Subscribing.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Name(Queue);
@@ -43,7 +60,7 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         writer.UInt64(User);
     }
 
-    internal static Subscribe Read(ref PayloadReader reader)
+    static Subscribe IOperation<Subscribe>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         var subscribe = new Subscribe(queue, reader.SmallNumber(), reader.SmallNumber(), (int)reader.Number(MaxCredit))

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -10,7 +13,7 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="LeaseMs">How long they are held, in milliseconds. 0 means for as long as a request
 /// key is remembered, if they are removed then, and otherwise for ever, which needs a
 /// <see cref="Consumer"/>.</param>
-public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation
+public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation<Take>
 {
     /// <summary>The most messages of one take.</summary>
     public const int HighestMaxMessages = 1_000;
@@ -43,6 +46,20 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Take;
 
+    static OperationTraits IOperation<Take>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Received, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Taking.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Name(Queue);
@@ -58,7 +75,7 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
         }
     }
 
-    internal static Take Read(ref PayloadReader reader)
+    static Take IOperation<Take>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         var take = new Take(queue, (int)reader.Number(HighestMaxMessages), 0)

@@ -1,4 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
@@ -8,7 +11,8 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Settles">What is settled. One receipt that is not valid refuses all.</param>
 /// <param name="Publishes">What is published.</param>
-public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOnlyList<Publish> Publishes) : IOperation
+public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOnlyList<Publish> Publishes)
+    : IOperation<Transaction>
 {
     /// <summary>The most settles, and the most publishes over HTTP.</summary>
     public const int MaxOperations = 1_000;
@@ -31,6 +35,22 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Transaction;
 
+    static OperationTraits IOperation<Transaction>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Committed, IsAudited: false);
+
+    bool IOperation.NeedsSpace => Publishes.Count > 0;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => Settles.Cast<IOperation>().Concat(Publishes.Cast<IOperation>())
+        .Select(part => part.MissingPermission(rights)).FirstOrDefault(missing => missing is not null);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Transactions.Execute(this);
+
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Number(Settles.Count);
@@ -51,18 +71,18 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
             where T : IOperation => operation.Write(writer);
     }
 
-    internal static Transaction Read(ref PayloadReader reader)
+    static Transaction IOperation<Transaction>.Read(ref PayloadReader reader)
     {
         var settles = new Settle[reader.Number(MaxOperations)];
         for (int i = 0; i < settles.Length && reader.IsValid; i++)
         {
-            settles[i] = Settle.Read(ref reader);
+            settles[i] = OperationType.Read<Settle>(ref reader);
         }
 
         var publishes = new Publish[reader.Number(MaxPublishes)];
         for (int i = 0; i < publishes.Length && reader.IsValid; i++)
         {
-            publishes[i] = Publish.Read(ref reader);
+            publishes[i] = OperationType.Read<Publish>(ref reader);
             reader.Require(!publishes[i].MayBePartial);
         }
 

@@ -10,7 +10,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
 {
     private Accounts Accounts => state.Accounts;
 
-    public RequestResult Apply(in SetUser set)
+    public RequestResult Execute(in SetUser set)
     {
         User? former = Accounts.FindUser(set.Name);
         Refusal refusal = set.Condition switch
@@ -35,7 +35,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         return Declare(Accounts.With(user) with { HasHadFirstAdmin = hasHadFirstAdmin }, isNew: former is null);
     }
 
-    public RequestResult Apply(DeleteUser delete) => Accounts.FindUser(delete.Name) is null
+    public RequestResult Execute(DeleteUser delete) => Accounts.FindUser(delete.Name) is null
         ? Refused(Refusal.NoSuchUser)
         : Change(Accounts.WithoutPermissions(permission => permission.User == delete.Name) with
         {
@@ -43,7 +43,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             TokenSet = Accounts.TokenSet.Without(token => token.User == delete.Name),
         });
 
-    public RequestResult Apply(in SetPermission set)
+    public RequestResult Execute(in SetPermission set)
     {
         Permission permission = set.Permission;
         return Accounts.FindUser(permission.User) is null ? Refused(Refusal.NoSuchUser)
@@ -51,16 +51,16 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             : Declare(Accounts.With(permission), isNew: Accounts.FindPermission(permission.User, permission.VirtualHost) is null);
     }
 
-    public RequestResult Apply(DeletePermission delete) => Accounts.FindUser(delete.User) is null
+    public RequestResult Execute(DeletePermission delete) => Accounts.FindUser(delete.User) is null
         ? Refused(Refusal.NoSuchUser)
         : Change(Accounts.WithoutPermissions(each => each.User == delete.User && each.VirtualHost == delete.VirtualHost));
 
-    public RequestResult Apply(in AddToken add) => Accounts.FindUser(add.Token.User) is null
+    public RequestResult Execute(in AddToken add) => Accounts.FindUser(add.Token.User) is null
         ? Refused(Refusal.NoSuchUser)
         : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < state.NowMs) })
             .With(add.Token));
 
-    public RequestResult Apply(in DeleteToken delete) => Accounts.FindToken(delete.Id) is null
+    public RequestResult Execute(in DeleteToken delete) => Accounts.FindToken(delete.Id) is null
         ? Refused(Refusal.NoSuchToken)
         : Change(Accounts with { TokenSet = Accounts.TokenSet.Without(delete.Id) });
 

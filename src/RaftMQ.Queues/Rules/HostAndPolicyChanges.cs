@@ -4,10 +4,10 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Carries out the operations on virtual hosts and policies.</summary>
+/// <summary>Carries out the operations on virtual hosts, limits and policies.</summary>
 internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup)
 {
-    public RequestResult Apply(in CreateVirtualHost create)
+    public RequestResult Execute(in CreateVirtualHost create)
     {
         if (!new QueueName(create.Name.Bytes).IsValid)
         {
@@ -38,7 +38,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         return new RequestResult { Declared = new(host.Number, IsNew: true) };
     }
 
-    public RequestResult Apply(in DeleteVirtualHost delete)
+    public RequestResult Execute(in DeleteVirtualHost delete)
     {
         VirtualHostState? host = state.VirtualHosts.Find(delete.Name);
         Refusal refusal = host is null ? Refusal.NoSuchVirtualHost
@@ -57,7 +57,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         return result;
     }
 
-    public RequestResult Apply(in ChangeVirtualHostLimits change)
+    public RequestResult Execute(in ChangeVirtualHostLimits change)
     {
         if (state.VirtualHosts.Find(change.VirtualHost)?.Info is not { IsDeleted: false } info)
         {
@@ -68,7 +68,13 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         return default;
     }
 
-    public RequestResult Apply(SetPolicy set)
+    public RequestResult Execute(ChangeLimits change)
+    {
+        state.Limits = change.Changes.ApplyTo(state.Limits);
+        return default;
+    }
+
+    public RequestResult Execute(SetPolicy set)
     {
         Policy policy = set.Policy;
         Policy? former = state.Policies.Find(policy.VirtualHost, policy.Name, policy.IsOperator);
@@ -82,7 +88,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         return refused.Refusal == Refusal.None ? new RequestResult { Changed = new(0, HasEffect: true) } : refused;
     }
 
-    public RequestResult Apply(in DeletePolicy delete) =>
+    public RequestResult Execute(in DeletePolicy delete) =>
         state.Policies.Find(delete.VirtualHost, delete.Policy, delete.IsOperator) is { } policy
             ? Replace(policy, null)
             : new RequestResult { Refusal = Refusal.NoSuchPolicy };

@@ -75,34 +75,17 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         result.Refusal == Refusal.None ? result
             : result with { RetryAfterMs = table.NextDropMs == long.MaxValue ? 1 : Math.Max(table.NextDropMs - state.NowMs, 1) };
 
-    /// <summary>The virtual host that the key of a request counts for. The frequent requests allocate nothing.</summary>
-    private uint VirtualHostOf(in Request request)
-    {
-        PayloadReader reader = request.Reader;
-        return request.Kind switch
-        {
-            OperationKind.Publish => Publish.Read(ref reader).VirtualHost,
-            OperationKind.Take => Take.Read(ref reader).Queue.VirtualHost,
-            _ => VirtualHostOf(request.ReadOperation()),
-        };
-    }
+    /// <summary>The virtual host that the key of a request counts for. A settle names its queue only by id.</summary>
+    private uint VirtualHostOf(in Request request) => request.Kind is OperationKind.Settle or OperationKind.Transaction
+        ? VirtualHostOf(request.ReadOperation())
+        : request.Type.ReadChargedVirtualHost(request.Reader);
 
     private uint VirtualHostOf(IOperation operation) => operation switch
     {
         Settle settle => state.Queues.Find(settle.Queue)?.Host.Number ?? 0,
         Transaction { Publishes: [var first, ..] } => first.VirtualHost,
         Transaction { Settles: [var first, ..] } => VirtualHostOf(first),
-        DeclareQueue declare => declare.Queue.VirtualHost,
-        ChangeQueue change => change.Queue.VirtualHost,
-        DeleteQueue delete => delete.Queue.VirtualHost,
-        PurgeQueue purge => purge.Queue.VirtualHost,
-        RedriveQueue redrive => redrive.Queue.VirtualHost,
-        DeclareExchange declare => declare.VirtualHost,
-        DeleteExchange delete => delete.VirtualHost,
-        Bind bind => bind.VirtualHost,
-        SetPolicy set => set.Policy.VirtualHost,
-        DeletePolicy delete => delete.VirtualHost,
-        _ => 0,
+        _ => operation.ChargedVirtualHost,
     };
 
     private RequestResult ResultOf(in Request request, KeyResult remembered)
@@ -120,21 +103,9 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
                 AddDone(receipts);
                 return new RequestResult { Settled = new(scope.Results.Settled.Count - receipts, receipts) };
             default:
-                return remembered.ToOther(ResultKindOf(request.Kind));
+                return remembered.ToOther(request.Type.Traits.KeyedResult!.Value);
         }
     }
-
-    private static ResultKind ResultKindOf(OperationKind kind) => kind switch
-    {
-        OperationKind.DeclareQueue or OperationKind.ChangeQueue or OperationKind.DeclareExchange
-            or OperationKind.CreateVirtualHost => ResultKind.Declared,
-        OperationKind.Bind or OperationKind.SetPolicy => ResultKind.Changed,
-        OperationKind.PurgeQueue or OperationKind.RedriveQueue => ResultKind.Purged,
-        OperationKind.DeleteQueue => ResultKind.QueueDeleted,
-        OperationKind.DeleteExchange => ResultKind.ExchangeDeleted,
-        OperationKind.DeleteVirtualHost => ResultKind.VirtualHostDeleted,
-        _ => ResultKind.None,
-    };
 
     private static uint FirstOffsetOf(in Transaction transaction) =>
         transaction.Publishes.Count == 0 ? 0 : (uint)transaction.Publishes[0].Content.Offset;

@@ -42,6 +42,25 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// <summary>The most <see cref="Footprint"/> that the last checked message adds.</summary>
     public long MemoryBytes { get; private set; }
 
+    public RequestResult Execute(in Publish publish)
+    {
+        VirtualHostState? host = scope.Epoch is null ? null : state.VirtualHosts.Find(publish.VirtualHost);
+        if (host is not null && host.Info.Epoch != scope.Epoch)
+        {
+            return new RequestResult { Refusal = Refusal.StaleEpoch, NextEpoch = host.Info.Epoch };
+        }
+
+        RequestResult refused = Check(publish);
+        if (host is not null && refused.LacksSpace)
+        {
+            scope.Work += state.VirtualHosts.All.Count;
+            state.VirtualHosts.Set(host.Info with { Epoch = host.Info.Epoch + 1 });
+            return refused with { NextEpoch = host.Info.Epoch };
+        }
+
+        return refused.Refusal != Refusal.None ? refused : Store(publish);
+    }
+
     public RequestResult Check(in Publish publish)
     {
         RequestResult refused = Plan(publish);
@@ -106,9 +125,10 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             : CheckId(publish);
     }
 
-    public RequestResult Execute(in Publish publish, ulong entry)
+    /// <summary>Stores the message in the queues of the last plan.</summary>
+    public RequestResult Store(in Publish publish)
     {
-        var id = new MessageId(entry, (uint)publish.Content.Offset);
+        var id = new MessageId(state.LastIndex, (uint)publish.Content.Offset);
         if (_reply is { } reply)
         {
             scope.Results.Add(reply);
@@ -124,7 +144,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
 
         long published = Math.Min(state.NowMs + _delayMs, Message.MaxTimeMs);
         (uint length, uint bodyLength) = ((uint)publish.Content.EncodedBytes, (uint)publish.Content.Body.Length);
-        Message message = new Message(entry, id.Offset, length, bodyLength, publish.Priority, published)
+        Message message = new Message(id.Entry, id.Offset, length, bodyLength, publish.Priority, published)
             .ExpiringWithin(publish.TimeToLiveMs);
         Origin? origin = OriginOf(publish);
         message = origin is null ? message : message.Returned(Message.Flag.HasOrigin);

@@ -8,7 +8,8 @@ namespace RaftMQ.Queues.Rules;
 /// Carries out <see cref="PurgeQueue"/> and <see cref="RedriveQueue"/>: a limited number of
 /// messages a request.
 /// </summary>
-internal sealed class Purging(EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters)
+internal sealed class Purging(
+    EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters, QueueChanges queues)
 {
     private enum Treatment
     {
@@ -18,15 +19,19 @@ internal sealed class Purging(EngineState state, RequestScope scope, MessageMove
         SendBack,
     }
 
-    public RequestResult Execute(in PurgeQueue purge) =>
-        Treat(purge.Queue, purge.Number, purge.Below, 0, purge.IncludesParked ? Treatment.PurgeWithParked : Treatment.Purge);
+    public RequestResult Execute(in PurgeQueue purge)
+    {
+        Treatment treatment = purge.IncludesParked ? Treatment.PurgeWithParked : Treatment.Purge;
+        return queues.Check(purge.Queue, purge.Session) is { Refusal: not Refusal.None } refused ? refused
+            : Treat(purge.Queue, purge.Number, purge.Below, 0, treatment);
+    }
 
-    public RequestResult Execute(in RedriveQueue redrive) => Treat(
-        redrive.Queue,
-        redrive.Number,
-        redrive.Below,
-        redrive.From,
-        redrive.ToSource ? Treatment.SendBack : Treatment.Redrive);
+    public RequestResult Execute(in RedriveQueue redrive)
+    {
+        Treatment treatment = redrive.ToSource ? Treatment.SendBack : Treatment.Redrive;
+        return queues.Check(redrive.Queue, redrive.Session) is { Refusal: not Refusal.None } refused ? refused
+            : Treat(redrive.Queue, redrive.Number, redrive.Below, redrive.From, treatment);
+    }
 
     private RequestResult Treat(QueueName name, uint number, ulong below, ulong from, Treatment treatment)
     {

@@ -9,7 +9,88 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
-    public RequestResult Check(in DeclareQueue declare)
+    public RequestResult Execute(in DeclareQueue declare)
+    {
+        if (Check(declare) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Queue? queue = state.Queues.Find(declare.Queue);
+        bool isNew = queue is null;
+        if (queue is null)
+        {
+            // The name must not hold on to the memory of the whole entry.
+            var name = new QueueName(declare.Queue.Utf8.ToArray(), declare.Queue.VirtualHost);
+            VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
+            queue = new Queue(state.Memory, host, state.Queues.FreeNumber, name, OwnerOf(declare))
+            {
+                Declaration = declare.Declaration,
+                Settings = declare.Settings,
+            };
+            state.Queues.NextNumber = queue.Number + 1;
+            scope.Work += state.Policies.Apply(queue);
+            state.Queues.Add(queue);
+        }
+
+        if (queue is { HadConsumer: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })
+        {
+            queue.KeptUntilMs = state.NowMs + EngineLimits.SubscribeGraceMs;
+        }
+
+        queue.UsedAtMs = state.NowMs;
+        scope.Change(queue);
+        return new RequestResult { Declared = new(queue.Number, isNew) };
+    }
+
+    /// <summary>Checks an operation on an existing queue.</summary>
+    public RequestResult Check(QueueName name, uint session) => new()
+    {
+        Refusal = state.Queues.Find(name) is not { } queue ? Refusal.NoSuchQueue
+            : queue.IsLockedFor(scope.Run, session) ? Refusal.Locked
+            : Refusal.None,
+    };
+
+    public RequestResult Execute(in ChangeQueue change)
+    {
+        if (Check(change.Queue, change.Session) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Queue queue = state.Queues.Find(change.Queue)!;
+        QueueDeclaration declared = queue.Declaration.With(change.Changes, queue.Policy, queue.OperatorPolicy);
+
+        // Each value is tried in up to two declarations.
+        scope.Work += Work.Definition + (2 * change.Changes.Count * (Work.Definition + declared.WorkToRead));
+        int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declaration);
+        if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } tooLarge)
+        {
+            return tooLarge;
+        }
+
+        queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
+        state.Queues.Declare(queue, declared);
+        PolicyTable.Change(queue, queue.Policy, queue.OperatorPolicy, state.NowMs);
+        scope.Change(queue);
+        return new RequestResult { Declared = new(queue.Number, IsNew: false) };
+    }
+
+    public RequestResult Execute(in DeleteQueue delete)
+    {
+        if (Check(delete) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Queue queue = state.Queues.Find(delete.Queue)!;
+        long messages = delete.IgnoresDelivered ? queue.Messages.Waiting : queue.Messages.Count;
+        var result = new RequestResult { QueueDeleted = new(queue.Number, int.CreateSaturating(messages)) };
+        removal.Remove(queue);
+        return result;
+    }
+
+    private RequestResult Check(in DeclareQueue declare)
     {
         scope.Work += declare.Declaration.WorkToRead;
         if (!declare.Queue.IsValid || !state.VirtualHosts.Exists(declare.Queue.VirtualHost))
@@ -52,64 +133,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         };
     }
 
-    public RequestResult Execute(in DeclareQueue declare)
-    {
-        Queue? queue = state.Queues.Find(declare.Queue);
-        bool isNew = queue is null;
-        if (queue is null)
-        {
-            // The name must not hold on to the memory of the whole entry.
-            var name = new QueueName(declare.Queue.Utf8.ToArray(), declare.Queue.VirtualHost);
-            VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
-            queue = new Queue(state.Memory, host, state.Queues.FreeNumber, name, OwnerOf(declare))
-            {
-                Declaration = declare.Declaration,
-                Settings = declare.Settings,
-            };
-            state.Queues.NextNumber = queue.Number + 1;
-            scope.Work += state.Policies.Apply(queue);
-            state.Queues.Add(queue);
-        }
-
-        if (queue is { HadConsumer: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })
-        {
-            queue.KeptUntilMs = state.NowMs + EngineLimits.SubscribeGraceMs;
-        }
-
-        queue.UsedAtMs = state.NowMs;
-        scope.Change(queue);
-        return new RequestResult { Declared = new(queue.Number, isNew) };
-    }
-
-    /// <summary>Checks an operation on an existing queue.</summary>
-    public RequestResult Check(QueueName name, uint session) => new()
-    {
-        Refusal = state.Queues.Find(name) is not { } queue ? Refusal.NoSuchQueue
-            : queue.IsLockedFor(scope.Run, session) ? Refusal.Locked
-            : Refusal.None,
-    };
-
-    public RequestResult Execute(in ChangeQueue change)
-    {
-        Queue queue = state.Queues.Find(change.Queue)!;
-        QueueDeclaration declared = queue.Declaration.With(change.Changes, queue.Policy, queue.OperatorPolicy);
-
-        // Each value is tried in up to two declarations.
-        scope.Work += Work.Definition + (2 * change.Changes.Count * (Work.Definition + declared.WorkToRead));
-        int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declaration);
-        if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } refused)
-        {
-            return refused;
-        }
-
-        queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        state.Queues.Declare(queue, declared);
-        PolicyTable.Change(queue, queue.Policy, queue.OperatorPolicy, state.NowMs);
-        scope.Change(queue);
-        return new RequestResult { Declared = new(queue.Number, IsNew: false) };
-    }
-
-    public RequestResult Check(in DeleteQueue delete)
+    private RequestResult Check(in DeleteQueue delete)
     {
         RequestResult checkedQueue = Check(delete.Queue, delete.Session);
         if (checkedQueue.Refusal != Refusal.None)
@@ -124,15 +148,6 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
                 : delete.IfEmpty && queue.Messages.Count > (delete.IgnoresDelivered ? queue.Messages.Held : 0) ? Refusal.NotEmpty
                 : Refusal.None,
         };
-    }
-
-    public RequestResult Execute(in DeleteQueue delete)
-    {
-        Queue queue = state.Queues.Find(delete.Queue)!;
-        long messages = delete.IgnoresDelivered ? queue.Messages.Waiting : queue.Messages.Count;
-        var result = new RequestResult { QueueDeleted = new(queue.Number, int.CreateSaturating(messages)) };
-        removal.Remove(queue);
-        return result;
     }
 
     private ulong OwnerOf(in DeclareQueue declare) => declare.Owner == 0 ? 0 : Holder.Of(scope.Run, declare.Owner);

@@ -13,7 +13,13 @@ internal sealed class RequestScope
     public uint Run { get; set; }
 
     /// <summary>The place of the request in its entry.</summary>
-    public int Place { get; set; }
+    public int Place { get; private set; }
+
+    /// <inheritdoc cref="Entries.Request.Epoch"/>
+    public uint? Epoch { get; private set; }
+
+    /// <summary>Whether the request ends a session or a run. Returning their messages has the budget of a time step.</summary>
+    public bool EndsSessions { get; set; }
 
     /// <summary>How many messages it added or settled: each allows more work.</summary>
     public int Messages { get; set; }
@@ -29,9 +35,9 @@ internal sealed class RequestScope
 
     public EngineResults Results { get; set; } = new();
 
-    public void Begin(int place)
+    public void Begin(int place, uint? epoch)
     {
-        Place = place;
+        (Place, Epoch, EndsSessions) = (place, epoch, false);
         Messages = 0;
         Work = Queues.Work.Request;
         _changed.Clear();

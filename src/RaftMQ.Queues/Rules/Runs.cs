@@ -9,11 +9,13 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Runs(EngineState state, RequestScope scope, Subscribing subscribing, QueueRemoval removal)
 {
-    public RequestResult Check(in OpenRun open) =>
-        new() { Refusal = (state.Runs.FindNode(open.Node)?.Number ?? 0) == open.Former ? Refusal.None : Refusal.NotLastRun };
-
     public RequestResult Execute(in OpenRun open)
     {
+        if ((state.Runs.FindNode(open.Node)?.Number ?? 0) != open.Former)
+        {
+            return new RequestResult { Refusal = Refusal.NotLastRun };
+        }
+
         Execute(new EndRun(open.Former));
         var run = new RunInfo(open.Node, state.Runs.NextNumber++, open.Nonce, LastBatch: 0, HasEnded: false);
         state.Runs.Set(run with { LostAfterMs = open.LostAfterMs });
@@ -22,6 +24,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
 
     public RequestResult Execute(in EndRun end)
     {
+        scope.EndsSessions = true;
         if (state.Runs.FindRun(end.Run) is { HasEnded: false } run)
         {
             state.Runs.Set(run with { HasEnded = true });
@@ -33,6 +36,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
 
     public RequestResult Execute(in EndSession end)
     {
+        scope.EndsSessions = true;
         ulong session = Holder.Of(scope.Run, end.Session);
         EndSessions(session, session, end.Lost ? ConsumerEnding.Lost : ConsumerEnding.Closed);
         return default;

@@ -9,23 +9,13 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Subscribing(EngineState state, RequestScope scope, MessageMoves moves)
 {
-    public RequestResult Check(in Subscribe subscribe)
-    {
-        if (state.Queues.Find(subscribe.Queue) is not { } queue)
-        {
-            return new RequestResult { Refusal = Refusal.NoSuchQueue };
-        }
-
-        Refusal refusal = queue.IsLockedFor(scope.Run, subscribe.Session) ? Refusal.Locked
-            : state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null ? Refusal.ConsumerExists
-            : IsShutOut(queue, subscribe) ? Refusal.ExclusiveConsumer
-            : Refusal.None;
-        return refusal == Refusal.None ? state.CheckConsumer(queue, subscribe.User)
-            : new RequestResult { Refusal = refusal };
-    }
-
     public RequestResult Execute(in Subscribe subscribe)
     {
+        if (Check(subscribe) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
         Queue queue = state.Queues.Find(subscribe.Queue)!;
         var consumer = new Consumer(
             Holder.Of(scope.Run, subscribe.Consumer),
@@ -55,12 +45,13 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         return new RequestResult { Subscribed = new(queue.Number) };
     }
 
-    /// <summary>Checks a credit or cancel.</summary>
-    public RequestResult Check(uint consumer) =>
-        new() { Refusal = state.Consumers.Find(Holder.Of(scope.Run, consumer)) is null ? Refusal.NoSuchConsumer : Refusal.None };
-
     public RequestResult Execute(in Credit credit)
     {
+        if (Check(credit.Consumer) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
         Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, credit.Consumer))!;
         if (credit.Mode != CreditMode.More)
         {
@@ -77,6 +68,11 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
     public RequestResult Execute(in Cancel cancel)
     {
+        if (Check(cancel.Consumer) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
         Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, cancel.Consumer))!;
         if (cancel.ReturnHeld)
         {
@@ -105,6 +101,25 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
         Changed(consumer, withNode);
     }
+
+    private RequestResult Check(in Subscribe subscribe)
+    {
+        if (state.Queues.Find(subscribe.Queue) is not { } queue)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchQueue };
+        }
+
+        Refusal refusal = queue.IsLockedFor(scope.Run, subscribe.Session) ? Refusal.Locked
+            : state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null ? Refusal.ConsumerExists
+            : IsShutOut(queue, subscribe) ? Refusal.ExclusiveConsumer
+            : Refusal.None;
+        return refusal == Refusal.None ? state.CheckConsumer(queue, subscribe.User)
+            : new RequestResult { Refusal = refusal };
+    }
+
+    /// <summary>Checks a credit or cancel.</summary>
+    private RequestResult Check(uint consumer) =>
+        new() { Refusal = state.Consumers.Find(Holder.Of(scope.Run, consumer)) is null ? Refusal.NoSuchConsumer : Refusal.None };
 
     private static bool IsMetered(Queue queue, CreditMode mode) =>
         mode == CreditMode.Metered && queue.Settings.Type != QueueType.Quorum;

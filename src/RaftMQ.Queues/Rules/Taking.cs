@@ -7,23 +7,13 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Carries out <see cref="Take"/>.</summary>
 internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves moves)
 {
-    public RequestResult Check(in Take take)
-    {
-        if (state.Queues.Find(take.Queue) is not { } queue)
-        {
-            return new RequestResult { Refusal = Refusal.NoSuchQueue };
-        }
-
-        Refusal refusal = queue.IsLockedFor(scope.Run, take.Session) ? Refusal.Locked
-            : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
-            : take.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, take.Consumer)) is not null ? Refusal.ConsumerExists
-            : Refusal.None;
-        return refusal == Refusal.None && take.Consumer != 0 ? state.CheckConsumer(queue, take.User)
-            : new RequestResult { Refusal = refusal };
-    }
-
     public RequestResult Execute(in Take take)
     {
+        if (Check(take) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
         Queue queue = state.Queues.Find(take.Queue)!;
         int first = scope.Results.Deliveries.Count;
         Consumer? consumer = take.Consumer == 0 ? null : AddConsumer(queue, take);
@@ -39,6 +29,21 @@ internal sealed class Taking(EngineState state, RequestScope scope, MessageMoves
         scope.Change(queue);
         uint ready = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready);
         return new RequestResult { Received = new(queue.Number, first, scope.Results.Deliveries.Count - first, ready) };
+    }
+
+    private RequestResult Check(in Take take)
+    {
+        if (state.Queues.Find(take.Queue) is not { } queue)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchQueue };
+        }
+
+        Refusal refusal = queue.IsLockedFor(scope.Run, take.Session) ? Refusal.Locked
+            : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
+            : take.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, take.Consumer)) is not null ? Refusal.ConsumerExists
+            : Refusal.None;
+        return refusal == Refusal.None && take.Consumer != 0 ? state.CheckConsumer(queue, take.User)
+            : new RequestResult { Refusal = refusal };
     }
 
     private void HandOut(Queue queue, in Take take, ulong holder, Consumer? consumer)

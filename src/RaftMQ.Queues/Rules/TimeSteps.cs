@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Results;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
@@ -7,16 +8,18 @@ namespace RaftMQ.Queues.Rules;
 /// work that earlier requests left.
 /// </summary>
 internal sealed class TimeSteps(
-    EngineState state, RequestScope scope, MessageMoves moves, Assignment assignment, QueueRemoval removal)
+    EngineState state, RequestScope scope, MessageMoves moves, Assignment assignment, QueueRemoval removal, Cleanup cleanup)
 {
     /// <summary>The most queues that forget old ids in one step.</summary>
     private const int MaxDrops = 1_000;
 
-    public void Execute()
+    public RequestResult Execute()
     {
+        cleanup.Continue();
         ForgetKeys();
         Share([.. state.VirtualHosts.States.Where(host => state.Queues.FirstDue(host, state.NowMs) is not null)], DoDue);
         Share([.. state.VirtualHosts.States.Where(host => state.Queues.NextWithWork(host) is not null)], Serve);
+        return default;
     }
 
     /// <summary>Gives each virtual host an equal part of half of the work, so that a backlog delays no other one.</summary>

@@ -10,7 +10,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 {
     private Topology Topology => state.Topology;
 
-    public RequestResult Apply(in DeclareExchange declare)
+    public RequestResult Execute(in DeclareExchange declare)
     {
         Exchange? exchange = Topology.Find(declare.VirtualHost, declare.Exchange);
         Refusal refusal = !new QueueName(declare.Exchange.Bytes).IsValid ? Refusal.InvalidName
@@ -41,7 +41,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         return new RequestResult { Declared = new(0, IsNew: true) };
     }
 
-    public RequestResult Apply(in DeleteExchange delete)
+    public RequestResult Execute(in DeleteExchange delete)
     {
         Exchange? exchange = Topology.Find(delete.VirtualHost, delete.Exchange);
         Refusal refusal = exchange is null ? (delete.Exchange.IsEmpty ? Refusal.Reserved : Refusal.NoSuchExchange)
@@ -58,7 +58,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         return new RequestResult { ExchangeDeleted = new(bindings) };
     }
 
-    public RequestResult Apply(in Bind bind)
+    public RequestResult Execute(in Bind bind)
     {
         Exchange? source = Topology.Find(bind.VirtualHost, bind.Exchange);
         Exchange? exchange = bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null;

@@ -9,7 +9,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
 {
     private readonly HashSet<(uint Queue, ulong Position)> _settled = [];
 
-    public RequestResult Apply(in Transaction transaction)
+    public RequestResult Execute(in Transaction transaction)
     {
         RequestResult refused = Check(transaction);
         _settled.Clear();
@@ -30,7 +30,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         {
             // The plan is made again: an earlier publish may have had the same id.
             publishing.Plan(publish);
-            scope.Results.AddPublished(publishing.Execute(publish, state.LastIndex));
+            scope.Results.AddPublished(publishing.Store(publish));
         }
 
         return new RequestResult { Committed = new(first, transaction.Publishes.Count) };

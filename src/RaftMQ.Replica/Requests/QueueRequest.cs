@@ -74,7 +74,7 @@ public readonly record struct QueueRequest
         {
             Encoded = Request.Encode(operation, key.Span),
             Kind = operation.Kind,
-            Client = new RequestClient(VirtualHostOf(operation), null),
+            Client = new RequestClient(operation.ChargedVirtualHost, null),
             Messages = operation switch
             {
                 Take { MaxMessages: var messages } => messages,
@@ -83,28 +83,6 @@ public readonly record struct QueueRequest
             },
             Key = key,
             TakesFrom = operation is Take take && key.IsEmpty ? take.Queue : null,
-            AddsToQueues = operation
-                is Publish or DeclareQueue or DeclareExchange or CreateVirtualHost or SetPolicy
-                    or Bind { Removes: false }
-                    or Transaction { Publishes.Count: > 0 },
-        };
-
-    /// <summary>0 for operations that name no virtual host.</summary>
-    private static uint VirtualHostOf<T>(in T operation)
-        where T : IOperation => operation switch
-        {
-            Publish { VirtualHost: var host } => host,
-            Take { Queue.VirtualHost: var host } => host,
-            DeclareQueue { Queue.VirtualHost: var host } => host,
-            ChangeQueue { Queue.VirtualHost: var host } => host,
-            DeleteQueue { Queue.VirtualHost: var host } => host,
-            PurgeQueue { Queue.VirtualHost: var host } => host,
-            RedriveQueue { Queue.VirtualHost: var host } => host,
-            DeclareExchange { VirtualHost: var host } => host,
-            DeleteExchange { VirtualHost: var host } => host,
-            Bind { VirtualHost: var host } => host,
-            SetPolicy { Policy.VirtualHost: var host } => host,
-            DeletePolicy { VirtualHost: var host } => host,
-            _ => 0,
+            AddsToQueues = operation.NeedsSpace,
         };
 }

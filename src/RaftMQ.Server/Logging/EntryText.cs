@@ -27,24 +27,10 @@ internal static class EntryText
     /// <summary>The kind of a request, for example <c>declare-queue</c>.</summary>
     public static string NameOf(OperationKind kind) => JsonNamingPolicy.KebabCaseLower.ConvertName(kind.ToString());
 
-    /// <summary>The queue that a request names, or null.</summary>
-    public static string? QueueOf(in Request request) => request.ReadOperation() switch
-    {
-        Publish publish => Encoding.UTF8.GetString(publish.Content.RoutingKey.Span),
-        Take take => take.Queue.ToString(),
-        Subscribe subscribe => subscribe.Queue.ToString(),
-        DeclareQueue declare => declare.Queue.ToString(),
-        ChangeQueue change => change.Queue.ToString(),
-        DeleteQueue delete => delete.Queue.ToString(),
-        PurgeQueue purge => purge.Queue.ToString(),
-        RedriveQueue redrive => redrive.Queue.ToString(),
-        _ => null,
-    };
-
     /// <summary>For example <c>publish "orders" by user "alice"</c>. A request of a node itself has no user.</summary>
     public static string Describe(in Request request, Utf8Text user)
     {
-        string queue = QueueOf(request) is { } name ? $" \"{Printable(name)}\"" : "";
+        string queue = request.ReadOperation().QueueText is { } name ? $" \"{Printable(name)}\"" : "";
         string exchange = request.ReadOperation() is Publish { Content.Exchange: { IsEmpty: false } target }
             ? $" to exchange \"{Printable(Encoding.UTF8.GetString(target.Span))}\""
             : "";

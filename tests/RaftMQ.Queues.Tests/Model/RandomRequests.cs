@@ -41,7 +41,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         }
 
         IOperation operation = NextOperation();
-        bool hasKey = OperationFormat.MayHaveKey(operation.Kind) && (operation is DeleteVirtualHost || random.OneIn(5));
+        bool hasKey = OperationTraits.Of(operation.Kind).MayHaveKey && (operation is DeleteVirtualHost || random.OneIn(5));
         uint? epoch = operation is Publish && !hasKey && random.OneIn(10) ? (uint)random.Next(3) : null;
         byte[] request = Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default, epoch);
         _withKeys.AddRange(hasKey ? [request] : []);

@@ -39,7 +39,8 @@ internal sealed class Reached
     [
         .. Enum.GetValues<Refusal>().Except(TestedAlone).Except(RefusalsOfUsers).Select(refusal => $"{refusal}"),
         .. Enum.GetValues<OperationKind>().Except(OperationsOnUsers).Select(kind => $"{kind} done"),
-        .. Enum.GetValues<OperationKind>().Where(OperationFormat.MayHaveKey).Select(kind => $"{kind} duplicate"),
+        .. Enum.GetValues<OperationKind>().Where(kind => OperationTraits.Of(kind).MayHaveKey)
+            .Select(kind => $"{kind} duplicate"),
         .. Enum.GetValues<SettleOutcome>()
             .SelectMany(_ => Enum.GetValues<SettleResult>(), (outcome, result) => $"{outcome} {result}"),
         .. Enum.GetValues<DeathReason>().Select(reason => $"dead letter: {reason}"),

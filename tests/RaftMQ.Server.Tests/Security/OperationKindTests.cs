@@ -3,23 +3,15 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
-using RaftMQ.Server.Logging;
 
 namespace RaftMQ.Server.Tests.Security;
 
-/// <summary>
-/// The tables of operations have default rows, so the compiler does not notice a missing row.
-/// </summary>
+/// <summary>The compiler finds a trait that an operation has not stated. These examples check the stated values.</summary>
 public sealed class OperationKindTests
 {
     private static readonly QueueName _queue = QueueName.Of("orders");
     private static readonly Utf8Text _name = Utf8Text.Of("name");
 
-    /// <summary>No client can send these.</summary>
-    private static readonly OperationKind[] _ofNodes =
-        [OperationKind.OpenRun, OperationKind.EndRun, OperationKind.AdvanceTime, OperationKind.RouteDeadLetters];
-
-    /// <summary>These use the default row of the permissions on purpose.</summary>
     private static readonly IOperation[] _ofAdministrators =
     [
         new CreateVirtualHost(_name), new DeleteVirtualHost(_name), new SetUser("ann"), new DeleteUser("ann"),
@@ -41,30 +33,28 @@ public sealed class OperationKindTests
         .. _ofAdministrators,
     ];
 
-    public static TheoryData<OperationKind> OfClients => [.. Enum.GetValues<OperationKind>().Except(_ofNodes)];
+    public static TheoryData<OperationKind> OfClients => [.. _examples.Select(example => example.Kind)];
 
     [Theory]
     [MemberData(nameof(OfClients))]
     public void An_operation_has_a_permission_an_audit_target_and_a_text_in_inspect(OperationKind kind)
     {
-        IOperation? operation = _examples.SingleOrDefault(example => example.Kind == kind);
-        operation.ShouldNotBeNull("add an example to this test");
+        IOperation operation = _examples.Single(example => example.Kind == kind);
 
         operation.ShouldSatisfyAllConditions(
-            () => NeedsAdministrator(operation).ShouldBe(
-                _ofAdministrators.Contains(operation), "add a row to PermissionTable.Operations.cs"),
-            () => LacksAuditTarget(operation).ShouldBeFalse("add its target to ChangeText.TargetOf"),
-            () => InspectOmitsQueue(operation).ShouldBeFalse("add its queue to EntryText.QueueOf"));
+            () => NeedsAdministrator(operation).ShouldBe(_ofAdministrators.Contains(operation)),
+            () => LacksAuditTarget(operation).ShouldBeFalse(),
+            () => InspectOmitsQueue(operation).ShouldBeFalse());
     }
 
     private static bool NeedsAdministrator(IOperation operation)
     {
-        var rights = new Rights("ann", UserRole.Operator, Accounts.Empty);
-        return PermissionTable.Missing(rights, operation, _ => _queue) == rights.MissingRole(UserRole.Admin);
+        var rights = new Rights("ann", UserRole.Operator, Accounts.Empty) { SettledQueues = _ => _queue };
+        return operation.MissingPermission(rights) == rights.MissingRole(UserRole.Admin);
     }
 
     private static bool LacksAuditTarget(IOperation operation) =>
-        ChangeText.IsChange(operation.Kind) && ChangeText.TargetOf(operation).Target.Length == 0;
+        OperationTraits.Of(operation.Kind).IsAudited && operation.ChangeOf(default).Target.Length == 0;
 
     private static bool InspectOmitsQueue(IOperation operation)
     {
@@ -78,7 +68,7 @@ public sealed class OperationKindTests
         Batch.TryRead(batch.Complete(run: 1, number: 1), out Batch read).ShouldBeTrue();
         foreach (Request request in read)
         {
-            return EntryText.QueueOf(request) != _queue.ToString();
+            return request.ReadOperation().QueueText != _queue.ToString();
         }
 
         return true;

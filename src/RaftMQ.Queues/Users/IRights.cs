@@ -1,0 +1,69 @@
+namespace RaftMQ.Queues.Users;
+
+/// <summary>
+/// What a user may do. An operation states its needs against this interface, and the broker implements it. Each method returns
+/// what is missing, in words for the client, or null if nothing is.
+/// </summary>
+public interface IRights
+{
+    /// <summary>
+    /// Whether the write permission for a queue is enough to publish to the queue by its name. This holds for users of
+    /// <c>/v1</c>, because the permission for the default exchange would open all queues. Users of the management API need that
+    /// permission, as in RabbitMQ.
+    /// </summary>
+    bool MayPublishWithQueuePermission { get; }
+
+    /// <summary>The name of a queue that the operation settles; null if the queue was deleted.</summary>
+    QueueName? NameOfSettledQueue(uint id);
+
+    /// <summary>Requires a role, or a higher one.</summary>
+    string? MissingRole(UserRole role);
+
+    /// <summary>Requires any permission in a virtual host.</summary>
+    string? MissingVirtualHost(uint virtualHost);
+
+    /// <summary>Requires that a name matches one pattern of the user's permission.</summary>
+    /// <param name="kind">"queue" or "exchange".</param>
+    string? Missing(Access access, string kind, uint virtualHost, ReadOnlyMemory<byte> utf8Name);
+}
+
+/// <summary>The three patterns of a <see cref="Permission"/>.</summary>
+public enum Access
+{
+    /// <summary>Declare, change and delete.</summary>
+    Configure,
+
+    /// <summary>Publish to, and bind as the target.</summary>
+    Write,
+
+    /// <summary>Receive from, purge, and bind as the source.</summary>
+    Read,
+}
+
+/// <summary>The needs that several operations share.</summary>
+internal static class RightsExtensions
+{
+    /// <summary>The name of the default exchange in patterns.</summary>
+    private static readonly Utf8Text _defaultExchange = Utf8Text.Of("amq.default");
+
+    public static string? MissingOnQueue(this IRights rights, Access access, QueueName queue) =>
+        rights.Missing(access, "queue", queue.VirtualHost, queue.Utf8);
+
+    public static string? MissingOnExchange(this IRights rights, Access access, uint virtualHost, Utf8Text name) =>
+        rights.Missing(access, "exchange", virtualHost, (name.IsEmpty ? _defaultExchange : name).Bytes);
+
+    /// <param name="routingKey">Empty if the message may go to any queue.</param>
+    public static string? MissingToPublish(this IRights rights, uint virtualHost, Utf8Text exchange, Utf8Text routingKey)
+    {
+        string? missing = rights.MissingOnExchange(Access.Write, virtualHost, exchange);
+        return missing is not null && exchange.IsEmpty && !routingKey.IsEmpty && rights.MayPublishWithQueuePermission
+            ? rights.Missing(Access.Write, "queue", virtualHost, routingKey.Bytes)
+            : missing;
+    }
+
+    /// <summary>A dead-letter target reads from one queue, and writes to others.</summary>
+    public static string? MissingToConfigure(this IRights rights, QueueName queue, QueueSettings settings) =>
+        rights.MissingOnQueue(Access.Configure, queue) ?? (settings.DeadLetters is not { } target ? null
+            : rights.MissingOnQueue(Access.Read, queue)
+                ?? rights.MissingToPublish(queue.VirtualHost, target.Exchange, target.RoutingKey ?? default));
+}
