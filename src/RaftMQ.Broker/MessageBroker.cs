@@ -43,11 +43,8 @@ public sealed partial class MessageBroker
     /// <summary>The clients that keep a connection to this node.</summary>
     public ClientDirectory Clients { get; init; } = new();
 
-    /// <summary>The limits in the node's configuration. They hold until the node knows the cluster's limits.</summary>
-    public EngineLimits ConfiguredLimits { private get; init; } = new();
-
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
-    public EngineLimits Limits => Node.Status.Limits ?? ConfiguredLimits;
+    public EngineLimits Limits => Node.Status.Limits ?? Configuration.Replica.Limits;
 
     /// <summary>The latest period in which leaders have confirmed this node; null before the first period.</summary>
     public ServingPeriod? Serving => Node.Status.Serving;

@@ -1,35 +1,105 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace RaftMQ.Contracts;
 
-/// <summary>A member in a <see cref="ClusterReport"/>.</summary>
-/// <param name="Node">Its number.</param>
-/// <param name="Client">Where clients reach it.</param>
-/// <param name="Peer">Where the other nodes reach it.</param>
-/// <param name="Suffrage">voter, learner, incoming or outgoing.</param>
-/// <param name="Replaces">The voter that leaves when this learner becomes one; null for
-/// none.</param>
-/// <param name="MatchIndex">The last entry that it has stored. Null unless the leader reports on
-/// another member that has answered.</param>
-/// <param name="NewestClusterVersion">The newest cluster version that its program supports. Null if
-/// it has no link with the reporting node.</param>
-/// <param name="SnapshotBytes">How many bytes of a snapshot it has stored. Null unless the
-/// reporting leader is sending it one.</param>
-/// <param name="SilentMs">For how many milliseconds it has not answered the reporting leader. Null
-/// if that is less than an election timeout, or on another node.</param>
-/// <param name="AcceptsPublishes">Whether it last reported space for publishes. Only the leader
-/// knows it of other members; otherwise null.</param>
-/// <param name="OlderCopy">Whether it takes no part because its data folder is an older copy. Null
-/// unless the leader reports on another member.</param>
-public sealed record ClusterMember(
-    uint Node, string Client, string Peer, string Suffrage, uint? Replaces, ulong? MatchIndex, int? NewestClusterVersion,
-    long? SnapshotBytes, long? SilentMs, bool? AcceptsPublishes,
-    bool? OlderCopy = null)
+/// <summary>A member of the cluster, as the reporting node sees it.</summary>
+public record ClusterMember
 {
-    /// <summary>A member that receives the log and does not vote.</summary>
+    /// <summary>The suffrage of a member that votes.</summary>
+    public const string Voter = "voter";
+
+    /// <summary>The suffrage of a member that receives the log and does not vote.</summary>
     public const string Learner = "learner";
 
-    /// <summary>A member that votes only in the next configuration.</summary>
+    /// <summary>The suffrage of a member that votes only in the next configuration.</summary>
     public const string Incoming = "incoming";
 
-    /// <summary>A member that votes only in the previous configuration.</summary>
+    /// <summary>The suffrage of a member that votes only in the previous configuration.</summary>
     public const string Outgoing = "outgoing";
+
+    /// <summary>The id of the node.</summary>
+    public required uint Node { get; init; }
+
+    /// <summary>The address for clients, as host:port.</summary>
+    public required string Client { get; init; }
+
+    /// <summary>The address for the other nodes, as host:port.</summary>
+    public required string Peer { get; init; }
+
+    /// <summary>voter, learner, incoming or outgoing.</summary>
+    public required string Suffrage { get; init; }
+
+    /// <summary>The voter that leaves when this learner is promoted; null for none.</summary>
+    public uint? Replaces { get; init; }
+
+    /// <summary>The last entry that the member has stored. Null unless the leader reports, and the member has replied.</summary>
+    public ulong? MatchIndex { get; init; }
+
+    /// <summary>The newest cluster version that the member supports; null without a link to the reporting node.</summary>
+    public int? NewestClusterVersion { get; init; }
+
+    /// <summary>How much of a snapshot the member has stored. Null unless the reporting leader is sending a snapshot.</summary>
+    public long? SnapshotBytes { get; init; }
+
+    /// <summary>How long the member has not replied to the reporting leader; null if less than an election timeout.</summary>
+    public long? SilentMs { get; init; }
+
+    /// <summary>Whether the member last reported space for publishes. For other members, only the leader knows.</summary>
+    public bool? AcceptsPublishes { get; init; }
+
+    /// <summary>Whether the member takes no part because its data folder is an older copy. Only the leader knows.</summary>
+    public bool? OlderCopy { get; init; }
+}
+
+/// <summary>A member, with what the member reports about itself. Those fields are null if it has not responded.</summary>
+public sealed record OverviewNode : ClusterMember
+{
+    /// <summary>The role of a member that has not responded.</summary>
+    public const string Unreachable = "unreachable";
+
+    /// <summary>For JSON.</summary>
+    public OverviewNode()
+    {
+    }
+
+    /// <summary>A member that has not responded.</summary>
+    [SetsRequiredMembers]
+    public OverviewNode(ClusterMember member)
+        : base(member) => Role = Unreachable;
+
+    /// <summary>leader, follower, candidate or unreachable.</summary>
+    public required string Role { get; init; }
+
+    /// <summary>The latest term that the member knows.</summary>
+    public ulong? Term { get; init; }
+
+    /// <summary>How many committed entries the member lacks; null without a leader.</summary>
+    public ulong? LagEntries { get; init; }
+
+    /// <summary>The size of the data folder.</summary>
+    public long? DiskBytes { get; init; }
+
+    /// <summary>The free space on the disk, or in the disk budget.</summary>
+    public long? DiskFreeBytes { get; init; }
+
+    /// <summary>The memory that counts against the memory budget.</summary>
+    public long? MemoryBytes { get; init; }
+
+    /// <summary>The memory budget; null for none.</summary>
+    public long? MemoryBudgetBytes { get; init; }
+
+    /// <summary>The resident memory of the process.</summary>
+    public long? ProcessBytes { get; init; }
+
+    /// <summary>The number of AMQP connections.</summary>
+    public int? Connections { get; init; }
+
+    /// <summary>The version of the program.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>Whole days until a certificate expires; null without TLS.</summary>
+    public int? CertificateDaysLeft { get; init; }
+
+    /// <summary>What <c>raftmq cluster status</c> says about the member; null for nothing.</summary>
+    public string? Remark { get; init; }
 }

@@ -2,22 +2,22 @@ using System.Text.Json.Serialization;
 
 namespace RaftMQ.Contracts;
 
-/// <summary>The answer to <c>GET /v1/overview</c> (<c>docs/reference/overview.md</c>).</summary>
+/// <summary>The problems, the nodes and the message counts of the cluster.</summary>
 public sealed record Overview
 {
     /// <summary>The reporting node.</summary>
     public required uint Node { get; init; }
 
-    /// <inheritdoc cref="ClusterReport.Cluster"/>
+    /// <summary>The id of the cluster in 32 hexadecimal digits; null while the node is uninitialised.</summary>
     public required string? Cluster { get; init; }
 
-    /// <summary>When the numbers were read, in milliseconds since 1970.</summary>
+    /// <summary>When the counts were read, in milliseconds since 1970.</summary>
     public required long TimeMs { get; init; }
 
-    /// <inheritdoc cref="ClusterReport.Term"/>
+    /// <summary>The latest term that the node knows.</summary>
     public required ulong Term { get; init; }
 
-    /// <inheritdoc cref="ClusterReport.Leader"/>
+    /// <summary>The leader that the node knows; null for none.</summary>
     public required uint? Leader { get; init; }
 
     /// <summary>Whether the totals may be old, because the node is cut off or behind.</summary>
@@ -26,27 +26,45 @@ public sealed record Overview
     /// <summary>What is wrong, the critical problems first.</summary>
     public required IReadOnlyList<OverviewProblem> Problems { get; init; }
 
-    /// <summary>The members.</summary>
+    /// <summary>The members; empty for a user without a role.</summary>
     public required IReadOnlyList<OverviewNode> Nodes { get; init; }
 
-    /// <summary>The sums over the queues; null while the node cannot read them.</summary>
+    /// <summary>The sums over the queues; null while the node cannot read its queues.</summary>
     public required OverviewTotals? Totals { get; init; }
 
-    /// <summary>Null if there are no recent totals to compare with.</summary>
+    /// <summary>Messages per second; null if there are no recent totals to compare with.</summary>
     public required OverviewRates? Rates { get; init; }
 }
 
-/// <summary>The messages of one queue or of several. The last six numbers only grow.</summary>
+/// <summary>Something that is wrong with the cluster, a node or a queue.</summary>
+/// <param name="Severity">critical or warning.</param>
+/// <param name="Code">The kind of problem, for programs.</param>
+/// <param name="Text">What is wrong.</param>
+/// <param name="Advice">What to do.</param>
+/// <param name="Node">The node that has the problem, if any.</param>
+/// <param name="Vhost">The virtual host of the queue, or the virtual host that uses a limit.</param>
+/// <param name="Queue">The queue that has the problem, if any.</param>
+public sealed record OverviewProblem(
+    string Severity, string Code, string Text, string Advice, uint? Node = null, string? Vhost = null, string? Queue = null)
+{
+    /// <summary>Clients are refused now, or soon will be.</summary>
+    public const string Critical = "critical";
+
+    /// <summary>The cluster works, but needs attention.</summary>
+    public const string Warning = "warning";
+}
+
+/// <summary>The message counts of one queue or of several. The counters from published to moved only grow.</summary>
 /// <param name="Queues">How many queues are counted.</param>
-/// <param name="Consumers">Their subscribed consumers.</param>
+/// <param name="Consumers">Subscribed consumers.</param>
 /// <param name="Ready">Messages that can be received.</param>
 /// <param name="Held">Messages that were received and are not settled.</param>
-/// <param name="Delayed">Messages that wait for their time.</param>
+/// <param name="Delayed">Messages that are not due yet.</param>
 /// <param name="Parked">Messages that wait for a redrive.</param>
-/// <param name="Bytes">The size of all these.</param>
-/// <param name="Published">Messages that came in.</param>
+/// <param name="Bytes">The size of the messages in all four states.</param>
+/// <param name="Published">Messages that were added.</param>
 /// <param name="Delivered">Deliveries since the reporting node loaded its state.</param>
-/// <param name="Accepted">Messages that were accepted.</param>
+/// <param name="Accepted">Messages that consumers have accepted.</param>
 /// <param name="Expired">Messages whose time to live was over.</param>
 /// <param name="Dropped">Messages that were removed from a full queue.</param>
 /// <param name="Moved">Messages that went to another queue: dead letters, and redrives.</param>
@@ -54,13 +72,25 @@ public sealed record OverviewTotals(
     int Queues, int Consumers, long Ready, long Held, long Delayed, long Parked, long Bytes,
     long Published, long Delivered, long Accepted, long Expired, long Dropped, long Moved);
 
-/// <summary>Messages per second.</summary>
-/// <param name="Published">That came in.</param>
-/// <param name="Delivered">That were handed out.</param>
-/// <param name="Accepted">That were accepted.</param>
+/// <summary>How fast the counters grow.</summary>
+/// <param name="Published">Published messages per second.</param>
+/// <param name="Delivered">Deliveries per second.</param>
+/// <param name="Accepted">Accepted messages per second.</param>
 public sealed record OverviewRates(double Published, double Delivered, double Accepted);
 
-/// <summary>Generated at build time: no reflection while answering.</summary>
+/// <summary>The event <c>queue</c> of the event stream.</summary>
+/// <param name="TimeMs">When the counts were read, in milliseconds since 1970.</param>
+/// <param name="Totals">Null while the queue does not exist.</param>
+/// <param name="Rates">Null if there are no recent totals to compare with.</param>
+public sealed record QueueOverview(string Queue, string Vhost, long TimeMs, OverviewTotals? Totals, OverviewRates? Rates);
+
+/// <summary>The event <c>end</c> of the event stream.</summary>
+/// <param name="Reason">stopping, not-authenticated or not-permitted.</param>
+public sealed record StreamEnd(string Reason);
+
+/// <summary>Source-generated JSON for the overview and its events.</summary>
 [JsonSerializable(typeof(Overview))]
+[JsonSerializable(typeof(QueueOverview))]
+[JsonSerializable(typeof(StreamEnd))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true)]
 public sealed partial class OverviewJson : JsonSerializerContext;

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker;
+using RaftMQ.Http.Cluster;
+using RaftMQ.Http.Connections;
 using RaftMQ.Http.Course;
 using RaftMQ.Http.Endpoints;
 using RaftMQ.Http.Exchanges;
@@ -9,6 +11,7 @@ using RaftMQ.Http.Messages;
 using RaftMQ.Http.Metrics;
 using RaftMQ.Http.Policies;
 using RaftMQ.Http.Queues;
+using RaftMQ.Http.Status;
 using RaftMQ.Http.Users;
 using RaftMQ.Http.VirtualHosts;
 using RaftMQ.Http.WebConsole;
@@ -61,12 +64,11 @@ public static class HttpApi
         LimitEndpoints.Map(routes);
         UserEndpoints.Map(routes);
         TokenEndpoints.Map(routes);
-        new ClusterEndpoints(service).Map(routes);
-        new NodeEndpoints(service).Map(routes);
-        new MetricsEndpoint(service).Map(routes);
-        new OverviewEndpoints(service).Map(routes);
-        new ConnectionEndpoints(service).Map(routes);
-        new BackupEndpoint(service).Map(routes);
+        ClusterEndpoints.Map(routes);
+        NodeEndpoints.Map(routes);
+        MetricsEndpoint.Map(routes);
+        OverviewEndpoints.Map(routes);
+        ConnectionEndpoints.Map(routes);
         new OpenApiEndpoint(service).Map(routes);
         CourseEndpoints.Map(routes);
     }

@@ -71,11 +71,8 @@ public sealed class ManagementClientTests
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         WebApplication app = builder.Build();
-        var options = new NodeOptions { Node = new NodeId(1), Members = [] };
-        var service = new HttpService(cluster.QueuesOf(1), options, new ClientConnections(new HttpOptions()), "0.0.0")
-        {
-            Access = new MessageBroker(cluster.QueuesOf(1), new(), NullLogger.Instance) { Clients = cluster.Clients },
-        };
+        var broker = new MessageBroker(cluster.QueuesOf(1), new(), NullLogger.Instance) { Clients = cluster.Clients };
+        var service = new HttpService(broker, new ClientConnections(new HttpOptions()));
         HttpApi.Use(app, service, NullLogger.Instance);
         await app.StartAsync();
         return app;

@@ -20,7 +20,7 @@ public sealed partial class ProjectTests
         ["Transport"] = ["Node", "Replica", "Storage", "Consensus"],
         ["Contracts"] = [],
         ["Broker"] = ["Node", "Replica", "Queues", "Contracts", "Consensus"],
-        ["Http"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
+        ["Http"] = ["Broker", "Node", "Queues", "Contracts"],
         ["Amqp"] = ["Broker", "Node", "Queues", "Contracts"],
         ["Client"] = ["Contracts"],
         ["Server"] =

@@ -80,9 +80,6 @@ public sealed partial class BrokerSession
         return [.. ofEngine, new LimitUsage(name, clients.OfVirtualHost, host.Limits[Resource.Connections], null)];
     }
 
-    /// <summary>Changes limits of the cluster. They hold for later requests; what exceeds a new limit stays.</summary>
-    public async Task ChangeClusterLimitsAsync(LimitChanges changes) => await ExecuteAsync(new ChangeLimits(changes), "");
-
     /// <summary>Adds a policy, or replaces the policy with the same name.</summary>
     public async Task SetPolicyAsync(Policy policy, string? key = null) =>
         await ExecuteAsync(new SetPolicy(policy), $"{policy.Name}", key);

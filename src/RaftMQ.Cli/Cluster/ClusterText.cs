@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using RaftMQ.Broker;
+using RaftMQ.Broker.Status;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Cluster;
@@ -11,9 +11,7 @@ internal static class ClusterText
     public const string Done = "done";
 
     /// <summary>A table with one line for each member.</summary>
-    /// <param name="report">The members.</param>
-    /// <param name="unreached">Why the leader could not be reached; null if it was, or if there is
-    /// none.</param>
+    /// <param name="unreached">Why the leader could not be reached; null if the leader has responded, or there is none.</param>
     public static string Table(ClusterReport report, string? unreached = null)
     {
         var text = new StringBuilder();
@@ -35,7 +33,7 @@ internal static class ClusterText
 
         if (report.Cluster is null)
         {
-            text.Append(StatusText.Awaited(report) is var (what, advice) ? $"{what}: {advice}" : "");
+            text.Append(ClusterProblems.WhyNoLeader(report) is var (what, advice) ? $"{what}: {advice}" : "");
             return text.ToString().TrimEnd();
         }
 
@@ -44,7 +42,7 @@ internal static class ClusterText
         {
             string role = RoleOf(member, report);
             text.Append(CultureInfo.InvariantCulture, $"{member.Node,-5} {role,-9} {member.Client,-22} {member.Peer}");
-            text.AppendLine(StatusText.RemarkFor(member, report));
+            text.AppendLine(string.Concat(ClusterProblems.RemarksOn(member, report).Select(remark => $"  {remark}")));
         }
 
         if (Missing(report) is { } missing)
@@ -52,7 +50,7 @@ internal static class ClusterText
             text.AppendLine(missing);
         }
 
-        text.AppendLine(StatusText.VersionDelay(report));
+        text.AppendLine(ClusterProblems.VersionDelay(report));
         return text.ToString().TrimEnd();
     }
 
@@ -65,13 +63,12 @@ internal static class ClusterText
             limits.Select(limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Key.PadRight(width)}  {limit.Value}")));
     }
 
-    /// <summary><see cref="StatusText.Missing"/> in one line.</summary>
-    public static string? Missing(ClusterReport report) => StatusText.Missing(report) is var (what, advice)
-        ? $"{what}{(report.LostFolders is null ? ':' : ';')} {advice}" : null;
+    /// <summary>The voters that are missing to elect a leader, and what to do, in one line; null if none is missing.</summary>
+    public static string? Missing(ClusterReport report) =>
+        report.Cluster is not null && ClusterProblems.WhyNoLeader(report) is var (what, advice)
+            ? $"{what}{(report.LostFolders is null ? ':' : ';')} {advice}" : null;
 
-    /// <summary>
-    /// Adds the missing voters to a message, if there is no leader because of them.
-    /// </summary>
+    /// <summary>Adds the missing voters to a message, if there is no leader because of them.</summary>
     public static string WithMissing(string said, ClusterReport report) =>
         Missing(report) is { } missing ? $"{said}; {missing}" : said;
 
@@ -81,23 +78,21 @@ internal static class ClusterText
         + (report.LeadingMember is { } leader ? $"node {leader.Node} leads" : "no leader at the moment");
 
     /// <summary>What a new node still needs, or null if it is a voter.</summary>
-    /// <param name="report">The members.</param>
-    /// <param name="node">The new node.</param>
-    /// <param name="howToStart">The command that starts it, if it does not run yet.</param>
+    /// <param name="howToStart">The command that starts the node.</param>
     public static string? Arrival(ClusterReport report, uint node, string howToStart) =>
         report.Members.FirstOrDefault(member => member.Node == node) switch
         {
             null => $"node {node} is not a member yet",
-            { Suffrage: ClusterMember.Learner } member when !StatusText.IsLinked(member, report) =>
-                StatusText.HasAnswered(member)
-                ? $"node {node} has no link with node {report.Node} any more: see that it runs, and that peers reach it at "
-                    + $"{member.Peer}"
-                : $"node {node} is not there yet: {howToStart}, so that peers reach it at {member.Peer}; "
+            { Suffrage: ClusterMember.Learner } member when ClusterProblems.StateOf(member, report) == MemberState.Disconnected =>
+                $"node {node} has no link with node {report.Node} any more: see that it runs, and that peers reach it at "
+                    + $"{member.Peer}",
+            { } member when ClusterProblems.StateOf(member, report) == MemberState.Absent =>
+                $"node {node} is not there yet: {howToStart}, so that peers reach it at {member.Peer}; "
                     + $"if it runs, or another cluster's node is there, the log of node {report.Node} says why it has no link",
             { Suffrage: ClusterMember.Learner, SilentMs: { } silentMs } =>
-                $"node {node} {StatusText.Silence(silentMs)}: see that it runs",
+                $"node {node} {ClusterProblems.Silence(silentMs)}: see that it runs",
             { Suffrage: ClusterMember.Learner } member =>
-                $"node {node} {StatusText.Reception(member, report)}{StatusText.Fullness(member, "; ")}",
+                $"node {node} {string.Join("; ", ClusterProblems.Progress(member, report))}",
             _ when !IsSettled(report) => $"node {node} becomes a voter",
             _ => null,
         };
@@ -106,35 +101,26 @@ internal static class ClusterText
     public static string? Departure(ClusterReport report, uint node) =>
         Has(report, node) ? $"node {node} is leaving" : IsSettled(report) ? null : "the change is being finished";
 
-    /// <summary>
-    /// The last line of a removal. There may have been nothing to remove, because of a typing error
-    /// or a repeated command.
-    /// </summary>
+    /// <summary>The last line of a removal. After a typing error or a repeated command, there was nothing to remove.</summary>
     /// <param name="before">The members before the change.</param>
-    /// <param name="leaves">The removed node.</param>
     public static string Removed(ClusterReport before, uint leaves) =>
         Has(before, leaves) ? Done : $"node {leaves} is not a member";
 
-    /// <summary>The last line of a replacement, in the same way.</summary>
+    /// <summary>The last line of a replacement. After a repeated command, there was nothing to replace.</summary>
     public static string Replaced(ClusterReport before, uint leaves, uint comes) =>
         Has(before, leaves) || !Has(before, comes) ? Done
         : $"node {leaves} is not a member, and node {comes} is already a member";
 
-    /// <summary>
-    /// Only the leader knows that a voter follows it, and only while the voter answers. Any other
-    /// voter may be a candidate, or down.
-    /// </summary>
+    /// <summary>Only the leader knows that a voter follows, and only while the voter replies. Other voters may be down.</summary>
     private static string RoleOf(ClusterMember member, ClusterReport report) => member switch
     {
         _ when member.Node == report.Leader => "leader",
-        { Suffrage: "voter", SilentMs: null, OlderCopy: not true }
-            when report.Node == report.Leader && StatusText.IsLinked(member, report) => "follower",
+        { Suffrage: ClusterMember.Voter } when report.Node == report.Leader
+            && ClusterProblems.StateOf(member, report) is MemberState.Active or MemberState.CatchingUp => "follower",
         _ => member.Suffrage,
     };
 
-    /// <summary>
-    /// Whether the change is complete. Until then, the replaced node may still be needed.
-    /// </summary>
+    /// <summary>Whether the change is complete. Until then, the replaced node may still be needed.</summary>
     private static bool IsSettled(ClusterReport report) => !report.Joint && report.Committed is not false;
 
     private static bool Has(ClusterReport report, uint node) => report.Members.Any(member => member.Node == node);

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using RaftMQ.Broker.Status;
 using RaftMQ.Consensus;
-using RaftMQ.Http.Reports;
+using RaftMQ.Contracts;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Server.Logging;
 using RaftMQ.Storage.Inspection;
@@ -74,7 +75,7 @@ internal sealed record LogReport(
         log.LastTime.Milliseconds,
         log.HardState.CurrentTerm.Value,
         log.HardState.VotedFor is { } vote ? new VoteReport(vote.Node.Value, InspectionReport.Hex(vote.Incarnation)) : null,
-        log.Membership is { } membership ? [.. membership.Members.Select(MemberReport.Of)] : null,
+        log.Membership is { } membership ? [.. membership.Members.Select(StatusReports.OfMember)] : null,
         log.Membership is null ? null : log.MembershipIndex.Value,
         new WrittenReport(
             log.Written.Bootstraps, log.Written.NoOps, log.Written.Commands, log.Written.Memberships, log.Written.PayloadBytes),

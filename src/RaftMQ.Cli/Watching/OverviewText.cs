@@ -9,7 +9,7 @@ internal static class OverviewText
 {
     private const string Unknown = "-";
 
-    /// <summary>More would push the nodes and the messages off a small screen.</summary>
+    /// <summary>More problems would push the nodes and the messages off a small screen.</summary>
     private const int MaxProblems = 5;
 
     public static string Of(Overview overview)
@@ -44,9 +44,9 @@ internal static class OverviewText
         foreach (OverviewNode node in nodes)
         {
             table.Add(
-                $"{node.Node}", node.Suffrage == "voter" ? node.Role : $"{node.Role} ({node.Suffrage})", Number(node.Term),
-                Number(node.LagEntries), Size(node.DiskBytes), Size(node.DiskFreeBytes), Size(node.ProcessBytes),
-                Number(node.Connections));
+                $"{node.Node}", node.Suffrage == ClusterMember.Voter ? node.Role : $"{node.Role} ({node.Suffrage})",
+                Number(node.Term), Number(node.LagEntries), Size(node.DiskBytes), Size(node.DiskFreeBytes),
+                Size(node.ProcessBytes), Number(node.Connections));
         }
 
         return table.IsEmpty ? "" : table.Text(isTerminal: true);

@@ -5,8 +5,6 @@ using System.Text;
 using Microsoft.AspNetCore.Connections;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Answers;
-using RaftMQ.Http.Reports;
 
 namespace RaftMQ.Http.Connections;
 
@@ -36,6 +34,11 @@ public sealed class ClientConnections(HttpOptions options)
     public int Count => Volatile.Read(ref _count);
 
     internal UserConnections Users { get; } = new(options.MaxConnections);
+
+    /// <summary>The whole response to a liveness probe on a connection over the limit.</summary>
+    private static ReadOnlySpan<byte> Alive =>
+        "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nConnection: close\r\n"u8
+        + "Content-Type: application/json\r\nContent-Length: 16\r\n\r\n{\"success\":true}"u8;
 
     /// <summary>The node is about to stop.</summary>
     public void BeginDraining() => _draining.Cancel();
@@ -72,7 +75,7 @@ public sealed class ClientConnections(HttpOptions options)
         {
             // Closing with unread bytes resets the connection, and the response may be lost. So read first.
             ReadResult read = await _silent.ReadAsync(connection, patience.Token);
-            byte[] answer = Health.IsLivenessProbe(read.Buffer) ? Health.Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
+            byte[] answer = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             connection.Transport.Output.Write(answer);
             await connection.Transport.Output.FlushAsync(patience.Token);
@@ -82,6 +85,10 @@ public sealed class ClientConnections(HttpOptions options)
             // The connection is closed anyway.
         }
     }
+
+    /// <summary>The liveness probe succeeds even if all connections are in use.</summary>
+    private static bool IsLivenessProbe(ReadOnlySequence<byte> request) =>
+        new SequenceReader<byte>(request).IsNext("GET /healthz/live "u8);
 
     /// <summary>Whether the path of a request does not begin with <c>/v1/</c>.</summary>
     private static bool IsOfTheCourse(in ReadOnlySequence<byte> request)

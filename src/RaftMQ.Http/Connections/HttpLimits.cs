@@ -1,4 +1,4 @@
-using RaftMQ.Consensus;
+using RaftMQ.Broker;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 
@@ -52,7 +52,7 @@ public static class HttpLimits
     /// The largest body that any cluster accepts. JSON needs at most twice the bytes of a usual text, and four bytes for three in
     /// Base64.
     /// </summary>
-    public const int LargestBodyBytes = 2 * LogEntry.MaxPayloadBytes;
+    public const int LargestBodyBytes = 2 * MessageBroker.MaxRequestBytes;
 
     /// <summary>How long a connection over the limit has to read its refusal.</summary>
     public static readonly TimeSpan RefusalPatience = TimeSpan.FromSeconds(1);

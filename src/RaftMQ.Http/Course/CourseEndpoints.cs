@@ -1,6 +1,5 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 
@@ -87,8 +86,8 @@ internal static class CourseEndpoints
     /// <summary>Show the role and the term of this node. The request never waits.</summary>
     internal static void GetStatus(HttpResponse response, HttpService service)
     {
-        NodeStatus status = service.Queues.Status;
-        JsonAnswer.WriteRecord(response, StatusCodes.Status200OK, new CourseStatusResponse($"{status.Role}", status.Term.Value));
+        (string role, ulong term) = service.Monitor.RoleAndTerm;
+        JsonAnswer.WriteRecord(response, StatusCodes.Status200OK, new CourseStatusResponse(role, term));
     }
 
     private static async ValueTask<(QueueName Topic, byte[] Message)> ReadAsync(

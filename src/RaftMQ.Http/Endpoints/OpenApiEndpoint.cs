@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
-using RaftMQ.Http.Answers;
 using RaftMQ.Http.Management;
 using RaftMQ.Http.OpenApi;
-using RaftMQ.Http.Routing;
 
 namespace RaftMQ.Http.Endpoints;
 

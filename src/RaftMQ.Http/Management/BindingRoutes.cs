@@ -1,6 +1,4 @@
 using RaftMQ.Broker;
-using RaftMQ.Http.Answers;
-using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;

@@ -1,49 +1,49 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Http.Answers;
-using RaftMQ.Http.Requests;
-using RaftMQ.Http.Routing;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary>The AMQP clients of this node, and their channels.</summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class ConnectionRoutes(ClusterState cluster)
+internal sealed class ConnectionRoutes(HttpService service)
 {
-    private readonly string _node = NodeRoutes.NameOf(cluster.Service.Options.Node);
-
-    private ClientDirectory Clients => cluster.Service.Clients;
+    private readonly string _node = NodeRoutes.NameOf(service.Monitor.Node);
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapRead("/connections", context => ListAsync(context, Clients.All)).Requires(Requirement.Monitor);
-        routes.MapRead("/vhosts/{vhost}/connections", async context =>
+        RouteGroupBuilder reads = routes.MapGroup("").Requires(Requirement.Monitor);
+        reads.MapRead("/connections", async context => await ListAsync(context, await AllAsync(context)));
+        reads.MapRead("/vhosts/{vhost}/connections", async context =>
         {
-            uint host = (await cluster.HostAsync(context)).Number;
-            await ListAsync(context, Clients.All.Where(client => client.VirtualHost.Number == host));
-        }).Requires(Requirement.Monitor);
-        routes.MapRead("/connections/{connection}", context =>
-        {
-            ManagementAnswer.Write(context, Describe(Find(context)));
-            return Task.CompletedTask;
-        }).Requires(Requirement.Monitor);
-        routes.MapDelete("/connections/{connection}", context =>
-        {
-            string reason = context.Request.Headers["X-Reason"].ToString();
-            Find(context).Close(reason.Length > 0 ? reason : "Closed via management plugin");
-            ManagementAnswer.Done(context);
-            return Task.CompletedTask;
-        }).Requires(Requirement.Operator with { IsAudited = true });
-        routes.MapRead("/channels", context => ListChannelsAsync(context, Clients.All)).Requires(Requirement.Monitor);
-        routes.MapRead("/connections/{connection}/channels", context => ListChannelsAsync(context, [Find(context)]))
-            .Requires(Requirement.Monitor);
+            uint host = (await context.HostAsync()).Number;
+            await ListAsync(context, (await AllAsync(context)).Where(client => client.VirtualHost.Number == host));
+        });
+        reads.MapRead(
+            "/connections/{connection}", async context => ManagementAnswer.Write(context, Describe(await FindAsync(context))));
+        reads.MapRead("/channels", async context => await ListChannelsAsync(context, await AllAsync(context)));
+        reads.MapRead(
+            "/connections/{connection}/channels", async context => await ListChannelsAsync(context, [await FindAsync(context)]));
+        routes.MapDelete("/connections/{connection}", CloseAsync).Requires(Requirement.Operator with { IsAudited = true });
     }
 
-    private IListedClient Find(HttpContext context)
+    private static ValueTask<IReadOnlyList<IListedClient>> AllAsync(HttpContext context) =>
+        context.Session().ListLocalClientsAsync();
+
+    private static async Task<IListedClient> FindAsync(HttpContext context) =>
+        await context.Session().FindLocalClientAsync(context.RouteText("connection")) ?? throw NotFound(context);
+
+    private static async Task CloseAsync(HttpContext context)
     {
-        string name = context.RouteText("connection");
-        return Clients.Find(name) ?? throw ClusterState.NotFound($"no connection '{name}' on this node");
+        string reason = $"{context.Request.Headers["X-Reason"]}" is { Length: > 0 } sent ? sent : "Closed via management plugin";
+        if (!await context.Session().CloseLocalClientAsync(context.RouteText("connection"), reason))
+        {
+            throw NotFound(context);
+        }
+
+        ManagementAnswer.Done(context);
     }
+
+    private static ProblemException NotFound(HttpContext context) =>
+        ManagementPaths.NotFound($"no connection '{context.RouteText("connection")}' on this node");
 
     private Task ListAsync(HttpContext context, IEnumerable<IListedClient> clients) =>
         ManagementAnswer.SendAsync(context, clients, client => client.Name, Describe);

@@ -2,11 +2,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Answers;
-using RaftMQ.Http.Fields;
 using RaftMQ.Http.Policies;
 using RaftMQ.Http.Queues;
-using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;

@@ -2,8 +2,6 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftMQ.Http.Answers;
-using RaftMQ.Http.Requests;
 
 namespace RaftMQ.Http.Management;
 

@@ -1,5 +1,3 @@
-using RaftMQ.Http.Requests;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>
@@ -18,8 +16,7 @@ internal static class ManagementApi
     public static void Map(IEndpointRouteBuilder routes, HttpService service)
     {
         RouteGroupBuilder api = routes.MapGroup(Prefix);
-        var cluster = new ClusterState(service);
-        new NodeRoutes(cluster).Map(api);
+        new NodeRoutes(service).Map(api);
         new VirtualHostRoutes(service).Map(api);
         new UserRoutes(service).Map(api);
         new LimitRoutes(service).Map(api);
@@ -30,7 +27,7 @@ internal static class ManagementApi
         new BindingRoutes(service).Map(api);
         new PolicyRoutes(service, isOperator: false).Map(api);
         new PolicyRoutes(service, isOperator: true).Map(api);
-        new ConnectionRoutes(cluster).Map(api);
+        new ConnectionRoutes(service).Map(api);
         new DefinitionRoutes(service).Map(api);
         api.Map("/{**path}", ManagementFrame.AnswerNotFound).Requires(Requirement.User);
     }

@@ -3,8 +3,6 @@ using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
-using RaftMQ.Http.Fields;
-using RaftMQ.Http.Requests;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Management;

@@ -1,6 +1,5 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Answers;
 
 namespace RaftMQ.Http.Management;
 

@@ -1,6 +1,5 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;

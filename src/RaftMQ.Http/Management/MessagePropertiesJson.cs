@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Answers;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Management;

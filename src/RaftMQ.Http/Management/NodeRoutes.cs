@@ -1,22 +1,15 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Consensus;
-using RaftMQ.Http.Overviews;
-using RaftMQ.Http.Reports;
-using RaftMQ.Http.Requests;
-using RaftMQ.Http.Routing;
-using RaftMQ.Node;
+using RaftMQ.Broker.Status;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary>The cluster, its nodes, and health checks.</summary>
-/// <param name="cluster">The replicated state.</param>
-internal sealed class NodeRoutes(ClusterState cluster)
+internal sealed class NodeRoutes(HttpService service)
 {
-    /// <summary>
-    /// The version of RabbitMQ whose API this is. Clients ask for it to know what they may use.
-    /// </summary>
+    /// <summary>The version of RabbitMQ that this API imitates. Clients choose their features by the version.</summary>
     public const string RabbitMqVersion = "4.0.0";
 
     private static readonly string[] _exchangeTypes = ["direct", "fanout", "headers", "topic"];
@@ -24,9 +17,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
     /// <summary>RabbitMQ's names for what all our queues can do.</summary>
     private static readonly string[] _features = ["quorum_queue", "stream_queue", "classic_mirrored_queue_version"];
 
-    /// <summary>
-    /// What these check is part of the health of the node, or cannot happen here.
-    /// </summary>
+    /// <summary>Checks for faults that the readiness of the node covers, or that RaftMQ cannot have.</summary>
     private static readonly string[] _checks =
     [
         "local-alarms", "virtual-hosts", "node-is-quorum-critical", "node-is-mirror-sync-critical",
@@ -38,26 +29,23 @@ internal sealed class NodeRoutes(ClusterState cluster)
         "global-parameters", "topic-permissions", "extensions", "federation-links", "shovels",
     ];
 
-    private HttpService Service => cluster.Service;
-
-    /// <summary>The name of a node.</summary>
-    public static string NameOf(NodeId node) => $"raftmq@{node}";
+    public static string NameOf(uint node) => $"raftmq@{node}";
 
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/overview", OverviewAsync).Requires(Requirement.User);
         routes.MapRead("/cluster-name", context => Answer(context, new JsonObject { ["name"] = ClusterName() }))
             .Requires(Requirement.User);
-        routes.MapRead(
-            "/nodes", context => ManagementAnswer.SendAsync(context, Nodes(), node => (string)node["name"]!, node => node))
+        routes.MapRead("/nodes", async context =>
+            await ManagementAnswer.SendAsync(context, await NodesAsync(context), node => (string)node["name"]!, node => node))
             .Requires(Requirement.Monitor with { NeedsNoLeader = true });
-        routes.MapRead("/nodes/{node}", GetNode).Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        routes.MapRead("/nodes/{node}", GetNodeAsync).Requires(Requirement.Monitor with { NeedsNoLeader = true });
         routes.MapRead("/feature-flags", context => Answer(context, new JsonArray(
             [.. _features.Select(name => new JsonObject { ["name"] = name, ["state"] = "enabled", ["stability"] = "stable" })])))
             .Requires(Requirement.User);
         routes.MapRead("/aliveness-test/{vhost}", async context =>
         {
-            await cluster.HostAsync(context);
+            await context.HostAsync();
             await CheckHealth(context);
         }).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/healthchecks/node", CheckHealth).Requires(Requirement.User with { NeedsNoLeader = true });
@@ -83,8 +71,7 @@ internal sealed class NodeRoutes(ClusterState cluster)
 
     private Task CheckHealth(HttpContext context)
     {
-        Problem? problem = Health.ReasonNotReady(
-            Service.Queues.Status, Service.Options.Replica.Forward, Service.Connections.IsDraining, Environment.TickCount64);
+        Problem? problem = service.Monitor.WhyNotReady();
         return problem is null ? Answer(context, new JsonObject { ["status"] = "ok" })
             : Answer(
                 context,
@@ -92,25 +79,24 @@ internal sealed class NodeRoutes(ClusterState cluster)
                 StatusCodes.Status503ServiceUnavailable);
     }
 
-    /// <summary>Fails also while a virtual host gets no more of a shared limit. So it is no probe for readiness.</summary>
+    /// <summary>Also fails while a virtual host gets no more of a shared limit. So this check is no readiness probe.</summary>
     private async Task CheckAlarmsAsync(HttpContext context)
     {
-        (LimitUse Use, Contracts.OverviewProblem Problem)[] alarms =
-            [.. (await Service.Overviews.GetAsync()).LimitsFor(context.Caller()).Where(each => each.Use.IsAlarm)];
-        await (alarms.Length == 0 ? CheckHealth(context) : Answer(
+        IReadOnlyList<LimitAlarm> alarms = await context.Session().GetAlarmsAsync();
+        await (alarms.Count == 0 ? CheckHealth(context) : Answer(
             context,
             new JsonObject
             {
                 ["status"] = "failed",
                 ["reason"] = "There are alarms in effect in the cluster: "
-                    + string.Join(". ", alarms.Select(alarm => alarm.Problem.Text)),
+                    + string.Join(". ", alarms.Select(alarm => alarm.Text)),
                 ["alarms"] = new JsonArray([.. alarms.Select(alarm => new JsonObject
                 {
-                    ["node"] = NameOf(alarm.Use.Node is { } node ? new NodeId(node) : Service.Options.Node),
-                    ["resource"] = ResourceRow.Of(alarm.Use.Resource).Name,
-                    ["vhost"] = alarm.Problem.Vhost,
-                    ["used"] = alarm.Use.Used,
-                    ["limit"] = alarm.Use.Limit,
+                    ["node"] = NameOf(alarm.Node ?? service.Monitor.Node),
+                    ["resource"] = alarm.Resource,
+                    ["vhost"] = alarm.VirtualHost,
+                    ["used"] = alarm.Used,
+                    ["limit"] = alarm.Limit,
                 })]),
             },
             StatusCodes.Status503ServiceUnavailable));
@@ -129,10 +115,10 @@ internal sealed class NodeRoutes(ClusterState cluster)
         if (unitDays == 0 || !ushort.TryParse(context.RouteText("count"), out ushort count))
         {
             throw new ProblemException(Problem.Of(
-                Contracts.Reason.BadValue, "the time is wrong", "write a number, then days, weeks, months or years"));
+                Reason.BadValue, "the time is wrong", "write a number, then days, weeks, months or years"));
         }
 
-        return Service.CertificateDaysLeft() < count * unitDays
+        return service.Monitor.CertificateDaysLeft() < count * unitDays
             ? Answer(
                 context,
                 new JsonObject { ["status"] = "failed", ["reason"] = "a certificate expires within this time" },
@@ -140,27 +126,20 @@ internal sealed class NodeRoutes(ClusterState cluster)
             : Answer(context, new JsonObject { ["status"] = "ok" });
     }
 
-    private string ClusterName() => Service.Queues.Status.Cluster is { IsSet: true } id ? id.ToString() : "";
+    private string ClusterName() => service.Monitor.ClusterId ?? "";
 
     private async Task OverviewAsync(HttpContext context)
     {
-        HashSet<uint> hosts = [.. (await cluster.HostsAsync(context)).Select(host => host.Number)];
-        (QueueInfo[] all, int exchanges) = await cluster.ListAsync(context, state => (
-            state.Queues().Where(queue => hosts.Contains(queue.Name.VirtualHost)).ToArray(),
-            state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
-        long ready = all.Sum(queue => queue.Ready + queue.Isolated);
-        long held = all.Sum(queue => queue.Held);
-        IReadOnlyList<IListedClient> clients =
-            [.. Service.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Number))];
+        (MessageCounts counts, int exchanges, int connections, int channels) = await context.Session().GetTotalsAsync();
         ManagementAnswer.Write(context, new JsonObject
         {
             ["management_version"] = RabbitMqVersion,
             ["rabbitmq_version"] = RabbitMqVersion,
             ["product_name"] = "RaftMQ",
-            ["product_version"] = Service.Version,
+            ["product_version"] = service.Version,
             ["erlang_version"] = "",
             ["cluster_name"] = ClusterName(),
-            ["node"] = NameOf(Service.Options.Node),
+            ["node"] = NameOf(service.Monitor.Node),
             ["rates_mode"] = "none",
             ["disable_stats"] = false,
             ["enable_queue_totals"] = false,
@@ -171,53 +150,52 @@ internal sealed class NodeRoutes(ClusterState cluster)
             ]),
             ["message_stats"] = new JsonObject
             {
-                ["publish"] = all.Sum(queue => queue.Counters.Published),
-                ["ack"] = all.Sum(queue => queue.Counters.Accepted),
+                ["publish"] = counts.Counters.Published,
+                ["ack"] = counts.Counters.Accepted,
             },
             ["queue_totals"] = new JsonObject
             {
-                ["messages"] = ready + held,
-                ["messages_ready"] = ready,
-                ["messages_unacknowledged"] = held,
+                ["messages"] = counts.Ready + counts.Held,
+                ["messages_ready"] = counts.Ready,
+                ["messages_unacknowledged"] = counts.Held,
             },
             ["object_totals"] = new JsonObject
             {
-                ["channels"] = clients.Sum(client => client.Channels.Count),
-                ["connections"] = clients.Count,
-                ["consumers"] = all.Sum(queue => queue.Subscribed),
+                ["channels"] = channels,
+                ["connections"] = connections,
+                ["consumers"] = counts.Consumers,
                 ["exchanges"] = exchanges + 1,
-                ["queues"] = all.Length,
+                ["queues"] = counts.Queues,
             },
             ["listeners"] = new JsonArray(),
             ["contexts"] = new JsonArray(),
         });
     }
 
-    private Task GetNode(HttpContext context)
+    private async Task GetNodeAsync(HttpContext context)
     {
         string name = context.RouteText("node");
-        JsonObject node = Nodes().FirstOrDefault(node => (string)node["name"]! == name)
-            ?? throw ClusterState.NotFound($"no node '{name}'; GET /api/nodes lists them");
-        return Answer(context, node);
+        ManagementAnswer.Write(context, (await NodesAsync(context)).FirstOrDefault(node => (string)node["name"]! == name)
+            ?? throw ManagementPaths.NotFound($"no node '{name}'; GET /api/nodes lists them"));
     }
 
-    private JsonObject[] Nodes()
+    private async Task<JsonObject[]> NodesAsync(HttpContext context)
     {
-        NodeStatus status = Service.Queues.Status;
-        return [.. (status.Membership?.Members ?? []).Select(member => NodeJson(member.Node, status))];
+        NodeReport own = await context.Session().GetNodeAsync();
+        return [.. (await context.Session().GetClusterAsync()).Members.Select(member => NodeJson(member, own))];
     }
 
-    /// <summary>A node knows only its own memory and disk. The leader knows who answers.</summary>
-    private JsonObject NodeJson(NodeId node, NodeStatus status)
+    /// <summary>A node knows only its own memory and disk. Only the leader knows which members reply.</summary>
+    private JsonObject NodeJson(ClusterMember member, NodeReport own)
     {
         var json = new JsonObject
         {
-            ["name"] = NameOf(node),
+            ["name"] = NameOf(member.Node),
             ["type"] = "disc",
-            ["running"] = status.Followers.FirstOrDefault(follower => follower.Node == node).SilentMs is null,
+            ["running"] = member.SilentMs is null,
             ["partitions"] = new JsonArray(),
         };
-        if (node == Service.Options.Node)
+        if (member.Node == own.Node)
         {
             json["os_pid"] = $"{Environment.ProcessId}";
             json["uptime"] = (long)(DateTime.Now - System.Diagnostics.Process.GetCurrentProcess().StartTime).TotalMilliseconds;
@@ -225,9 +203,9 @@ internal sealed class NodeRoutes(ClusterState cluster)
             json["mem_used"] = Environment.WorkingSet;
             json["mem_limit"] = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
             json["mem_alarm"] = false;
-            json["disk_free"] = status.Gauges.FreeBytes;
-            json["disk_free_alarm"] = !status.AcceptsPublishes;
-            json["sockets_used"] = Service.Connections.Count + Service.Clients.All.Count;
+            json["disk_free"] = own.DiskFreeBytes;
+            json["disk_free_alarm"] = !own.AcceptsPublishes;
+            json["sockets_used"] = service.Connections.Count + service.Monitor.AmqpConnections;
         }
 
         return json;

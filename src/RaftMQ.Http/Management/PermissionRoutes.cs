@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
-using RaftMQ.Http.Requests;
-using RaftMQ.Http.Routing;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 

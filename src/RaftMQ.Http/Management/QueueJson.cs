@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Http.Answers;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;

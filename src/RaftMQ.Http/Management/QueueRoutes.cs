@@ -1,9 +1,7 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Fields;
 using RaftMQ.Http.Queues;
-using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -15,7 +13,7 @@ internal sealed class QueueRoutes(HttpService service)
     private static readonly HashSet<string> _argumentsWithEffect =
         [QueueDeclaration.TypeArgument, .. SettingTable.Rows.SelectMany(row => row.Keys).Select(key => key.Argument)];
 
-    private readonly string _node = NodeRoutes.NameOf(service.Options.Node);
+    private readonly string _node = NodeRoutes.NameOf(service.Monitor.Node);
 
     public void Map(IEndpointRouteBuilder routes)
     {

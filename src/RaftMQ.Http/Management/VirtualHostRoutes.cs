@@ -1,7 +1,5 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Http.Requests;
-using RaftMQ.Http.Routing;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 

@@ -1,39 +1,56 @@
-using System.Buffers;
+using Microsoft.Extensions.Primitives;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Metrics;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Routing;
 
 namespace RaftMQ.Http.Metrics;
 
-/// <summary>Answers Prometheus. It needs no leader.</summary>
-/// <param name="service">The node.</param>
-internal sealed class MetricsEndpoint(HttpService service)
+/// <summary>The metrics for Prometheus (<c>docs/reference/metrics.md</c>). They need no leader.</summary>
+internal static class MetricsEndpoint
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapRead("/metrics", GetAsync)
-                                                         .Requires(Requirement.Monitor with { NeedsNoLeader = true });
+    private const string PrometheusType = "text/plain; version=0.0.4; charset=utf-8";
+    private const int MaxValues = 100;
 
-    private async Task GetAsync(HttpContext context)
+    // Not MapFeature: Prometheus sends a list by repeating a parameter, which QueryCheck would refuse.
+    public static void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", GetMetricsAsync).AndHead().WithTags("Node")
+        .Requires(Requirement.Monitor with { NeedsNoLeader = true }).Produces<string>(contentType: "text/plain");
+
+    /// <summary>Get the metrics for Prometheus.</summary>
+    /// <remarks>Without parameters: the node, and the totals of all queues. With a parameter: only the selected queues.</remarks>
+    /// <param name="queue">Up to 100 names of queues. A name that ends with * is a prefix.</param>
+    /// <param name="vhost">Up to 100 names of virtual hosts.</param>
+    internal static async Task GetMetricsAsync(HttpContext context, BrokerSession session, string[]? queue, string[]? vhost)
     {
-        NodeMetrics metrics = service.Metrics ?? throw new ProblemException(
-            Problem.Of(Reason.NotFound, "the metrics of this node are off", "set metrics.enabled to true"));
-        var selection = QueueSelection.Read(context.Request.Query);
-        context.Response.ContentType = PrometheusText.MediaType;
-        context.Response.Headers.CacheControl = "no-store";
-        if (selection is null)
+        HttpResponse response = context.Response;
+        RequireKnown(context.Request.Query);
+        response.ContentType = PrometheusType;
+        response.Headers.CacheControl = "no-store";
+        if (context.Request.Query.Count > 0)
         {
-            await SendTotalsAsync(context, metrics);
+            await session.WriteQueueMetricsAsync(new QueueSelection(queue ?? [], vhost ?? []), () => response.BodyWriter);
             return;
         }
 
-        await service.Lists.EnterAsync(context);
-        await metrics.WriteAsync(selection, context.Response.BodyWriter, context.RequestAborted);
+        ReadOnlyMemory<byte> text = await session.GetMetricsAsync();
+        response.ContentLength = text.Length;
+        await response.BodyWriter.WriteAsync(text, context.RequestAborted);
     }
 
-    private static async Task SendTotalsAsync(HttpContext context, NodeMetrics metrics)
+    private static void RequireKnown(IQueryCollection query)
     {
-        var text = new ArrayBufferWriter<byte>();
-        await metrics.WriteAsync(text);
-        context.Response.ContentLength = text.WrittenCount;
-        await context.Response.BodyWriter.WriteAsync(text.WrittenMemory, context.RequestAborted);
+        foreach ((string name, StringValues values) in query)
+        {
+            if (name is not ("queue" or "vhost"))
+            {
+                throw FieldRule.Refused(
+                    name, Reason.UnknownField, $"there is no parameter \"{name}\"", "the parameters are queue, vhost");
+            }
+
+            if (values.Count > MaxValues)
+            {
+                throw FieldRule.Refused(
+                    name, Reason.BadValue, $"\"{name}\" is there {values.Count} times", $"{MaxValues} are allowed");
+            }
+        }
     }
 }

@@ -58,7 +58,7 @@ internal sealed class AccessMiddleware(HttpService service)
         }
         else
         {
-            await caller.RequireAsync(role, context.RequestAborted);
+            await caller.RequireAsync(role: role, context.RequestAborted);
         }
 
         if (requirement.NeedsRead)

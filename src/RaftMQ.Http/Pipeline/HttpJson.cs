@@ -24,6 +24,8 @@ internal static partial class HttpJson
             ContractJson.Default.WithAddedModifier(OmitOptionalNulls),
             ClusterReportJson.Default,
             OverviewJson.Default,
+            NodeReportJson.Default,
+            ConnectionListJson.Default,
             FrameworkJson.Default);
         return options;
     }

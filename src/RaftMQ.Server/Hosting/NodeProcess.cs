@@ -55,17 +55,15 @@ internal static partial class NodeProcess
         await using var node = new RaftNode(
             plan.Node, network, nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
         var connections = new ClientConnections(plan.Http);
-        var service = new HttpService(node, plan.Node, connections, ProgramVersion.Number)
+        var broker = new MessageBroker(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category))
         {
-            Access = new MessageBroker(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category))
-            {
-                ConfiguredLimits = plan.Node.Replica.Limits,
-            },
-            Scheme = plan.Scheme,
-            CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
+            Configuration = plan.Node,
+            Version = ProgramVersion.Number,
         };
+        broker.Monitor.CertificateDaysLeft = () => plan.Certificates?.DaysLeft;
+        var service = new HttpService(broker, connections) { Scheme = plan.Scheme };
         using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;
-        using IDisposable? metrics = plan.MetricsEnabled ? service.StartMetrics() : null;
+        using IDisposable? metrics = plan.MetricsEnabled ? broker.StartMetrics() : null;
         var ports = new PortSecurity(plan, logger);
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(
@@ -73,7 +71,7 @@ internal static partial class NodeProcess
         ListenLog.Write(logger, plan, plan.Listeners[0]);
 
         var amqp = new AmqpHandler(
-            service.Access,
+            broker,
             new AmqpOptions
             {
                 NodeName = $"{plan.Node.Node}",
@@ -95,8 +93,8 @@ internal static partial class NodeProcess
         OwnerOnly.WarnIfShared(plan.DataFolder, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
         node.Start(files);
-        service.Peers.Connect(node.Inquiries.AskAsync);
-        node.Inquiries.Answer = service.Peers.AnswerAsync;
+        broker.Peers.Connect(node.Inquiries.AskAsync);
+        node.Inquiries.Answer = broker.Peers.AnswerAsync;
 
         await Task.WhenAny(node.Completion, stop.Requested);
         if (node.Completion.IsCompleted)

@@ -313,7 +313,13 @@ public sealed class ClusterTextTests
         Joint = false,
         Members =
         [.. newest.Select(
-            (own, i) =>
-                new ClusterMember((uint)i + 1, "c:1", "p:1", "voter", null, null, own == 0 ? null : own, null, null, null))],
+            (own, i) => new ClusterMember
+            {
+                Node = (uint)i + 1,
+                Client = "c:1",
+                Peer = "p:1",
+                Suffrage = ClusterMember.Voter,
+                NewestClusterVersion = own == 0 ? null : own,
+            })],
     };
 }

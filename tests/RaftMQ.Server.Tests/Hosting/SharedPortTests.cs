@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
@@ -31,8 +32,7 @@ public sealed class SharedPortTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         var connections = new ClientConnections(new HttpOptions { MaxConnections = MaxClients });
-        var options = new NodeOptions { Node = new NodeId(1), Members = [] };
-        var service = new HttpService(new FakeNode(options.Replica.Limits), options, connections, "0.0.0");
+        var service = new HttpService(new MessageBroker(new FakeNode(new()), new(), NullLogger.Instance), connections);
         var port = new SharedPort(connections, AnswerPeerAsync, NullLogger.Instance);
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))], connections,

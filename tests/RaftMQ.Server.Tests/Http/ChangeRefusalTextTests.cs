@@ -1,4 +1,4 @@
-using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Requests;
 

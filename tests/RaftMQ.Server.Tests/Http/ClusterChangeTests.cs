@@ -1,5 +1,5 @@
 using System.Text.Json;
-using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
 using RaftMQ.Replica.Requests;

@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Status;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
-using RaftMQ.Http.Reports;
 using RaftMQ.Node;
 
 namespace RaftMQ.Server.Tests.Http;
@@ -41,7 +41,7 @@ public sealed class HealthCheckTests
     {
         NodeStatus status = new() { Phase = phase, Leader = knowsLeader ? new NodeId(2) : null };
 
-        Health.ReasonNotReady(status, forwards: true, isStopping: false, nowMs: 0)!.Reason.Token.ShouldBe(reason);
+        NodeProblems.WhyNotReady(status, forwards: true, isStopping: false, nowMs: 0)!.Reason.Token.ShouldBe(reason);
     }
 
     [Theory]
@@ -49,7 +49,7 @@ public sealed class HealthCheckTests
     [InlineData(Role.Follower, "not-leader")]
     public void Where_followers_refuse_requests_only_the_leader_is_ready(Role role, string? reason)
     {
-        Problem? refusal = Health.ReasonNotReady(Serving with { Role = role }, forwards: false, isStopping: false, nowMs: 0);
+        Problem? refusal = NodeProblems.WhyNotReady(Serving with { Role = role }, forwards: false, isStopping: false, nowMs: 0);
 
         refusal?.Reason.Token.ShouldBe(reason);
         (refusal is null).ShouldBe(reason is null);
@@ -59,11 +59,11 @@ public sealed class HealthCheckTests
     public void A_node_that_hears_its_leader_is_not_ready_if_no_leader_hears_it()
     {
         NodeStatus status = Serving with { Serving = new ServingPeriod() };
-        Health.ReasonNotReady(status, forwards: true, isStopping: false, nowMs: 0).ShouldBeNull();
+        NodeProblems.WhyNotReady(status, forwards: true, isStopping: false, nowMs: 0).ShouldBeNull();
 
         status.Serving.End();
 
-        Health.ReasonNotReady(status, forwards: true, isStopping: false, nowMs: 0)!.Text.ShouldContain("cut off");
+        NodeProblems.WhyNotReady(status, forwards: true, isStopping: false, nowMs: 0)!.Text.ShouldContain("cut off");
     }
 
     [Fact]
@@ -120,12 +120,12 @@ public sealed class HealthCheckTests
     [Theory]
     [InlineData(null, false)]
     [InlineData(5_000L, true)]
-    [InlineData(5_000L - Health.MaxLagMs - 1, false)]
+    [InlineData(5_000L - NodeProblems.MaxLagMs - 1, false)]
     public void A_node_may_be_behind_for_a_moment_once_it_has_caught_up(long? caughtUpAtMs, bool isReady)
     {
         NodeStatus status = Serving with { IsCaughtUp = false, CaughtUpAtMs = caughtUpAtMs };
 
-        (Health.ReasonNotReady(status, forwards: true, isStopping: false, nowMs: 5_000) is null).ShouldBe(isReady);
+        (NodeProblems.WhyNotReady(status, forwards: true, isStopping: false, nowMs: 5_000) is null).ShouldBe(isReady);
     }
 
     [Theory]

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using RaftMQ.Http.Peers;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Tests.Http;

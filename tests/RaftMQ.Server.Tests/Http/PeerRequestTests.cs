@@ -38,7 +38,7 @@ public sealed class PeerRequestTests
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).Reason.ShouldBe(Reason.NoSuchConnection.Token);
 
-        nodes.Follower.Api.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));
+        nodes.Follower.Broker.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));
 
         (await nodes.Follower.Get("/v1/connections")).ShouldAnswer(200, """{"connections":[],"total":0,"unreachable":[1]}""");
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).ShouldBeProblem(Reason.OutcomeUnknown, "node 1");
@@ -49,7 +49,7 @@ public sealed class PeerRequestTests
     public async Task A_change_that_was_not_sent_is_refused()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
-        nodes.Follower.Api.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null));
+        nodes.Follower.Broker.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null));
 
         (await nodes.Follower.Delete("/v1/cluster/members/3?forward=true")).Reason.ShouldBe(Reason.NoLeader.Token);
     }
@@ -59,7 +59,7 @@ public sealed class PeerRequestTests
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         var answer = new TaskCompletionSource<ReadOnlyMemory<byte>?>();
-        nodes.Follower.Api.Peers.Connect((_, _, _) => answer.Task);
+        nodes.Follower.Broker.Peers.Connect((_, _, _) => answer.Task);
         Task<Reply>[] lists = [.. Enumerable.Range(0, 3).Select(_ => nodes.Follower.Get("/v1/connections"))];
 
         await Task.WhenAny(lists).WaitAsync(TimeSpan.FromSeconds(15), TestContext.Current.CancellationToken);
@@ -79,7 +79,7 @@ public sealed class PeerRequestTests
     {
         await using Service service = await Service.StartAsync();
 
-        byte[] answer = await service.Api.Peers.AnswerAsync(Encoding.UTF8.GetBytes(question));
+        byte[] answer = await service.Broker.Peers.AnswerAsync(Encoding.UTF8.GetBytes(question));
 
         Encoding.UTF8.GetString(answer)
             .ShouldBe("""{"facts":null,"connections":null,"count":null,"closed":null,"change":null}""");

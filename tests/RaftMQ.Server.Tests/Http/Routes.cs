@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
@@ -28,10 +30,8 @@ internal static class Routes
         builder.Services.AddHttpApi();
         builder.WebHost.UseKestrelCore();
         IEndpointRouteBuilder routes = builder.Build();
-        var options = new NodeOptions { Node = new NodeId(1), Members = [] };
-        map(
-            routes,
-            new HttpService(new FakeNode(new EngineLimits()), options, new ClientConnections(new HttpOptions()), "0.0.0"));
+        var broker = new MessageBroker(new FakeNode(new EngineLimits()), new(), NullLogger.Instance);
+        map(routes, new HttpService(broker, new ClientConnections(new HttpOptions())));
         return
         [
             .. routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()

@@ -43,18 +43,20 @@ internal sealed class Service : IAsyncDisposable
 
     public required HttpService Api { get; init; }
 
+    public MessageBroker Broker => Api.Access;
+
     public ClientConnections Connections { get; }
 
     public IPEndPoint Address => new(IPAddress.Loopback, _listener.Address.Port);
 
     public static Task<Service> StartAsync(EngineLimits? limits = null, HttpOptions? http = null) =>
-        StartAsync(limits, http, node => new MessageBroker(node, new AccessOptions(), NullLogger.Instance)
-        {
-            ConfiguredLimits = limits ?? SmallLimits,
-        });
+        StartAsync(limits, http, CreateBroker);
+
+    public static MessageBroker CreateBroker(FakeNode node, NodeOptions options) =>
+        new(node, new AccessOptions(), NullLogger.Instance) { Configuration = options };
 
     public static async Task<Service> StartAsync(
-        EngineLimits? limits, HttpOptions? http, Func<FakeNode, MessageBroker> access, uint number = 1)
+        EngineLimits? limits, HttpOptions? http, Func<FakeNode, NodeOptions, MessageBroker> broker, uint number = 1)
     {
         limits ??= SmallLimits;
         var node = new FakeNode(limits);
@@ -65,12 +67,12 @@ internal sealed class Service : IAsyncDisposable
             Replica = ReplicaOptions.Default with { Limits = limits, MemoryBudgetBytes = 7_000_000 },
         };
         var connections = new ClientConnections(http ?? new HttpOptions());
-        var api = new HttpService(node, options, connections, "0.0.0") { Access = access(node) };
+        var api = new HttpService(broker(node, options), connections);
         ClientListener listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
             connections, app => HttpApi.Use(app, api, NullLogger.Instance),
             NullLoggerFactory.Instance);
-        return new Service(node, connections, listener, api.StartMetrics()) { Api = api };
+        return new Service(node, connections, listener, api.Access.StartMetrics()) { Api = api };
     }
 
     /// <summary>Logs in with each request from now on, for example with "guest:guest".</summary>

@@ -144,9 +144,9 @@ public sealed class TenantLimitTests
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         nodes.Leader.Login = "guest:guest";
         var key = new ClientKey(Resource.Connections, 0, "ann");
-        nodes.Leader.Api.Clients.Counts.Add(key, 2);
-        nodes.Follower.Api.Clients.Counts.Add(key, 9);
-        nodes.Follower.Api.Clients.Counts.Limits[Resource.Connections] = 10;
+        nodes.Leader.Broker.Clients.Counts.Add(key, 2);
+        nodes.Follower.Broker.Clients.Counts.Add(key, 9);
+        nodes.Follower.Broker.Clients.Counts.Limits[Resource.Connections] = 10;
 
         (await nodes.Leader.Get("/v1/vhosts/%2F/limits")).Body.ShouldContain("""{"name":"maxConnections","used":11,""");
         (await nodes.Leader.Get("/api/health/checks/alarms")).Json.GetProperty("reason").GetString()!

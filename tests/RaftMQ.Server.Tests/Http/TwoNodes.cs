@@ -1,6 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
@@ -14,8 +11,8 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
     public static async Task<TwoNodes> StartAsync()
     {
         var nodes = new TwoNodes(await StartAsync(1), await StartAsync(2));
-        nodes.Leader.Api.Peers.Connect(async (_, question, _) => await nodes.Follower.Api.Peers.AnswerAsync(question));
-        nodes.Follower.Api.Peers.Connect(async (_, question, _) => await nodes.Leader.Api.Peers.AnswerAsync(question));
+        nodes.Leader.Broker.Peers.Connect(async (_, question, _) => await nodes.Follower.Broker.Peers.AnswerAsync(question));
+        nodes.Follower.Broker.Peers.Connect(async (_, question, _) => await nodes.Leader.Broker.Peers.AnswerAsync(question));
         nodes.Follower.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(1));
         return nodes;
     }
@@ -28,8 +25,7 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
 
     private static async Task<Service> StartAsync(uint number)
     {
-        Service service = await Service.StartAsync(
-            new EngineLimits(), null, node => new MessageBroker(node, new AccessOptions(), NullLogger.Instance), number);
+        Service service = await Service.StartAsync(new EngineLimits(), null, Service.CreateBroker, number);
         service.Node.Status = service.Node.Status with
         {
             Role = number == 1 ? Role.Leader : Role.Follower,

@@ -38,8 +38,11 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
             PasswordIterations = 1,
         };
         var secured = new SecuredService();
-        secured.Http = await Service.StartAsync(new EngineLimits(), http, node =>
-            secured.Access = new MessageBroker(node, configure?.Invoke(options) ?? options, secured, secured.Clock));
+        secured.Http = await Service.StartAsync(new EngineLimits(), http, (node, configuration) =>
+            secured.Access = new MessageBroker(node, configure?.Invoke(options) ?? options, secured, secured.Clock)
+            {
+                Configuration = configuration,
+            });
         secured.Http.Node.Status = secured.Http.Node.Status with { IsCaughtUp = true };
         secured.As("admin");
         return secured;

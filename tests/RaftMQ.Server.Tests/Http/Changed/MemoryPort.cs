@@ -59,10 +59,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
             Members = [],
             Replica = ReplicaOptions.Default with { Limits = Limits },
         };
-        var api = new HttpService(port.Node, options, port.Connections, "0.0.0")
-        {
-            Access = new MessageBroker(port.Node, access, port),
-        };
+        var api = new HttpService(new MessageBroker(port.Node, access, port) { Configuration = options }, port.Connections);
         port._listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
             port.Connections, UseApi, port, port.KeepPipeline);

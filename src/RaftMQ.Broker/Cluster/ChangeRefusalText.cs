@@ -1,0 +1,48 @@
+using RaftMQ.Consensus;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Cluster;
+
+/// <summary>Explains why a change of the cluster is not possible.</summary>
+internal static class ChangeRefusalText
+{
+    /// <summary>The reason and what to do, as a sentence without its full stop.</summary>
+    public static string Describe(ChangeRefusal refusal) => refusal switch
+    {
+        AddressInUse r =>
+            $"node {r.Node} is a member at {r.PeerAddress} for peers and {r.ClientAddress} for clients; choose other addresses",
+        MemberHasOtherAddresses r =>
+            $"node {r.Current.Node} is a member already, at {r.Current.PeerAddress} for peers "
+            + $"and {r.Current.ClientAddress} for clients; to reach it elsewhere: "
+            + $"raftmq cluster move {r.Current.Node} --client {r.Requested.ClientAddress} --peer {r.Requested.PeerAddress}",
+        TooManyMembers r =>
+            $"there are {r.Others} other members already, and a cluster has at most {Membership.MaxVoters}; "
+            + "remove one first: raftmq cluster remove",
+        AlreadyReplacing r => $"node {r.Node} is already replacing node {r.Leaves}; remove node {r.Node} first, or wait",
+        AlreadyBeingReplaced r => $"node {r.Newcomer} is already replacing node {r.Leaves}; remove that one first",
+        MemberDoesNotReplace r =>
+            $"node {r.Node} is a member already and does not replace node {r.Leaves}; "
+            + (r.IsLearner
+                ? $"remove node {r.Node} first, and ask again"
+                : $"to only remove node {r.Leaves}: raftmq cluster remove {r.Leaves}"),
+        SelfReplacement r =>
+            $"node {r.Node} cannot replace itself; a node whose disk was lost joins again when it starts with an empty folder",
+        LastVoter r => $"node {r.Node} is the last voter: without it nobody could decide anything; add another node first",
+        NotAVoter r => $"node {r.Node} is not a voter of this cluster; see raftmq cluster status",
+        NotAMember r => $"node {r.Node} is not a member of this cluster; see raftmq cluster status",
+        VersionNotSupported r =>
+            $"node {r.Node} understands {r.Understands}, and the cluster is at version {r.Version}: "
+            + "run a raftmq on it that supports this version",
+        MajorityUnreachable r => $"of the {r.Voters} future voters, fewer than a majority answer at the moment",
+        NoOtherVoter => "there is no other voter; add a node first: raftmq cluster add",
+        TransferTargetNotReady { Node: { } node } =>
+            $"node {node} does not answer at the moment, or is far behind; "
+            + "see raftmq cluster status; ask again when it has caught up",
+        TransferTargetNotReady =>
+            "no other voter answers at the moment, or all are far behind; "
+            + "see raftmq cluster status; ask again when one has caught up",
+        TransferTimedOut =>
+            "no node took over within an election timeout, and this node still leads; ask again, or name another node",
+        _ => refusal.ToString(),
+    };
+}

@@ -1,0 +1,106 @@
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Cluster;
+
+/// <summary>Changes the members or the leader. Only the leader executes a change, and every change is idempotent.</summary>
+internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, PeerQuestions peers)
+{
+    /// <param name="forward">Whether a follower forwards the change. A page in a browser cannot follow a redirect.</param>
+    /// <exception cref="ProblemException">The change was refused, or its outcome is unknown.</exception>
+    public async Task<ChangeReply> ExecuteAsync(ClusterChange change, bool forward, CancellationToken cancellation)
+    {
+        ChangeResult result = await queues.ChangeAsync(change, cancellation);
+        Member? leader = result is { Outcome: ChangeOutcome.NotLeader, Leader: { } known } && known != options.Node
+            ? queues.Status.Membership?.Find(known) : null;
+        if (leader is not null && !forward)
+        {
+            return new ChangeReply(leader.ClientAddress);
+        }
+
+        ChangeVerdict verdict = leader is null ? ChangeVerdict.Of(result) : await ForwardAsync(change, leader.Node);
+        return ProblemOf(verdict) is { } problem ? throw new ProblemException(problem) : new ChangeReply(null);
+    }
+
+    private async Task<ChangeVerdict> ForwardAsync(ClusterChange change, NodeId leader)
+    {
+        // The leader replies within its own request timeout.
+        var timeout = TimeSpan.FromMilliseconds(options.Replica.RequestTimeoutMilliseconds + 1_000);
+        PeerAnswer reply = await peers.AskAsync(leader.Value, new PeerQuestion { Change = ForwardedChange.Of(change) }, timeout);
+        return reply.Change ?? new ChangeVerdict(reply.WasNotSent ? ChangeOutcome.NotLeader : ChangeOutcome.OutcomeUnknown, null);
+    }
+
+    private Problem? ProblemOf(ChangeVerdict verdict) => verdict.Outcome switch
+    {
+        ChangeOutcome.Done => null,
+        ChangeOutcome.Refused when verdict.IsTargetNotReady => Problem.Of(Reason.TargetNotReady, verdict.Why!),
+        ChangeOutcome.Refused => Problem.Of(Reason.ChangeRefused, verdict.Why!),
+        ChangeOutcome.Busy => new Problem(Reason.ChangeUnderWay),
+        ChangeOutcome.TooFewVoters => Problem.Of(Reason.TooFewVoters, verdict.Why!),
+        ChangeOutcome.NotLeader => Outcomes.NoLeader(queues.Status),
+        _ => new Problem(Reason.OutcomeUnknown),
+    };
+}
+
+/// <summary>The result of a change of the cluster that was not refused.</summary>
+/// <param name="RedirectTo">The leader's client address, if the client must send the change there; null if it was done.</param>
+public readonly record struct ChangeReply(string? RedirectTo);
+
+/// <summary>A change that a follower forwards to the leader.</summary>
+/// <param name="Kind">transfer, add, replace, move or remove.</param>
+/// <param name="Node">The affected node; 0 for a transfer to any voter.</param>
+/// <param name="Client">The node's address for clients.</param>
+/// <param name="Peer">The node's address for peers.</param>
+/// <param name="Replaces">The member that leaves.</param>
+internal sealed record ForwardedChange(string Kind, uint Node, string Client = "", string Peer = "", uint Replaces = 0)
+{
+    public static ForwardedChange Of(ClusterChange change) => change switch
+    {
+        LeadershipTransfer transfer => new("transfer", transfer.To?.Value ?? 0),
+        MemberAddition { Newcomer: var member } => new("add", member.Node.Value, member.ClientAddress, member.PeerAddress),
+        MemberReplacement { Newcomer: var member, Leaves: var leaves } =>
+            new("replace", member.Node.Value, member.ClientAddress, member.PeerAddress, leaves.Value),
+        MemberMove move => new("move", move.Node.Value, move.ClientAddress, move.PeerAddress),
+        MemberRemoval removal => new("remove", removal.Node.Value),
+        _ => throw new ArgumentException($"{change} cannot be passed on", nameof(change)),
+    };
+
+    /// <summary>The change; null if the kind is unknown or a field is invalid.</summary>
+    public ClusterChange? ToChange() => Kind switch
+    {
+        "transfer" => new LeadershipTransfer(Node == 0 ? null : new NodeId(Node)),
+        _ when Node == 0 => null,
+        "remove" => new MemberRemoval(new NodeId(Node)),
+        _ when !HasValidAddresses() => null,
+        "add" => new MemberAddition(new Member(new NodeId(Node), 0, Peer, Client)),
+        "replace" when Replaces != 0 =>
+            new MemberReplacement(new NodeId(Replaces), new Member(new NodeId(Node), 0, Peer, Client)),
+        "move" => new MemberMove(new NodeId(Node), Peer, Client),
+        _ => null,
+    };
+
+    private bool HasValidAddresses()
+    {
+        try
+        {
+            return HostPort.ParseReachable(Client, 1) != HostPort.ParseReachable(Peer, 1);
+        }
+        catch (FormatException)
+        {
+            return false;
+        }
+    }
+}
+
+/// <summary>How a change has ended on the leader.</summary>
+/// <param name="Why">Why the change was refused, in words; otherwise null.</param>
+/// <param name="IsTargetNotReady">Whether a transfer has not begun, so that a retry costs nothing. A transfer that has timed
+/// out is not retried, because each attempt stops all writes.</param>
+internal sealed record ChangeVerdict(ChangeOutcome Outcome, string? Why, bool IsTargetNotReady = false)
+{
+    public static ChangeVerdict Of(ChangeResult result) => new(
+        result.Outcome, result.Reason is { } reason ? ChangeRefusalText.Describe(reason) : null,
+        result.Reason is TransferTargetNotReady);
+}

@@ -1,0 +1,134 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using RaftMQ.Broker.Status;
+using RaftMQ.Consensus;
+using RaftMQ.Node;
+
+namespace RaftMQ.Broker.Cluster;
+
+/// <summary>
+/// Asks other nodes what only they know, and replies to their questions. So every node can respond for the whole cluster.
+/// The asking node checks the permissions of its client.
+/// </summary>
+public sealed class PeerQuestions
+{
+    /// <summary>How long a node that hangs can delay a client that opens a connection or a channel.</summary>
+    private static readonly TimeSpan _countTimeout = TimeSpan.FromMilliseconds(500);
+
+    private readonly IQueueService _queues;
+    private readonly NodeMonitor _monitor;
+    private readonly ClientDirectory _clients;
+    private readonly NodeConnections _connections;
+    private Ask _ask = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null);
+
+    internal PeerQuestions(IQueueService queues, NodeMonitor monitor, ClientDirectory clients)
+    {
+        (_queues, _monitor, _clients) = (queues, monitor, clients);
+        _connections = new NodeConnections(queues, clients, monitor.Node);
+    }
+
+    /// <inheritdoc cref="Node.PeerInquiries.AskAsync"/>
+    public delegate Task<ReadOnlyMemory<byte>?> Ask(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout);
+
+    /// <summary>Sets the transport for questions, once the node has started.</summary>
+    public void Connect(Ask ask) => (_ask, _clients.Counts.AskOtherNodes) = (ask, CountOnOthersAsync);
+
+    /// <summary>Replies to another node. A question that is invalid or unknown gets an empty reply.</summary>
+    public async Task<byte[]> AnswerAsync(ReadOnlyMemory<byte> question)
+    {
+        PeerAnswer reply = Parse(question, PeerJson.Default.PeerQuestion) is { } known ? await ReplyAsync(known) : new();
+        return JsonSerializer.SerializeToUtf8Bytes(reply, PeerJson.Default.PeerAnswer);
+    }
+
+    /// <summary>Asks one node, which may be this node.</summary>
+    internal async Task<PeerAnswer> AskAsync(uint node, PeerQuestion question, TimeSpan timeout)
+    {
+        if (node == _monitor.Node)
+        {
+            return await ReplyAsync(question);
+        }
+
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(question, PeerJson.Default.PeerQuestion);
+        return await _ask(new NodeId(node), json, timeout) is { } reply
+            ? Parse(reply, PeerJson.Default.PeerAnswer) ?? new()
+            : new PeerAnswer { WasNotSent = true };
+    }
+
+    /// <summary>Asks this node and all members in parallel. The replies are ordered by node id.</summary>
+    internal Task<(uint Node, PeerAnswer Reply)[]> AskAllAsync(PeerQuestion question, TimeSpan timeout) => Task.WhenAll(
+        (_queues.Status.Membership?.Members ?? []).Select(member => member.Node.Value).Append(_monitor.Node).Distinct().Order()
+            .Select(async node => (node, await AskAsync(node, question, timeout))));
+
+    private async Task<ClientUse> CountOnOthersAsync(ClientKey key) =>
+        (await AskAllAsync(new PeerQuestion { Count = key }, _countTimeout)).Where(each => each.Node != _monitor.Node)
+            .Aggregate(default(ClientUse), (sum, each) => sum.Plus(each.Reply.Count ?? default));
+
+    private async Task<PeerAnswer> ReplyAsync(PeerQuestion question) => question switch
+    {
+        { Facts: true } => new() { Facts = _monitor.Facts() },
+        { Connections: { } search } => new() { Connections = await _connections.FindAsync(search) },
+        { Count: { User: not null } key } => new() { Count = _clients.Counts.OnThisNode(key) },
+        { Close: { } close } => new() { Closed = _connections.Close(close) },
+        { Change: { } forwarded } when forwarded.ToChange() is { } change =>
+            new() { Change = ChangeVerdict.Of(await _queues.ChangeAsync(change, CancellationToken.None)) },
+        _ => new(),
+    };
+
+    private static T? Parse<T>(ReadOnlyMemory<byte> json, JsonTypeInfo<T> type)
+        where T : class
+    {
+        try
+        {
+            return json.IsEmpty ? null : JsonSerializer.Deserialize(json.Span, type);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <summary>What one node asks another. One property is set.</summary>
+internal sealed record PeerQuestion
+{
+    /// <summary>Asks for <see cref="NodeFacts"/>.</summary>
+    public bool? Facts { get; init; }
+
+    public ConnectionSearch? Connections { get; init; }
+
+    /// <summary>Asks how many connections or channels a user and a virtual host have.</summary>
+    public ClientKey? Count { get; init; }
+
+    public ConnectionClose? Close { get; init; }
+
+    public ForwardedChange? Change { get; init; }
+}
+
+/// <summary>The reply to a question. All properties are null if the node has not replied, or cannot read the question.</summary>
+internal sealed record PeerAnswer
+{
+    public NodeFacts? Facts { get; init; }
+
+    public ConnectionPage? Connections { get; init; }
+
+    public ClientUse? Count { get; init; }
+
+    /// <summary>Whether the connection or the channel existed.</summary>
+    public bool? Closed { get; init; }
+
+    public ChangeVerdict? Change { get; init; }
+
+    /// <summary>If true, the question certainly had no effect.</summary>
+    [JsonIgnore]
+    public bool WasNotSent { get; init; }
+}
+
+/// <summary>A new field in a question or a reply needs a default value, because older nodes do not send the field.</summary>
+[JsonSerializable(typeof(PeerQuestion))]
+[JsonSerializable(typeof(PeerAnswer))]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+internal sealed partial class PeerJson : JsonSerializerContext;

@@ -1,0 +1,39 @@
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Metrics;
+using RaftMQ.Broker.Status;
+using RaftMQ.Consensus;
+using RaftMQ.Node;
+using static System.Threading.LazyInitializer;
+
+namespace RaftMQ.Broker;
+
+// The parts below are created at their first use, because they need the init-only properties.
+public sealed partial class MessageBroker
+{
+    /// <summary>The size of a log entry, which bounds all parts of one request together.</summary>
+    public const int MaxRequestBytes = LogEntry.MaxPayloadBytes;
+
+    /// <summary>The options of the node. Their limits hold until the node knows the cluster's limits.</summary>
+    public NodeOptions Configuration { internal get; init; } = new() { Node = new NodeId(1), Members = [] };
+
+    /// <summary>The version of the program.</summary>
+    public string Version { get; init; } = "0.0.0";
+
+    /// <summary>What the node knows about itself, as far as that needs no login.</summary>
+    public NodeMonitor Monitor => EnsureInitialized(ref field, () => new NodeMonitor(Node, Configuration, Clients, Version));
+
+    /// <summary>Questions to and from the other nodes.</summary>
+    public PeerQuestions Peers => EnsureInitialized(ref field, () => new PeerQuestions(Node, Monitor, Clients));
+
+    internal OverviewSampler Overviews => EnsureInitialized(ref field, () => new OverviewSampler(Node, Monitor, Peers));
+
+    internal OverviewStreams Streams => EnsureInitialized(ref field, () => new OverviewStreams(Node, Monitor, Overviews));
+
+    internal ClusterConnections AllConnections => EnsureInitialized(ref field, () => new ClusterConnections(Node, Peers));
+
+    /// <summary>Null unless <see cref="StartMetrics"/> was called.</summary>
+    internal NodeMetrics? Metrics { get; private set; }
+
+    /// <summary>Records metrics for <c>/metrics</c>, until the result is disposed.</summary>
+    public IDisposable StartMetrics() => Metrics = new NodeMetrics(Node, Monitor);
+}

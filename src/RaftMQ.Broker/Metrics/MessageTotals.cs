@@ -1,0 +1,68 @@
+using System.Diagnostics.Metrics;
+using RaftMQ.Broker.Status;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Broker.Metrics;
+
+/// <summary>The metrics of all queues together, from the state of this node.</summary>
+internal sealed class MessageTotals(IQueueService queues)
+{
+    /// <summary>The instruments of one collection share one read.</summary>
+    private const int FreshMs = 1_000;
+
+    private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));
+    private volatile Reading? _last;
+
+    /// <summary>
+    /// Reads the state of this node; null after a timeout. Also null until the node has caught up once: while the node replays
+    /// its log, old messages would look like new traffic.
+    /// </summary>
+    public async Task<TValue?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
+        where TValue : class =>
+        queues.Status is { IsCaughtUp: false, CaughtUpAtMs: null } ? null : (await _reads.ReadAsync(read))?.Value;
+
+    public void AddTo(Meter meter)
+    {
+        foreach (MessageMetric metric in MessageMetric.All)
+        {
+            IEnumerable<Measurement<long>> Observe() =>
+                Current().Totals is { } totals
+                    ? metric.Values.Select(value => new Measurement<long>(value.Of(totals), value.Tags)) : [];
+
+            if (metric.IsCounter)
+            {
+                meter.CreateObservableCounter($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
+            }
+            else
+            {
+                meter.CreateObservableGauge($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
+            }
+        }
+
+        meter.CreateObservableCounter(
+            "raftmq.messages.unroutable",
+            IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : [],
+            "{message}", "Messages that were dropped, because no queue is bound for them");
+    }
+
+    /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
+    public async Task RefreshAsync() =>
+        _last = await ReadAsync(state => new Reading(state.Totals(), state.Unroutable)) ?? new Reading(null, 0);
+
+    /// <summary>May block: an exporter cannot await, and collects on its own thread.</summary>
+    private Reading Current()
+    {
+        if (_last is not { } last || Environment.TickCount64 - last.AtMs > FreshMs)
+        {
+            RefreshAsync().GetAwaiter().GetResult();
+        }
+
+        return _last!;
+    }
+
+    private sealed record Reading(MessageCounts? Totals, long Unroutable)
+    {
+        public long AtMs { get; } = Environment.TickCount64;
+    }
+}

@@ -1,0 +1,119 @@
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+// Members, leader, limits and backups. With the parameter "forward", a follower forwards a change to the leader; without it,
+// the reply names the leader. The protocol audits these calls, because the audit log names its method and path.
+public sealed partial class BrokerSession
+{
+    /// <summary>The longest wait for the node's status to show a change, in steps of a millisecond.</summary>
+    private const int MaxStatusPolls = 1_000;
+
+    private const int ExampleClientPort = 8080;
+    private const int ExamplePeerPort = 7001;
+
+    /// <summary>Transfers leadership. Needs the role operator.</summary>
+    /// <param name="node">Null for the node with the most complete log.</param>
+    public Task<ChangeReply> TransferLeadershipAsync(uint? node, bool forward) =>
+        ChangeClusterAsync(UserRole.Operator, new LeadershipTransfer(node is { } id ? new NodeId(id) : null), forward);
+
+    /// <summary>Adds a member, which may replace another member. Needs the role admin.</summary>
+    public Task<ChangeReply> AddMemberAsync(uint node, string client, string peer, uint? replaces, bool forward)
+    {
+        RequireAddresses(client, peer);
+        var member = new Member(new NodeId(node), 0, peer, client);
+        return ChangeClusterAsync(
+            UserRole.Admin, replaces is { } old ? new MemberReplacement(new NodeId(old), member) : new MemberAddition(member),
+            forward);
+    }
+
+    /// <summary>Changes the addresses of a member. Needs the role admin: commands send their credentials there.</summary>
+    public Task<ChangeReply> MoveMemberAsync(uint node, string client, string peer, bool forward)
+    {
+        RequireAddresses(client, peer);
+        return ChangeClusterAsync(UserRole.Admin, new MemberMove(new NodeId(node), peer, client), forward);
+    }
+
+    /// <summary>Removes a member. Needs the role admin.</summary>
+    public Task<ChangeReply> RemoveMemberAsync(uint node, bool forward) =>
+        ChangeClusterAsync(UserRole.Admin, new MemberRemoval(new NodeId(node)), forward);
+
+    /// <summary>The limits in force, as far as this node has applied the log. Never waits.</summary>
+    public EngineLimits GetClusterLimits() => Node.Status.Limits ?? throw new ProblemException(Outcomes.NoLeader(Node.Status));
+
+    /// <summary>Changes some limits of the cluster.</summary>
+    /// <returns>All limits in force afterwards.</returns>
+    public async Task<EngineLimits> ChangeClusterLimitsAsync(IEnumerable<(EngineLimit Limit, long Value)> values)
+    {
+        var changes = new LimitChanges();
+        EngineLimits changed = Limits;
+        foreach ((EngineLimit limit, long value) in values)
+        {
+            changes.Set(limit, value);
+            changed = changed.With(limit, value);
+        }
+
+        if (ClusterLimits.CheckMaxBytes(changed) is { } wrong)
+        {
+            throw new ProblemException(new Problem(Reason.BadLimit, $"the setting limits.maxBytes: {wrong}"));
+        }
+
+        await ExecuteAsync(new ChangeLimits(changes), "");
+
+        // The node publishes its status a moment after it replies to the request.
+        for (int polls = 0; Node.Status.AppliedIndex.Value < LastIndex && polls < MaxStatusPolls; polls++)
+        {
+            await Task.Delay(1, Aborted);
+        }
+
+        return Limits;
+    }
+
+    /// <summary>Writes everything that the node holds, as a file for <c>raftmq restore</c>. Needs the role admin.</summary>
+    /// <exception cref="ProblemException">The backup could not begin, or the written data is incomplete.</exception>
+    public async Task WriteBackupAsync(Stream output)
+    {
+        await Caller.RequireAsync(UserRole.Admin, Aborted);
+        try
+        {
+            await foreach (ReadOnlyMemory<byte> chunk in Node.BackupAsync(Aborted))
+            {
+                await output.WriteAsync(chunk, Aborted);
+            }
+        }
+        catch (BackupEndedException ended)
+        {
+            LimitReached limit = ended.Outcome == RequestOutcome.Overloaded ? new LimitReached(NodeLimit.Backups, 1) : default;
+            var result = new OperationResult(ended.Outcome, null) { Limit = limit };
+            throw new ProblemException(Outcomes.ProblemOf(result, "", Node.Status) ?? new Problem(Reason.Internal));
+        }
+    }
+
+    private static void RequireAddresses(string client, string peer)
+    {
+        try
+        {
+            if (HostPort.ParseReachable(client, ExampleClientPort) == HostPort.ParseReachable(peer, ExamplePeerPort))
+            {
+                throw new ProblemException(new Problem(Reason.BadMember, $"{client} cannot be both addresses"));
+            }
+        }
+        catch (FormatException wrong)
+        {
+            throw new ProblemException(new Problem(Reason.BadMember, wrong.Message));
+        }
+    }
+
+    private async Task<ChangeReply> ChangeClusterAsync(UserRole role, ClusterChange change, bool forward)
+    {
+        await Caller.RequireAsync(role, Aborted);
+        return await new ClusterChanges(Node, _broker.Configuration, _broker.Peers).ExecuteAsync(change, forward, Aborted);
+    }
+}

@@ -1,0 +1,123 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net.ServerSentEvents;
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Metrics;
+using RaftMQ.Broker.Status;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Broker;
+
+// The status of the node and the cluster. Only GetTotalsAsync is linearizable; the other methods need no leader.
+public sealed partial class BrokerSession
+{
+    /// <summary>The state of this node. Needs the role monitor.</summary>
+    public async ValueTask<NodeReport> GetNodeAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return StatusReports.OfNode(Node.Status, _broker.Monitor);
+    }
+
+    /// <summary>The members and the leader, as this node knows them. Needs the role monitor.</summary>
+    public async ValueTask<ClusterReport> GetClusterAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return StatusReports.OfCluster(Node.Status);
+    }
+
+    /// <summary>The part of the overview that the client may see. The overview is at most about a second old.</summary>
+    public async Task<Overview> GetOverviewAsync() => (await _broker.Overviews.GetAsync()).For(Caller);
+
+    /// <summary>The shared limits of which a virtual host gets no more, for the virtual hosts that the client may see.</summary>
+    public async Task<IReadOnlyList<LimitAlarm>> GetAlarmsAsync() => (await _broker.Overviews.GetAsync()).AlarmsFor(Caller);
+
+    /// <summary>Streams the overview each second, until the client loses its rights or the node stops.</summary>
+    /// <param name="queue">A queue whose counts are sent, too; null for none.</param>
+    /// <param name="virtualHost">The name of the queue's virtual host.</param>
+    /// <param name="send">Sends the events, whose data are records of Contracts. Not called if the stream is refused.</param>
+    public Task WatchAsync(string? queue, string virtualHost, Func<IAsyncEnumerable<SseItem<object>>, Task> send) =>
+        _broker.Streams.WatchAsync(Caller, queue, virtualHost, send, Aborted);
+
+    /// <summary>The sums over the virtual hosts that the client may see. Clients are counted on this node only.</summary>
+    public async Task<BrokerTotals> GetTotalsAsync()
+    {
+        HashSet<uint> hosts = [.. (await ListVirtualHostsAsync()).Select(listed => listed.Host.Number)];
+        (MessageCounts messages, int exchanges) = await ScanAsync(state => (
+            state.Counts().Where(queue => hosts.Contains(queue.Name.VirtualHost))
+                .Aggregate(default(MessageCounts), (sum, queue) => sum.Plus(queue.Counts)),
+            state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
+        IListedClient[] clients = [.. _broker.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Number))];
+        return new BrokerTotals(messages, exchanges, clients.Length, clients.Sum(client => client.Channels.Count));
+    }
+
+    /// <summary>All metrics except those of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
+    public async Task<ReadOnlyMemory<byte>> GetMetricsAsync()
+    {
+        var text = new ArrayBufferWriter<byte>();
+        await (await RequireMetricsAsync()).WriteAsync(text);
+        return text.WrittenMemory;
+    }
+
+    /// <summary>Writes the metrics of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
+    /// <param name="beginResponse">Called once the memory for the response is reserved.</param>
+    public async Task WriteQueueMetricsAsync(QueueSelection selection, Func<PipeWriter> beginResponse)
+    {
+        NodeMetrics metrics = await RequireMetricsAsync();
+        await _connection.ReserveResponseAsync();
+        await metrics.WriteAsync(selection, beginResponse(), Aborted);
+    }
+
+    /// <summary>One page of the AMQP connections of all nodes. Needs the role monitor.</summary>
+    /// <param name="search">A part of the id, the names, the user or the virtual host; empty for all connections.</param>
+    /// <param name="limit">With the offset at most <see cref="ConnectionList.MaxListed"/>.</param>
+    public async Task<ConnectionList> ListConnectionsAsync(string search, int offset, int limit)
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return await _broker.AllConnections.ListAsync(search, offset, limit, Aborted);
+    }
+
+    /// <summary>Closes an AMQP connection on any node, or one of its channels. Needs the role operator.</summary>
+    /// <param name="id">The id or the session of the connection.</param>
+    /// <param name="reason">What the client of the connection is told.</param>
+    public async Task CloseConnectionAsync(string id, string reason, int? channel = null)
+    {
+        await Caller.RequireAsync(UserRole.Operator, Aborted);
+        await _broker.AllConnections.CloseAsync(new ConnectionClose(id, reason, channel));
+    }
+
+    /// <summary>The AMQP clients of this node, ordered by name. Needs the role monitor.</summary>
+    public async ValueTask<IReadOnlyList<IListedClient>> ListLocalClientsAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return _broker.Clients.All;
+    }
+
+    /// <summary>An AMQP client of this node; null if no client has this name. Needs the role monitor.</summary>
+    public async ValueTask<IListedClient?> FindLocalClientAsync(string name)
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return _broker.Clients.Find(name);
+    }
+
+    /// <summary>Closes an AMQP connection of this node. Needs the role operator.</summary>
+    /// <returns>False if no client has this name.</returns>
+    public async ValueTask<bool> CloseLocalClientAsync(string name, string reason)
+    {
+        await Caller.RequireAsync(UserRole.Operator, Aborted);
+        IListedClient? client = _broker.Clients.Find(name);
+        client?.Close(reason);
+        return client is not null;
+    }
+
+    private async ValueTask<NodeMetrics> RequireMetricsAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return _broker.Metrics ?? throw new ProblemException(
+            Problem.Of(Reason.NotFound, "the metrics of this node are off", "set metrics.enabled to true"));
+    }
+}
+
+/// <summary>The sums over some virtual hosts.</summary>
+public sealed record BrokerTotals(MessageCounts Messages, int Exchanges, int Connections, int Channels);

@@ -1,0 +1,51 @@
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Broker.Status;
+
+/// <summary>What the nodes have reported about themselves at one moment.</summary>
+internal sealed class ClusterSurvey
+{
+    public ClusterSurvey(uint self, IReadOnlyDictionary<uint, NodeFacts> facts)
+    {
+        (Facts, Own) = (facts, facts[self]);
+
+        // A node that hangs still reports that it leads, so the highest term decides.
+        Report = facts.Values.Select(each => each.Cluster)
+            .Where(each => each.Leader == each.Node && (each.Node == Own.Cluster.Leader || each.Term > Own.Cluster.Term))
+            .MaxBy(each => each.Term) ?? Own.Cluster;
+        Nodes = [.. Report.Members.DistinctBy(member => member.Node).Select(Describe)];
+    }
+
+    /// <summary>The facts of all nodes that have replied, by node id.</summary>
+    public IReadOnlyDictionary<uint, NodeFacts> Facts { get; }
+
+    public NodeFacts Own { get; }
+
+    /// <summary>The report of the leader, which knows most; without a leader, the report of this node.</summary>
+    public ClusterReport Report { get; }
+
+    /// <summary>Each member once, also while the member replaces its previous incarnation.</summary>
+    public IReadOnlyList<OverviewNode> Nodes { get; }
+
+    private OverviewNode Describe(ClusterMember member)
+    {
+        var node = new OverviewNode(member)
+        {
+            LagEntries = member.Node == Report.Node && Report.Node == Report.Leader ? 0 : ClusterProblems.LagOf(member, Report),
+            Remark = ClusterProblems.RemarksOn(member, Report) is { Count: > 0 } remarks ? string.Join("; ", remarks) : null,
+        };
+        return Facts.GetValueOrDefault(member.Node) is not { } facts ? node : node with
+        {
+            Role = facts.Role,
+            Term = facts.Cluster.Term,
+            DiskBytes = facts.Gauges.FolderBytes,
+            DiskFreeBytes = facts.Gauges.FreeBytes,
+            MemoryBytes = facts.Gauges.MemoryBytes,
+            MemoryBudgetBytes = facts.MemoryBudgetBytes,
+            ProcessBytes = facts.ProcessBytes,
+            Connections = facts.Connections,
+            Version = facts.Version,
+            CertificateDaysLeft = facts.CertificateDaysLeft,
+        };
+    }
+}

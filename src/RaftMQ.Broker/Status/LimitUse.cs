@@ -1,0 +1,128 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Capacity;
+
+namespace RaftMQ.Broker.Status;
+
+/// <summary>A virtual host that uses at least 90 % of its own limit, or of its share of a common limit.</summary>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Limit">The own limit of the virtual host, or the common limit of all virtual hosts.</param>
+/// <param name="IsOwn">Whether the limit is set for this virtual host alone.</param>
+/// <param name="IsReached">Whether the virtual host, or one of its users, gets no more.</param>
+/// <param name="Node">The node that has the limit; null for a limit of the cluster.</param>
+/// <param name="Remark">Names the largest user, for the text of the problem.</param>
+internal sealed record LimitUse(
+    Resource Resource, uint VirtualHost, long Used, long Limit, bool IsOwn, bool IsReached, uint? Node = null, string Remark = "")
+{
+    private const double Nearly = 0.9;
+
+    /// <summary>A publish may need much space at once. So the last hundredth of the space counts as used.</summary>
+    private const int SmallestFreePart = 100;
+
+    /// <summary>The most virtual hosts that a problem list names for one limit.</summary>
+    private const int MaxNamed = 5;
+
+    /// <summary>A limit that an operator has chosen for one virtual host raises no alarm.</summary>
+    public bool IsAlarm => IsReached && !IsOwn;
+
+    /// <summary>The limits that the engine counts. The time is proportional to the number of virtual hosts and users.</summary>
+    public static LimitUse[] OfCluster(QueueEngine queues)
+    {
+        var users = new Lazy<ILookup<ulong, string>>(
+            () => queues.Accounts.Users.Select(user => user.Name).Append(Login.Guest.User).ToLookup(User.TagOf));
+        return [.. queues.VirtualHosts().SelectMany(_ => ResourceRow.OfEngine, (host, row) => Of(queues, host, row, users))
+            .OfType<LimitUse>()];
+    }
+
+    /// <summary>The connections and channels of a node.</summary>
+    public static LimitUse[] OfNode(ClientCounts counts, uint node) =>
+    [
+        .. from resource in (Resource[])[Resource.Connections, Resource.Channels]
+           let hosts = counts.OfVirtualHosts(resource)
+           let all = hosts.Sum(each => each.Used)
+           from host in hosts.OrderByDescending(each => each.Used).Take(MaxNamed)
+           let limit = counts.Limits.GetValueOrDefault(resource, long.MaxValue)
+           let share = SharedLimit.ShareOf(limit, all - host.Used)
+           where host.Used >= share * Nearly
+           select new LimitUse(resource, host.VirtualHost, host.Used, limit, IsOwn: false, host.Used >= share, node),
+    ];
+
+    /// <summary>The disk of a node. The limit is the space that all virtual hosts use, plus the unused space.</summary>
+    public static IEnumerable<LimitUse> OfDisk(DiskShare disk, uint node, IReadOnlyCollection<HostSurvey> hosts)
+    {
+        long limit = hosts.Sum(host => host.DiskBytes) + (disk.UnusedBytes ?? 0);
+        return from host in hosts
+               let most = disk.MostFor(host.DiskBytes)
+               where host.DiskBytes >= most * Nearly
+               let messages = host.Counts.Ready + host.Counts.Held + host.Counts.Delayed + host.Counts.Parked
+               let isReached = host.DiskBytes + NeededSpace(host.DiskBytes, messages, most) > most
+               select new LimitUse(Resource.Bytes, host.Host.Number, host.DiskBytes, limit, IsOwn: false, isReached, node);
+    }
+
+    /// <summary>The virtual hosts that use the most of each limit.</summary>
+    public static IEnumerable<LimitUse> Largest(IEnumerable<LimitUse> uses) => uses
+        .GroupBy(use => (use.Resource, use.IsOwn, use.Node))
+        .SelectMany(same => same.OrderByDescending(use => use.Used).Take(MaxNamed));
+
+    /// <summary>What is wrong and what to do, for the overview.</summary>
+    public OverviewProblem ToProblem(string hostName)
+    {
+        var row = ResourceRow.Of(Resource);
+        string? setting = IsOwn ? row.LimitName
+            : Node is null ? ClusterLimits.SettingOf(row)
+            : Resource == Resource.Connections ? "http.maxConnections"
+            : null;
+        bool isDisk = Node is not null && Resource == Resource.Bytes;
+        string whose = IsOwn ? "its" : Node is { } node ? $"node {node}'s" : "the cluster's";
+        string end = !IsReached ? "" : IsOwn ? ", and gets no more" : ", and gets no more; what is left is kept for others";
+        string remedy = IsOwn
+                ? $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {setting}=NUMBER"
+            : isDisk ? ", or give the node more disk (docs/guides/full-disks.md)"
+            : Node is not null ? ", or connect to other nodes"
+            : Resource == Resource.MemoryBytes ? ", or give the smallest node more memory"
+            : setting is null ? ""
+            : $", or raise the limit: raftmq cluster limits --set {ClusterLimits.NameOf(row.ClusterLimit)}=NUMBER";
+        return new OverviewProblem(
+            IsAlarm ? OverviewProblem.Critical : OverviewProblem.Warning, "limit",
+            $"the virtual host {hostName} uses {Used:N0} of {whose} {Limit:N0} {row.Unit}{(isDisk ? " of disk" : "")}"
+                + (setting is null ? "" : $" ({setting})") + Remark + end,
+            $"use less{remedy}", Node, hostName);
+    }
+
+    private static LimitUse? Of(QueueEngine queues, VirtualHostInfo host, ResourceRow row, Lazy<ILookup<ulong, string>> users)
+    {
+        long used = queues.Used(host.Number, row.Resource);
+        long limit = queues.Limits[row.ClusterLimit];
+        long share = SharedLimit.ShareOf(limit, queues.Used(row.Resource) - used);
+        long most = Math.Min(share, host.Limits[row.Resource] ?? long.MaxValue);
+        bool isOwn = host.Limits[row.Resource] <= share;
+        if (used == 0 || used < most * Nearly || host.IsDeleted)
+        {
+            return null;
+        }
+
+        long needed = row.Resource == Resource.Bytes ? NeededSpace(used, queues.Used(host.Number, Resource.Messages), most)
+            : row.IsSpace ? Math.Max(1, most / SmallestFreePart)
+            : 1;
+        bool isReached = queues.Check(host.Number, row.Resource, needed).Refusal != Refusal.None;
+        var use = new LimitUse(row.Resource, host.Number, used, isOwn ? most : limit, isOwn, isReached);
+        return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share, users.Value) : use;
+    }
+
+    /// <summary>The space for one more message of the mean size.</summary>
+    private static long NeededSpace(long used, long messages, long most) =>
+        Math.Max(used / Math.Max(1, messages), most / SmallestFreePart);
+
+    private LimitUse WithLargestUser(QueueEngine queues, long shareOfHost, ILookup<ulong, string> users)
+    {
+        (ulong tag, int consumers) = queues.ConsumersByUser(VirtualHost).MaxBy(each => each.Value);
+        return users[tag].FirstOrDefault() is not { } user ? this : this with
+        {
+            Remark = $", {consumers:N0} of them for the user {user}",
+            IsReached = IsReached || consumers >= SharedLimit.ShareOf(shareOfHost, Used - consumers),
+        };
+    }
+}

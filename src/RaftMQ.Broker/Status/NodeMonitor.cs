@@ -1,0 +1,103 @@
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Capacity;
+
+namespace RaftMQ.Broker.Status;
+
+/// <summary>
+/// What this node knows about itself. Health, the reports, the overview and the metrics all read from here. No method waits
+/// or needs a leader.
+/// </summary>
+public sealed class NodeMonitor(IQueueService queues, NodeOptions options, ClientDirectory clients, string version)
+{
+    /// <summary>Returns the days until a certificate in force expires; null without TLS.</summary>
+    public Func<double?> CertificateDaysLeft { get; set; } = () => null;
+
+    /// <summary>Null on a node without HTTP.</summary>
+    public IHttpLoad? Http { get; set; }
+
+    /// <summary>The id of this node.</summary>
+    public uint Node => options.Node.Value;
+
+    /// <summary>The id of the cluster in 32 hexadecimal digits; null while the node is uninitialised.</summary>
+    public string? ClusterId => Status.Cluster is { IsSet: true } id ? id.ToString() : null;
+
+    /// <summary>The node's role in Raft (Leader, Follower or Candidate) and its term, both from the same moment.</summary>
+    public (string Role, ulong Term) RoleAndTerm => Status is var status ? ($"{status.Role}", status.Term.Value) : default;
+
+    internal string Version => version;
+
+    internal NodeStatus Status => queues.Status;
+
+    /// <summary>The number of open AMQP connections.</summary>
+    public int AmqpConnections => clients.Count;
+
+    internal int? WholeCertificateDays => CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null;
+
+    /// <summary>Cancelled when the node begins to drain its clients.</summary>
+    internal CancellationToken Draining => Http?.Draining ?? default;
+
+    /// <summary>Why clients should not be sent to this node; null if the node is ready.</summary>
+    public Problem? WhyNotReady() =>
+        NodeProblems.WhyNotReady(Status, options.Replica.Forward, Draining.IsCancellationRequested, Environment.TickCount64);
+
+    internal NodeFacts Facts()
+    {
+        NodeStatus status = Status;
+        return new NodeFacts(
+            StatusReports.OfCluster(status), StatusReports.NameOf(status.Role),
+            IsCurrent: NodeProblems.WhyNotReady(status, forwards: true, isStopping: false, Environment.TickCount64) is null,
+            status.AcceptsPublishes, status.Gauges, options.Replica.MemoryBudgetBytes, Environment.WorkingSet, AmqpConnections,
+            version, WholeCertificateDays, LimitUse.OfNode(clients.Counts, Node), status.DiskShare);
+    }
+
+    /// <summary>All limits whose use is known without a scan.</summary>
+    internal LimitReport[] LimitsOf(NodeStatus status)
+    {
+        EngineLimits cluster = status.Limits ?? options.Replica.Limits;
+        (int requests, long requestBytes) = queues.RequestsUnderWay;
+        NodeGauges used = status.Gauges;
+        return
+        [
+            new("limits.maxQueues", used.Queues, cluster.MaxQueues),
+            new("limits.maxMessages", status.MessageCount, cluster.MaxMessages),
+            new("limits.maxBytes", used.Bytes, cluster.MaxBytes),
+            new("limits.maxKeys", used.RequestKeys, cluster.MaxKeys),
+            new("budgets.memoryBytes", used.MemoryBytes, options.Replica.MemoryBudgetBytes),
+            new("budgets.diskBytes", used.FolderBytes, options.DiskBudgetBytes),
+            new("budgets.maxRequests", requests, options.MaxRequests),
+            new("budgets.maxRequestBytes", requestBytes, options.MaxRequestBytes),
+            new("budgets.maxUncommittedEntries", used.UncommittedEntries, options.Replica.Raft.MaxUncommittedEntries),
+            new("budgets.maxUncommittedBytes", used.UncommittedBytes, options.Replica.Raft.MaxUncommittedBytes),
+            .. Http?.Limits ?? [],
+        ];
+    }
+}
+
+/// <summary>What the HTTP listener adds to the status of its node.</summary>
+public interface IHttpLoad
+{
+    /// <summary>The number of open HTTP connections.</summary>
+    int ConnectionCount { get; }
+
+    /// <summary>Cancelled when the node begins to drain its clients.</summary>
+    CancellationToken Draining { get; }
+
+    /// <summary>The limits <c>http.…</c> and their use.</summary>
+    IReadOnlyList<LimitReport> Limits { get; }
+}
+
+/// <summary>What a node tells the other nodes about itself, for their overviews.</summary>
+/// <param name="Role">leader, follower or candidate.</param>
+/// <param name="IsCurrent">Whether the node has a leader and is caught up.</param>
+/// <param name="AcceptsPublishes">False if the node's disk is full.</param>
+/// <param name="ProcessBytes">The resident memory of the process.</param>
+/// <param name="Connections">The number of AMQP connections.</param>
+/// <param name="Version">The version of the program.</param>
+/// <param name="Limits">The node's limits of which a virtual host uses nearly its whole share.</param>
+/// <param name="DiskShare">How the virtual hosts share the node's disk.</param>
+internal sealed record NodeFacts(
+    ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
+    long ProcessBytes, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null,
+    DiskShare? DiskShare = null);

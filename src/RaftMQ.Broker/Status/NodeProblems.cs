@@ -1,0 +1,85 @@
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using static RaftMQ.Contracts.OverviewProblem;
+
+namespace RaftMQ.Broker.Status;
+
+/// <summary>What is wrong with one node, judged by what the node knows itself. Health checks and the overview use this.</summary>
+internal static class NodeProblems
+{
+    /// <summary>How long a node may be behind and stay ready. Under load a follower is often some milliseconds behind.</summary>
+    public const int MaxLagMs = 1_000;
+
+    public const string FreeSpace = "consume or purge messages, or give the node more disk or memory (docs/guides/full-disks.md)";
+
+    /// <summary>A disk or a memory budget is reported from this fraction on.</summary>
+    private const double NearlyFull = 0.9;
+
+    /// <summary>The node's log warns from the same day on.</summary>
+    private const int CertificateWarningDays = 30;
+    private const int CertificateCriticalDays = 7;
+
+    /// <summary>Why the node cannot serve requests now; null if the node is ready.</summary>
+    /// <param name="forwards">Whether a follower forwards requests to the leader. False in <c>raftmq classroom</c>.</param>
+    /// <param name="isStopping">Whether the node drains its clients.</param>
+    /// <param name="nowMs">The time on the clock of <see cref="Environment.TickCount64"/>.</param>
+    public static Problem? WhyNotReady(NodeStatus status, bool forwards, bool isStopping, long nowMs) => status switch
+    {
+        _ when isStopping || status.Phase is NodePhase.Stopping or NodePhase.Stopped => new Problem(Reason.Stopping),
+        { Phase: NodePhase.Removed or NodePhase.OlderCopy } or { Leader: null } => Outcomes.NoLeader(status),
+        { Phase: NodePhase.Member, Serving.HasEnded: true } =>
+            new Problem(Reason.NoLeader, "this node is cut off: no leader confirms that it hears this node"),
+        { Role: not Role.Leader } when !forwards => new Problem(Reason.NotLeader),
+        { Phase: NodePhase.Member } when status.IsCaughtUp || nowMs - status.CaughtUpAtMs <= MaxLagMs => null,
+        _ => new Problem(Reason.NotReady),
+    };
+
+    /// <summary>Why this node refuses requests, for the overview of every user; null if the node serves them.</summary>
+    /// <param name="isHanging">Whether a read of the queues has timed out.</param>
+    public static OverviewProblem? WhyRefusing(ClusterReport own, NodeStatus status, bool isHanging) => status switch
+    {
+        { Phase: NodePhase.Recovering } =>
+            new(Critical, "starting", $"node {own.Node} is reading its disk", "wait, or ask another node"),
+        { Phase: NodePhase.Removed } =>
+            new(Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and ask another node"),
+        _ when isHanging => new(
+            Critical, "not-responding", $"node {own.Node} is overloaded or hangs: it cannot read its queues in time",
+            "ask another node; if it lasts, check the CPU and the log of this node, and restart it"),
+        _ when own.Leader is null => NoLeader(own),
+        { IsClusterFull: true } => new(Critical, "nodes-full", "publishes are refused, because disks are full", FreeSpace),
+        _ => null,
+    };
+
+    /// <summary>Warns of memory, disk and certificates that will soon run out.</summary>
+    public static IEnumerable<OverviewProblem> OfResources(uint node, NodeFacts facts)
+    {
+        NodeGauges used = facts.Gauges;
+        if (facts is { AcceptsPublishes: true, MemoryBudgetBytes: { } budget } && used.MemoryBytes >= budget * NearlyFull)
+        {
+            long percent = used.MemoryBytes * 100 / Math.Max(1, budget);
+            yield return new(Warning, "memory", $"node {node} uses {percent} % of its memory budget", FreeSpace, node);
+        }
+
+        if (facts.AcceptsPublishes && used.FolderBytes > 0
+            && used.FolderBytes >= ((double)used.FolderBytes + used.FreeBytes) * NearlyFull)
+        {
+            yield return new(Warning, "disk", $"node {node} has {used.FreeBytes >> 20:N0} MiB left on its disk", FreeSpace, node);
+        }
+
+        if (facts.CertificateDaysLeft is { } days and < CertificateWarningDays)
+        {
+            string state = days < 0 ? "has expired" : $"expires within {Plural.Of(days + 1, "day")}";
+            yield return new(
+                days < CertificateCriticalDays ? Critical : Warning, "certificate", $"a certificate of node {node} {state}",
+                "renew it with raftmq secure (docs/guides/secure-a-cluster.md)", node);
+        }
+    }
+
+    private static OverviewProblem NoLeader(ClusterReport own)
+    {
+        (string what, string advice) = ClusterProblems.WhyNoLeader(own)
+            ?? ($"node {own.Node} knows none at the moment", "an election takes seconds; if it lasts, read the nodes' logs");
+        return new(Critical, "no-leader", $"no leader: {what}", advice);
+    }
+}

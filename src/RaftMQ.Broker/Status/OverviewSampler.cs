@@ -1,0 +1,142 @@
+using System.Diagnostics;
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Status;
+
+/// <summary>Samples the overview at most once a second for all clients, and only on demand.</summary>
+internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor, PeerQuestions peers)
+{
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+
+    /// <summary>No node that hangs may stop the overview, not even this node.</summary>
+    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
+
+    private readonly LocalReads _reads = new(queues, _timeout);
+    private readonly Lock _gate = new();
+    private Task<OverviewSample>? _latest;
+
+    /// <summary>When the latest sample read the queues; before that read, when the sample began.</summary>
+    private long _latestTimestamp;
+
+    /// <summary>Null after a stale sample, so that catching up does not look like traffic.</summary>
+    private QueueSurvey? _previous;
+
+    /// <summary>A sample that is at most a second old.</summary>
+    public Task<OverviewSample> GetAsync()
+    {
+        lock (_gate)
+        {
+            if (_latest is null || (_latest.IsCompleted && Stopwatch.GetElapsedTime(_latestTimestamp) >= _interval))
+            {
+                _latestTimestamp = Stopwatch.GetTimestamp();
+                _latest = Task.Run(SampleAsync);
+            }
+
+            return _latest;
+        }
+    }
+
+    /// <summary>Waits for a newer sample. All waiting clients get the same sample.</summary>
+    public async Task<OverviewSample> NextAsync(OverviewSample previous, CancellationToken cancellation)
+    {
+        OverviewSample sample;
+        while ((sample = await GetAsync()) == previous)
+        {
+            double waitMs = (_interval - Stopwatch.GetElapsedTime(Volatile.Read(ref _latestTimestamp))).TotalMilliseconds;
+            await Task.Delay((int)Math.Max(0, waitMs) + 1, cancellation);
+        }
+
+        return sample;
+    }
+
+    private async Task<OverviewSample> SampleAsync()
+    {
+        long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        long? logTimeMs = queues.Status.LogTimeOffsetMs + Environment.TickCount64;
+        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs));
+        (uint Node, PeerAnswer Reply)[] replies = await peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
+        ReadResult<QueueSurvey>? read = await reading;
+        var cluster = new ClusterSurvey(
+            monitor.Node,
+            replies.Where(each => each.Reply.Facts is not null).ToDictionary(each => each.Node, each => each.Reply.Facts!));
+        var sample = new OverviewSample(timeMs, cluster, queues.Status, read?.Value, _previous, isHanging: read is null);
+        Volatile.Write(ref _latestTimestamp, read?.Value?.Timestamp ?? _latestTimestamp);
+        _previous = sample.IsStale ? null : read?.Value;
+        return sample;
+    }
+}
+
+/// <summary>Everything that the overview shows at one moment, for all clients.</summary>
+/// <param name="timeMs">When the sample began, in milliseconds since 1970.</param>
+/// <param name="queues">Null if the queues could not be read.</param>
+/// <param name="previous">The queues of the previous sample, for rates.</param>
+/// <param name="isHanging">Whether the read of the queues has timed out. Then the status is old.</param>
+internal sealed class OverviewSample(
+    long timeMs, ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? previous, bool isHanging)
+{
+    private readonly OverviewProblem? _refusal = NodeProblems.WhyRefusing(cluster.Own.Cluster, status, isHanging);
+    private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.Of(cluster)];
+
+    public bool IsStale => isHanging || !cluster.Own.IsCurrent;
+
+    /// <summary>The part of the sample that a client may see.</summary>
+    public Overview For(Caller caller)
+    {
+        bool seesAll = caller.Role >= UserRole.Monitor;
+        Func<uint, bool>? maySee = seesAll ? null : caller.MaySee;
+        Reading? now = queues?.Sum(maySee);
+        IEnumerable<OverviewProblem?> problems =
+        [
+            _refusal, .. seesAll ? _ofMembers : [], .. LimitsFor(caller).Select(each => each.Problem),
+            .. QueueProblems.Summarize([.. queues?.Visible(maySee) ?? []]),
+        ];
+        ClusterReport own = cluster.Own.Cluster;
+        ClusterReport newest = own.Leader is null ? own : cluster.Report;
+        return new Overview
+        {
+            Node = own.Node,
+            Cluster = own.Cluster,
+            TimeMs = timeMs,
+            Term = newest.Term,
+            Leader = newest.Leader,
+            Stale = IsStale,
+            Problems = [.. problems.OfType<OverviewProblem>().OrderBy(problem => problem.Severity != OverviewProblem.Critical)],
+            Nodes = seesAll ? cluster.Nodes : [],
+            Totals = now?.Totals,
+            Rates = IsStale ? null : now?.RatesSince(previous?.Sum(maySee)),
+        };
+    }
+
+    /// <summary>The shared limits of which a virtual host gets no more, for the virtual hosts that a client may see.</summary>
+    public IReadOnlyList<LimitAlarm> AlarmsFor(Caller caller) =>
+    [
+        .. LimitsFor(caller).Where(each => each.Use.IsAlarm).Select(each => new LimitAlarm(
+            each.Use.Node, ResourceRow.Of(each.Use.Resource).Name, each.Problem.Vhost!, each.Use.Used, each.Use.Limit,
+            each.Problem.Text)),
+    ];
+
+    private IEnumerable<(LimitUse Use, OverviewProblem Problem)> LimitsFor(Caller caller)
+    {
+        if (queues is null)
+        {
+            return [];
+        }
+
+        IEnumerable<LimitUse> ofNodes = cluster.Facts.SelectMany(node =>
+            LimitUse.OfDisk(node.Value.DiskShare ?? default, node.Key, queues.Hosts.Values).Concat(node.Value.Limits ?? []));
+        IEnumerable<LimitUse> visible = queues.Limits.Concat(ofNodes)
+            .Where(use => queues.Hosts.ContainsKey(use.VirtualHost) && caller.MaySee(use.VirtualHost));
+        return LimitUse.Largest(visible).Select(use => (use, use.ToProblem(queues.Hosts[use.VirtualHost].Host.Name.ToString())));
+    }
+}
+
+/// <summary>A shared limit of which a virtual host gets no more.</summary>
+/// <param name="Node">The node that has the limit; null for a limit of the cluster.</param>
+/// <param name="Text">What is wrong, in the words of the overview.</param>
+public sealed record LimitAlarm(uint? Node, string Resource, string VirtualHost, long Used, long Limit, string Text);

@@ -1,0 +1,132 @@
+using System.Diagnostics;
+using System.Net.ServerSentEvents;
+using System.Runtime.CompilerServices;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Status;
+
+/// <summary>Streams the overview to clients each second, and limits the number of streams.</summary>
+internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor, OverviewSampler sampler)
+{
+    private const int MaxStreams = 64;
+    private const int MaxStreamsOfUser = 16;
+
+    /// <summary>The last streams are reserved for users with a role.</summary>
+    private const int ReservedStreams = 16;
+
+    private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(0.8);
+
+    private readonly Lock _gate = new();
+
+    /// <summary>The user of each open stream.</summary>
+    private readonly List<string> _users = [];
+
+    public async Task WatchAsync(
+        Caller caller, string? queue, string virtualHost, Func<IAsyncEnumerable<SseItem<object>>, Task> send,
+        CancellationToken cancellation)
+    {
+        WatchedQueue? watched = queue is null ? null
+            : new(await FindAsync(caller, queue, virtualHost, cancellation), virtualHost, new LocalReads(queues, _readTimeout));
+        Admit(caller.Login.User, caller.Role >= UserRole.Monitor ? MaxStreams : MaxStreams - ReservedStreams);
+        try
+        {
+            await send(EventsAsync(caller, watched, cancellation));
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _users.Remove(caller.Login.User);
+            }
+        }
+    }
+
+    /// <summary>Resolves the virtual host in the state of this node, so that a stream needs no leader.</summary>
+    private async Task<QueueName> FindAsync(Caller caller, string queue, string hostName, CancellationToken cancellation)
+    {
+        uint host = hostName == "/" ? 0
+            : queues.Status.VirtualHosts.Where(each => each.Name.ToString() == hostName).Select(each => (uint?)each.Number)
+                .FirstOrDefault() ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(hostName));
+        if (!caller.MaySee(host))
+        {
+            await caller.RequireVirtualHostAsync(host, cancellation);
+        }
+
+        return QueueNames.CheckExisting(queue) is { } problem ? throw new ProblemException(problem) : QueueName.Of(queue, host);
+    }
+
+    private void Admit(string user, int maxStreams)
+    {
+        lock (_gate)
+        {
+            string? full = _users.Count >= maxStreams ? $"{_users.Count} event streams are open on this node"
+                : _users.Count(each => each == user) >= MaxStreamsOfUser ? $"{user} has {MaxStreamsOfUser} event streams"
+                : null;
+            if (full is not null)
+            {
+                throw new ProblemException(new Problem(Reason.Overloaded, full) { Advice = "close one, or ask another node" });
+            }
+
+            _users.Add(user);
+        }
+    }
+
+    private async IAsyncEnumerable<SseItem<object>> EventsAsync(
+        Caller caller, WatchedQueue? queue, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation, monitor.Draining);
+        OverviewSample sample = await sampler.GetAsync();
+        Reason? end;
+        while ((end = WhyEnded(caller, queue)) is null)
+        {
+            yield return new(sample.For(caller), "overview");
+            if (queue is not null && await queue.ReadAsync(sample.IsStale) is { } counts)
+            {
+                yield return new(counts, "queue");
+            }
+
+            try
+            {
+                sample = await sampler.NextAsync(sample, waiting.Token);
+            }
+            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            {
+                // The node drains its clients, which ends the loop.
+            }
+        }
+
+        yield return new(new StreamEnd(end.Token), "end");
+    }
+
+    private Reason? WhyEnded(Caller caller, WatchedQueue? queue) => caller switch
+    {
+        _ when monitor.Draining.IsCancellationRequested => Reason.Stopping,
+        { Role: null } => Reason.NotAuthenticated,
+        _ when queue is not null && !caller.MaySee(queue.Name.VirtualHost) => Reason.NotPermitted,
+        _ => null,
+    };
+
+    private sealed class WatchedQueue(QueueName name, string hostName, LocalReads reads)
+    {
+        private Reading? _previous;
+
+        public QueueName Name => name;
+
+        /// <returns>Null if the queues cannot be read: an event without totals would say that the queue is missing.</returns>
+        public async Task<QueueOverview?> ReadAsync(bool isStale)
+        {
+            ReadResult<Reading?>? read = await reads.ReadAsync(
+                engine => engine.CountsOf(name) is { } counts ? new Reading(counts, Stopwatch.GetTimestamp()) : null);
+            Reading? current = isStale ? null : read?.Value;
+            OverviewRates? rates = current?.RatesSince(_previous);
+            _previous = current;
+            return read?.Outcome != RequestOutcome.Replied ? null : new QueueOverview(
+                name.ToString(), hostName, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), read.Value.Value?.Totals, rates);
+        }
+    }
+}

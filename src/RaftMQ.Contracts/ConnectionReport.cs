@@ -1,0 +1,38 @@
+using System.Text.Json.Serialization;
+
+namespace RaftMQ.Contracts;
+
+/// <summary>An AMQP connection.</summary>
+/// <param name="Id">The id for closing the connection.</param>
+/// <param name="Session">The session that the connection's consumers name. A restarted node reuses sessions.</param>
+/// <param name="Node">The node that the client is connected to.</param>
+/// <param name="Name">The addresses of client and node.</param>
+/// <param name="ClientName">The name that the client has given the connection.</param>
+/// <param name="Product">The name of the client library.</param>
+/// <param name="User">The user that has logged in.</param>
+/// <param name="Vhost">The virtual host of the connection.</param>
+/// <param name="Tls">Whether the connection is encrypted.</param>
+/// <param name="ConnectedMs">When the client connected, in milliseconds since 1970.</param>
+/// <param name="ChannelCount">The number of open channels.</param>
+/// <param name="Channels">The ids of the first 100 channels.</param>
+/// <param name="Consumers">The number of subscribed consumers.</param>
+/// <param name="Held">The unsettled messages, which return to their queues when the connection closes.</param>
+/// <param name="WithoutConfirms">Whether the client has published with neither a confirm nor a transaction.</param>
+public sealed record ConnectionReport(
+    string Id, string Session, uint Node, string Name, string? ClientName, string? Product, string User, string Vhost, bool Tls,
+    long ConnectedMs, int ChannelCount, int[] Channels, int Consumers, int Held, bool WithoutConfirms = false);
+
+/// <summary>One page of the AMQP connections of all nodes.</summary>
+/// <param name="Connections">The connections, ordered by node and name.</param>
+/// <param name="Total">The number of connections that match the search.</param>
+/// <param name="Unreachable">The nodes that have not responded.</param>
+public sealed record ConnectionList(IReadOnlyList<ConnectionReport> Connections, int Total, IReadOnlyList<uint> Unreachable)
+{
+    /// <summary>The most that offset and limit may be together.</summary>
+    public const int MaxListed = 1_000;
+}
+
+/// <summary>Source-generated JSON for <see cref="ConnectionList"/>.</summary>
+[JsonSerializable(typeof(ConnectionList))]
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+public sealed partial class ConnectionListJson : JsonSerializerContext;

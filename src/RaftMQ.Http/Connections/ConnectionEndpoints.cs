@@ -1,0 +1,62 @@
+using System.ComponentModel.DataAnnotations;
+using System.Globalization;
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Connections;
+
+/// <summary>The AMQP connections of all nodes (<c>docs/reference/overview.md</c>).</summary>
+internal static class ConnectionEndpoints
+{
+    private const string DefaultReason = "closed by an operator";
+
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Cluster");
+        Requirement closes = Requirement.Operator with { IsAudited = true };
+        api.MapGet("/v1/connections", ListConnectionsAsync).AndHead().Requires(Requirement.Monitor);
+        api.MapDelete("/v1/connections/{connection}", CloseConnectionAsync).Requires(closes);
+        api.MapDelete("/v1/connections/{connection}/channels/{channel}", CloseChannelAsync).Requires(closes);
+    }
+
+    /// <summary>List the AMQP connections of all nodes.</summary>
+    /// <param name="search">A part of id, name, clientName, user or vhost.</param>
+    /// <param name="offset">How many connections to skip. Offset and limit together are at most 1000.</param>
+    /// <param name="limit">The most connections in the response.</param>
+    internal static async Task<Ok<ConnectionList>> ListConnectionsAsync(
+        BrokerSession session, string? search = null, [Range(0, ConnectionList.MaxListed - 1)] int offset = 0,
+        [Range(1, ConnectionList.MaxListed)] int limit = 100)
+    {
+        var rule = new FieldRule(nameof(offset), FieldKind.Number) { Max = ConnectionList.MaxListed - limit };
+        rule.RequireNumber("parameter", offset);
+        return TypedResults.Ok(await session.ListConnectionsAsync(search ?? "", offset, limit));
+    }
+
+    /// <summary>Close an AMQP connection with its channels and consumers.</summary>
+    /// <param name="connection">The id or the session of the connection.</param>
+    /// <param name="reason">What the client of the connection is told.</param>
+    internal static async Task<Ok<EmptyResponse>> CloseConnectionAsync(
+        BrokerSession session, string connection, string reason = DefaultReason)
+    {
+        await session.CloseConnectionAsync(connection, reason);
+        return TypedResults.Ok(new EmptyResponse());
+    }
+
+    /// <summary>Close one channel of an AMQP connection with its consumers.</summary>
+    /// <param name="connection">The id or the session of the connection.</param>
+    /// <param name="channel">The id of the channel.</param>
+    /// <param name="reason">What the client of the connection is told.</param>
+    internal static async Task<Ok<EmptyResponse>> CloseChannelAsync(
+        BrokerSession session, string connection, string channel, string reason = DefaultReason)
+    {
+        if (!ushort.TryParse(channel, NumberStyles.None, CultureInfo.InvariantCulture, out ushort id))
+        {
+            throw FieldRule.Refused(
+                null, Reason.BadValue, "the channel is not a number up to 65535", "GET /v1/connections lists the channels");
+        }
+
+        await session.CloseConnectionAsync(connection, reason, id);
+        return TypedResults.Ok(new EmptyResponse());
+    }
+}

@@ -1,0 +1,21 @@
+using RaftMQ.Broker;
+using RaftMQ.Http.Connections;
+
+namespace RaftMQ.Http.Pipeline;
+
+/// <summary>Limits the large responses in memory. Requests wait and are never refused, and users take turns.</summary>
+internal sealed class ListGate(HttpOptions options)
+{
+    private readonly Turns _places = new(options.MaxLists, (options.MaxLists + 1) / 2);
+
+    /// <summary>Waits for a <see cref="ListPlace"/>, unless the request has one. Call this before the response begins.</summary>
+    public async Task EnterAsync(HttpContext context)
+    {
+        if (context.Features.Get<ListPlace>() is null)
+        {
+            string user = context.Caller().Login.User;
+            await _places.EnterAsync(user, context.RequestAborted);
+            ListPlace.Attach(context, _places, user, options.SlowClientPatience);
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Http.Status;
+
+/// <summary>The health, the state and the backup of this node (<c>docs/reference/node.md</c>).</summary>
+internal static class NodeEndpoints
+{
+    private const string BackupType = "application/octet-stream";
+
+    /// <summary>Some load balancers check the health with <c>OPTIONS</c>.</summary>
+    private static readonly string[] _healthMethods = [HttpMethods.Get, HttpMethods.Head, HttpMethods.Options];
+
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        // Not MapFeature: a load balancer may add any query.
+        RouteGroupBuilder api = routes.MapGroup("").WithTags("Node");
+        api.MapGet("/v1/node", GetNodeAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        api.MapGet("/v1/backup", GetBackupAsync).Requires(Requirement.Admin with { IsAudited = true })
+            .Produces<Stream>(contentType: BackupType);
+        api.MapMethods("/healthz/live", _healthMethods, IsAlive).Requires(Requirement.Anyone);
+        api.MapMethods("/healthz/ready", _healthMethods, IsReady).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
+        routes.Map("/", RespondToRoot).Requires(Requirement.Anyone);
+    }
+
+    /// <summary>Show the state of this node. The request never waits.</summary>
+    internal static async Task<Ok<NodeReport>> GetNodeAsync(BrokerSession session) =>
+        TypedResults.Ok(await session.GetNodeAsync());
+
+    /// <summary>Download everything that the node holds, for raftmq restore.</summary>
+    /// <remarks>If the backup is incomplete, the node aborts the connection instead of ending the response.</remarks>
+    internal static Task GetBackupAsync(HttpResponse response, BrokerSession session)
+    {
+        response.ContentType = BackupType;
+        return session.WriteBackupAsync(response.Body);
+    }
+
+    /// <summary>Check that the process works.</summary>
+    internal static Ok<CourseSuccessResponse> IsAlive(HttpContext context)
+    {
+        NameMethods(context);
+        return TypedResults.Ok(new CourseSuccessResponse(true));
+    }
+
+    /// <summary>Check that the node can handle requests.</summary>
+    internal static void IsReady(HttpContext context, HttpService service)
+    {
+        NameMethods(context);
+        if (service.Monitor.WhyNotReady() is { } problem)
+        {
+            ProblemAnswer.Write(context, problem);
+        }
+        else
+        {
+            JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, new CourseSuccessResponse(true));
+        }
+    }
+
+    private static void NameMethods(HttpContext context)
+    {
+        if (HttpMethods.IsOptions(context.Request.Method))
+        {
+            context.Response.Headers.Allow = string.Join(", ", _healthMethods);
+        }
+    }
+
+    /// <summary>Load balancers send <c>OPTIONS /</c> or <c>OPTIONS *</c> by default.</summary>
+    private static Task RespondToRoot(HttpContext context)
+    {
+        if (!HttpMethods.IsOptions(context.Request.Method))
+        {
+            throw new ProblemException(ErrorMiddleware.NotFound(context));
+        }
+
+        context.Response.Headers.Allow = "DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT";
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.CompletedTask;
+    }
+}
