@@ -4,11 +4,11 @@ using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Broker.Status;
 
-/// <summary>What is wrong with queues, and what to do.</summary>
-internal static class QueueProblems
+/// <summary>What is wrong with queues, and what to do. The overview and <c>raftmq queue explain</c> use this.</summary>
+public static partial class QueueProblems
 {
     /// <summary>For a shorter time, a consumer that settles nothing may just have a long job.</summary>
-    public const int StalledMs = 5 * 60_000;
+    internal const int StalledMs = 5 * 60_000;
 
     /// <summary>Fewer ready messages are no problem, even if nobody receives them.</summary>
     private const int UnreadMessages = 1_000;
@@ -38,7 +38,7 @@ internal static class QueueProblems
     ];
 
     /// <summary>Records the problems of one queue. Runs on the replica's thread, for every queue.</summary>
-    public static void Check(HostSurvey host, QueueName name, in MessageCounts counts, QueueEngine queues, long idleMs)
+    internal static void Check(HostSurvey host, QueueName name, in MessageCounts counts, QueueEngine queues, long idleMs)
     {
         if (counts.FullQueues > 0)
         {
@@ -57,7 +57,7 @@ internal static class QueueProblems
     }
 
     /// <summary>The worst queues for each kind of problem, and one line for the other queues.</summary>
-    public static IEnumerable<OverviewProblem> Summarize(IReadOnlyList<HostSurvey> hosts)
+    internal static IEnumerable<OverviewProblem> Summarize(IReadOnlyList<HostSurvey> hosts)
     {
         foreach (Kind kind in _kinds)
         {
@@ -89,7 +89,7 @@ internal static class QueueProblems
     }
 
     /// <summary>Quotes a name for a shell: clients choose the names, and an operator pastes the advice.</summary>
-    public static string Quoted(string name) =>
+    internal static string Quoted(string name) =>
         name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '/')
             ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 

@@ -1,5 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker.Status;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Queues;
 
@@ -8,6 +11,8 @@ namespace RaftMQ.Cli.Queues;
 /// </summary>
 internal static class ExplainCommand
 {
+    private const int MaxPeeked = 100;
+
     public static Command Build()
     {
         Argument<string> queue = ApiCommand.Queue();
@@ -16,7 +21,7 @@ internal static class ExplainCommand
         return command.Runs(async call =>
         {
             string name = call.Get(queue);
-            string[] findings = [.. QueueExplanation.Of(await QueueFacts.ReadAsync(call, name))];
+            string[] findings = [.. QueueProblems.Explain(await ReadFactsAsync(call, name))];
             var json = new JsonObject
             {
                 ["queue"] = name,
@@ -24,5 +29,42 @@ internal static class ExplainCommand
             };
             call.Print(json, string.Join('\n', findings));
         });
+    }
+
+    private static async Task<QueueFacts> ReadFactsAsync(ApiCall call, string queue)
+    {
+        var facts = new QueueFacts(queue)
+        {
+            HostOption = call.Api.VirtualHost is { } host ? $" --vhost {host}" : "",
+            Info = Found(await call.Api.GetQueueAsync(queue, call.Cancellation)),
+        };
+        if (facts.Info is not { } info)
+        {
+            return facts;
+        }
+
+        (string? deadLetters, string? exchange) = QueueProblems.DeadLetterTargetOf(info);
+        return facts with
+        {
+            Bindings = info.Published > 0 ? []
+                : [.. (await call.Api.ListQueueBindingsAsync(queue, call.Cancellation)).Value.Bindings],
+            FirstReturn = info.Held == 0 ? null : await FirstDeadlineAsync(call, queue, "held"),
+            FirstReady = info.Delayed == 0 ? null : await FirstDeadlineAsync(call, queue, "delayed"),
+            Policy = info.Policy is { } policy ? Found(await call.Api.GetPolicyAsync(policy, call.Cancellation)) : null,
+            DeadLetterQueue = deadLetters is null ? null : Found(await call.Api.GetQueueAsync(deadLetters, call.Cancellation)),
+            HasDeadLetterExchange = exchange is not null
+                && Found(await call.Api.GetExchangeAsync(exchange, call.Cancellation)) is not null,
+        };
+    }
+
+    private static T? Found<T>(ApiReply<T> reply)
+        where T : class => reply.IsMissing ? null : reply.Value;
+
+    /// <summary>When the first message leaves a state. Only the first 100 messages in the state count.</summary>
+    private static async Task<string?> FirstDeadlineAsync(ApiCall call, string queue, string state)
+    {
+        PeekResponse first = (await call.Api.PeekAsync(queue, state, MaxPeeked, maxBodyBytes: 0, call.Cancellation)).Value;
+        return first.Messages.Min(message => message.UntilMs) is { } until
+            ? TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(until)) : null;
     }
 }

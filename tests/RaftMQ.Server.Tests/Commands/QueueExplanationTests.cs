@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftMQ.Broker.Status;
 using RaftMQ.Cli.Queues;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Commands;
 
@@ -10,7 +12,7 @@ public sealed class QueueExplanationTests
     private static readonly DateTimeOffset Noon = new(2026, 1, 2, 12, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void A_missing_queue_can_be_created() => QueueExplanation.Of(new QueueFacts("jobs")).ShouldBe(
+    public void A_missing_queue_can_be_created() => QueueProblems.Explain(new QueueFacts("jobs")).ShouldBe(
         ["there is no queue jobs; create it: raftmq queue create jobs"]);
 
     [Theory]
@@ -32,7 +34,11 @@ public sealed class QueueExplanationTests
         "2 messages parked, because they have failed too often or were rejected; to see them: raftmq peek jobs --state parked; "
         + "when the cause is fixed: raftmq queue redrive jobs")]
     public void Each_state_of_a_message_has_a_reason(string info, string finding) =>
-        QueueExplanation.Of(FactsOf(info) with { FirstReturn = Noon, FirstReady = Noon.AddMinutes(1) }).ShouldBe([finding]);
+        QueueProblems.Explain(FactsOf(info) with
+        {
+            FirstReturn = TimeText.Of(Noon),
+            FirstReady = TimeText.Of(Noon.AddMinutes(1)),
+        }).ShouldBe([finding]);
 
     [Theory]
     [InlineData("""{"held":1,"settings":{"maxMessages":1}}""", null)]
@@ -43,11 +49,11 @@ public sealed class QueueExplanationTests
         "the queue is full, and each new message removes the oldest one; to raise the limit: "
         + "raftmq queue set jobs --max-bytes N")]
     public void A_full_queue_is_reported(string info, string? finding) =>
-        QueueExplanation.Of(FactsOf(info)).Skip(1).ShouldBe(finding is null ? [] : [finding]);
+        QueueProblems.Explain(FactsOf(info)).Skip(1).ShouldBe(finding is null ? [] : [finding]);
 
     [Fact]
     public void Receiving_is_not_advised_for_a_queue_with_a_single_active_consumer() =>
-        QueueExplanation.Of(FactsOf("""{"ready":3,"settings":{"singleActiveConsumer":true}}""")).ShouldHaveSingleItem()
+        QueueProblems.Explain(FactsOf("""{"ready":3,"settings":{"singleActiveConsumer":true}}""")).ShouldHaveSingleItem()
             .ShouldEndWith("subscribe one, or allow other clients: raftmq queue set jobs --single-active-consumer false");
 
     [Theory]
@@ -55,7 +61,7 @@ public sealed class QueueExplanationTests
     [InlineData("""{"parked":1,"settings":{"deadLetterExchange":"failed"}}""", "more than 16 queues")]
     [InlineData("""{"parked":1,"settings":{"overflow":"dead-letter-oldest"}}""", "no target for dead letters")]
     public void The_reasons_for_parked_messages_depend_on_the_settings(string info, string reason) =>
-        QueueExplanation.Of(FactsOf(info)).First().ShouldContain(reason);
+        QueueProblems.Explain(FactsOf(info)).First().ShouldContain(reason);
 
     [Fact]
     public async Task A_missing_virtual_host_is_an_error()
@@ -69,9 +75,11 @@ public sealed class QueueExplanationTests
 
     [Fact]
     public void A_policy_is_named_with_its_settings() =>
-        QueueExplanation.Of(FactsOf("""{"ready":1,"policy":"short"}""") with
+        QueueProblems.Explain(FactsOf("""{"ready":1,"policy":"short"}""") with
         {
-            Policy = JsonElement.Parse("""{"policy":"short","pattern":"j*","settings":{"timeToLiveMs":5,"overflow":"reject"}}"""),
+            Policy = JsonSerializer.Deserialize(
+                """{"policy":"short","pattern":"j*","priority":0,"settings":{"timeToLiveMs":5,"overflow":"reject"}}""",
+                ContractJson.Default.PolicyResponse),
         }).Last().ShouldBe("the policy short changes these settings: time-to-live-ms 5, overflow reject");
 
     [Theory]
@@ -86,14 +94,14 @@ public sealed class QueueExplanationTests
         "the exchange for dead letters, failed, does not exist, so messages that fail too often stay here, parked; create it: "
         + "raftmq exchange create failed")]
     public void Dead_letters_that_cannot_leave_are_explained(string setting, string? target, string? finding) =>
-        QueueExplanation.Of(FactsOf($$$"""{"ready":1,"settings":{"{{{setting}}}":"failed"}}""") with
+        QueueProblems.Explain(FactsOf($$$"""{"ready":1,"settings":{"{{{setting}}}":"failed"}}""") with
         {
-            DeadLetterQueue = target is null ? null : JsonElement.Parse(target),
+            DeadLetterQueue = target is null ? null : FactsOf(target).Info,
         }).Skip(1).ShouldBe(finding is null ? [] : [finding]);
 
     [Fact]
     public void Consumers_that_never_accept_are_not_told_to_raise_their_prefetch() =>
-        QueueExplanation.Of(FactsOf("""{"ready":3,"held":5,"consumers":1}""")).First().ShouldBe(
+        QueueProblems.Explain(FactsOf("""{"ready":3,"held":5,"consumers":1}""")).First().ShouldBe(
             "3 messages ready; the consumers hold as many as their prefetch allows, and have never accepted one: check that "
             + "they acknowledge; to see them: raftmq queue consumers jobs");
 
@@ -101,6 +109,6 @@ public sealed class QueueExplanationTests
     {
         JsonObject queue = JsonNode.Parse(info)!.AsObject();
         queue.TryAdd("settings", new JsonObject());
-        return new QueueFacts("jobs") { Info = JsonElement.Parse(queue.ToJsonString()) };
+        return new QueueFacts("jobs") { Info = queue.Deserialize(ContractJson.Default.QueueResponse) };
     }
 }

@@ -1,0 +1,185 @@
+using System.Text.Json;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Broker.Status;
+
+// All findings on one queue. The other part of this class names the worst of all queues.
+public static partial class QueueProblems
+{
+    private const int MaxBindings = 5;
+
+    /// <summary>Says why messages of a queue are not received, in one line for each reason, and what to do.</summary>
+    public static IEnumerable<string> Explain(QueueFacts facts)
+    {
+        if (facts.Info is not { } info)
+        {
+            return [$"there is no queue {facts.Queue}; create it: raftmq queue create {facts.Argument}"];
+        }
+
+        IEnumerable<string?> findings =
+        [
+            Ready(facts.Argument, info),
+            Held(facts, info),
+            Delayed(facts, info),
+            Parked(facts.Argument, info),
+            info is { Ready: 0, Held: 0, Delayed: 0, Parked: 0 } ? Empty(info) : null,
+            Bindings(facts),
+            DeadLetters(facts, info),
+            Full(facts.Argument, info),
+            Policy(facts),
+        ];
+        return findings.OfType<string>();
+    }
+
+    /// <summary>Where the settings send dead letters: to a queue, to an exchange, or nowhere.</summary>
+    public static (string? Queue, string? Exchange) DeadLetterTargetOf(QueueResponse info) =>
+        SettingOf(info, "deadLetterQueue") is { } queue ? (queue, null) : (null, SettingOf(info, "deadLetterExchange"));
+
+    /// <summary>
+    /// Nothing is wrong with a ready message: either nobody asks, or the consumers are busy.
+    /// </summary>
+    private static string? Ready(string queue, QueueResponse info)
+    {
+        bool isSingle = SettingOf(info, "singleActiveConsumer") == "true";
+        string why = info switch
+        {
+            { Consumers: 0 } when isSingle =>
+                ", and no subscribed consumer; only an AMQP consumer gets them (single-active-consumer); subscribe one, or "
+                + $"allow other clients: raftmq queue set {queue} --single-active-consumer false",
+            { Consumers: 0 } => $", and no subscribed consumer; to get one: raftmq receive {queue}",
+            { Held: > 0, Accepted: 0 } =>
+                "; the consumers hold as many as their prefetch allows, and have never accepted one: check that they "
+                + $"acknowledge; to see them: raftmq queue consumers {queue}",
+            { Consumers: > 1 } when isSingle =>
+                $"; only one of {info.Consumers} consumers gets messages (single-active-consumer), and it has as many as it "
+                + "accepts at a time",
+            _ => $"; {(info.Consumers == 1 ? "the only consumer" : $"each of the {info.Consumers} consumers")} has as many "
+                + "as it accepts at a time: start more consumers, or raise their prefetch; if the same messages stay held, a "
+                + $"consumer hangs: raftmq queue consumers {queue}",
+        };
+        return info.Ready == 0 ? null : $"{Plural.Of(info.Ready, "message")} ready{why}";
+    }
+
+    private static string? Held(QueueFacts facts, QueueResponse info) =>
+        info.Held == 0 ? null
+        : $"{Plural.Of(info.Held, "message")} received and not settled yet; "
+            + (facts.FirstReturn is { } time ? $"if nobody settles them, the first returns at {time}"
+                : "they return when their consumers settle them or disconnect");
+
+    private static string? Delayed(QueueFacts facts, QueueResponse info)
+    {
+        string first = facts.FirstReady is { } time ? $"; the first is ready at {time}" : "";
+        return info.Delayed == 0 ? null : $"{Plural.Of(info.Delayed, "message")} delayed{first}";
+    }
+
+    private static string? Parked(string queue, QueueResponse info) =>
+        info.Parked == 0 ? null
+        : $"{Plural.Of(info.Parked, "message")} parked, because {WhyParked(info)}; to see them: "
+            + $"raftmq peek {queue} --state parked; when the cause is fixed: raftmq queue redrive {queue}";
+
+    /// <summary>The API does not say why, so this names what the settings allow.</summary>
+    private static string WhyParked(QueueResponse info) => DeadLetterTargetOf(info) switch
+    {
+        (not null, _) => "the queue for dead letters was missing or full, or they would have gone round in a cycle",
+        (_, not null) => "the exchange for dead letters was missing, had no route for them, led to a full queue or to more "
+            + "than 16 queues, or they would have gone round in a cycle",
+        _ when SettingOf(info, "overflow") == "dead-letter-oldest" =>
+            "they have failed too often, were rejected or no longer fitted, and there is no target for dead letters",
+        _ => "they have failed too often or were rejected",
+    };
+
+    private static string Empty(QueueResponse info) => info switch
+    {
+        { Published: 0 } => "the queue is empty: no message has reached it yet",
+        { Expired: > 0 } => $"the queue is empty; {Plural.Of(info.Expired, "message")} removed after their time to live",
+        { Dropped: > 0 } => $"the queue is empty; {Plural.Of(info.Dropped, "message")} removed, because the queue was full",
+        _ => $"the queue is empty: nothing is left of {Plural.Of(info.Published, "message")}",
+    };
+
+    /// <summary>A mistake in a routing key causes no error: the message is dropped.</summary>
+    private static string? Bindings(QueueFacts facts)
+    {
+        IEnumerable<string> bindings = facts.Bindings.Take(MaxBindings)
+            .Select(binding => $"{binding.Exchange} with \"{binding.RoutingKey}\"");
+        string more = facts.Bindings.Count > MaxBindings ? " and more" : "";
+        return facts.Bindings.Count == 0 ? null
+            : $"it is bound to {string.Join(", ", bindings)}{more}; compare that with what the publishers send, because a "
+                + "message that fits no binding is dropped (raftmq_messages_unroutable_total in /metrics counts them)";
+    }
+
+    private static string? DeadLetters(QueueFacts facts, QueueResponse info)
+    {
+        (string? queue, string? exchange) = DeadLetterTargetOf(info);
+        const string Consequence = "so messages that fail too often stay here, parked";
+        return (queue, exchange) switch
+        {
+            (not null, _) when facts.DeadLetterQueue is null =>
+                $"the queue for dead letters, {queue}, does not exist, {Consequence}; create it: "
+                + $"raftmq queue create {queue}{facts.HostOption}",
+            (not null, _) when IsFull(facts.DeadLetterQueue) && RefusesWhenFull(facts.DeadLetterQueue) =>
+                $"the queue for dead letters, {queue}, is full, {Consequence}; receive messages from it, or raise its limit",
+            (null, not null) when !facts.HasDeadLetterExchange =>
+                $"the exchange for dead letters, {exchange}, does not exist, {Consequence}; create it: "
+                + $"raftmq exchange create {exchange}{facts.HostOption}",
+            _ => null,
+        };
+    }
+
+    private static string? Full(string queue, QueueResponse info)
+    {
+        string change = $"raftmq queue set {queue} --{(IsFullOfBytes(info) ? "max-bytes" : "max-messages")} N";
+        return !IsFull(info) ? null
+            : RefusesWhenFull(info)
+                ? $"the queue is full, and new messages are refused; receive some, or raise the limit: {change}"
+            : $"the queue is full, and each new message removes the oldest one; to raise the limit: {change}";
+    }
+
+    private static string? Policy(QueueFacts facts) =>
+        facts.Policy is not { } policy ? null
+        : $"the policy {policy.Policy} changes these settings: "
+            + string.Join(", ", policy.Settings
+                .Select(setting => $"{JsonNamingPolicy.KebabCaseLower.ConvertName(setting.Key)} {setting.Value}"));
+
+    private static bool RefusesWhenFull(QueueResponse info) => SettingOf(info, "overflow") is null or "reject";
+
+    private static bool IsFull(QueueResponse info) =>
+        IsFullOfBytes(info) || info.Ready + info.Delayed >= (long?)info.Settings.GetValueOrDefault("maxMessages");
+
+    /// <summary>Held and parked messages count in the bytes, but not for the limit. So the result needs both to be 0.</summary>
+    private static bool IsFullOfBytes(QueueResponse info) =>
+        info.Held + info.Parked == 0 && info.Bytes >= (long?)info.Settings.GetValueOrDefault("maxBytes");
+
+    private static string? SettingOf(QueueResponse info, string name) => info.Settings.GetValueOrDefault(name)?.ToString();
+}
+
+/// <summary>Everything that can keep the messages of a queue from being received.</summary>
+/// <param name="Queue">The name of the queue.</param>
+public sealed record QueueFacts(string Queue)
+{
+    /// <summary>The option <c>--vhost</c> for commands, after a space; empty in the default virtual host.</summary>
+    public string HostOption { get; init; } = "";
+
+    /// <summary>Null if the queue does not exist.</summary>
+    public QueueResponse? Info { get; init; }
+
+    /// <summary>When the first held message returns if nobody settles it, as text; null if no message has a lease.</summary>
+    public string? FirstReturn { get; init; }
+
+    /// <summary>When the first delayed message is ready, as text.</summary>
+    public string? FirstReady { get; init; }
+
+    /// <summary>The policy that applies, if any.</summary>
+    public PolicyResponse? Policy { get; init; }
+
+    /// <summary>The queue for dead letters, if the settings name a queue that exists.</summary>
+    public QueueResponse? DeadLetterQueue { get; init; }
+
+    /// <summary>Whether the settings name an exchange for dead letters that exists.</summary>
+    public bool HasDeadLetterExchange { get; init; }
+
+    /// <summary>The bindings of a queue that has never had a message; otherwise empty.</summary>
+    public IReadOnlyList<BindingResponse> Bindings { get; init; } = [];
+
+    /// <summary>The queue as the argument of a command.</summary>
+    internal string Argument => Queue + HostOption;
+}
