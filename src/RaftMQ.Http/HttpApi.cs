@@ -4,11 +4,11 @@ using RaftMQ.Broker;
 using RaftMQ.Http.Cluster;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Course;
-using RaftMQ.Http.Endpoints;
 using RaftMQ.Http.Exchanges;
 using RaftMQ.Http.Management;
 using RaftMQ.Http.Messages;
 using RaftMQ.Http.Metrics;
+using RaftMQ.Http.OpenApi;
 using RaftMQ.Http.Policies;
 using RaftMQ.Http.Queues;
 using RaftMQ.Http.Status;
@@ -25,6 +25,7 @@ public static class HttpApi
     public static IServiceCollection AddHttpApi(this IServiceCollection services) => services
         .AddRoutingCore()
         .ConfigureHttpJsonOptions(json => HttpJson.Configure(json.SerializerOptions))
+        .AddSingleton(application => new OpenApiEndpoint.Cache(application))
         .AddScoped(_ => new ApiRequest())
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Service)
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Session!);
@@ -43,7 +44,7 @@ public static class HttpApi
         app.Use(QueryCheck.HandleAsync);
         app.UseEndpoints(routes =>
         {
-            Map(routes, service);
+            Map(routes);
             ManagementApi.Map(routes, service);
             routes.Complete();
         });
@@ -51,7 +52,7 @@ public static class HttpApi
     }
 
     /// <summary>Maps all routes that the OpenAPI document describes, in its order.</summary>
-    internal static void Map(IEndpointRouteBuilder routes, HttpService service)
+    internal static void Map(IEndpointRouteBuilder routes)
     {
         QueueEndpoints.Map(routes);
         PublishEndpoints.Map(routes);
@@ -69,7 +70,7 @@ public static class HttpApi
         MetricsEndpoint.Map(routes);
         OverviewEndpoints.Map(routes);
         ConnectionEndpoints.Map(routes);
-        new OpenApiEndpoint(service).Map(routes);
+        OpenApiEndpoint.Map(routes);
         CourseEndpoints.Map(routes);
     }
 }

@@ -83,8 +83,8 @@ internal sealed class BindingRoutes(HttpService service)
 
         // The arguments may have 100 KB as JSON.
         await service.Lists.EnterAsync(context);
-        await JsonAnswer.SendAsync(
-            context, 0, ManagementAnswer.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
+        await JsonAnswer.SendJsonAsync(
+            context, ManagementAnswer.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
     }
 
     private async Task DeleteAsync(HttpContext context)

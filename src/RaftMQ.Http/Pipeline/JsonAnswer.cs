@@ -1,58 +1,31 @@
 using System.Buffers;
 using System.Buffers.Text;
-using System.Globalization;
 using System.IO.Pipelines;
-using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>Writes answers in JSON, with the headers that every answer has.</summary>
+/// <summary>Writes JSON with <c>Content-Length</c>, for the routes that do not return a typed result.</summary>
 internal static class JsonAnswer
 {
-    // An answer may be larger than the memory that a connection may take: it is written as the
-    // client reads it.
+    /// <summary>A response may be larger than the buffers of a connection. So it is flushed in pieces of this size.</summary>
     private const int PieceBytes = 8 * 1024;
 
-    /// <summary>Base64 has no padding in the middle only if a piece is a multiple of
-    /// three.</summary>
+    /// <summary>A multiple of three, so that Base64 has no padding between the pieces.</summary>
     private const int Base64PieceBytes = 6 * 1024;
 
-    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
-    /// <summary>Writes an answer that fits into the buffers of the connection.</summary>
+    /// <summary>Writes a response that fits into the buffers of the connection.</summary>
     public static void Write(HttpResponse response, int status, ReadOnlySpan<byte> body, string mediaType = MediaType.Json)
     {
         Begin(response, status, body.Length, mediaType);
         response.BodyWriter.Write(body);
     }
 
-    /// <summary>Writes a small record with <c>Content-Length</c>. Unlike a chunked result, it takes one write to the socket.</summary>
+    /// <summary>Writes a small record. Unlike a typed result, which is chunked, it needs only one write to the socket.</summary>
     public static void WriteRecord<T>(HttpResponse response, int status, T value) =>
         Write(response, status, JsonSerializer.SerializeToUtf8Bytes(value, HttpJson.TypeOf<T>()));
 
-    /// <summary>An object whose fields a caller writes.</summary>
-    public static ReadOnlyMemory<byte> Encode(Action<Utf8JsonWriter> writeFields)
-    {
-        var body = new ArrayBufferWriter<byte>(256);
-        using var writer = new Utf8JsonWriter(body, Readable);
-        writer.WriteStartObject();
-        writeFields(writer);
-        writer.WriteEndObject();
-        writer.Flush();
-        return body.WrittenMemory;
-    }
-
-    /// <summary>Writes a value with generated code.</summary>
-    public static Task Write<T>(HttpContext context, T value, JsonTypeInfo<T> type)
-    {
-        Write(context.Response, StatusCodes.Status200OK, JsonSerializer.SerializeToUtf8Bytes(value, type));
-        return Task.CompletedTask;
-    }
-
-    /// <summary>Writes the status and the headers of an answer whose body follows.</summary>
+    /// <summary>Sets the status and the headers of a response whose body follows.</summary>
     public static void Begin(HttpResponse response, int status, int length, string mediaType = MediaType.Json)
     {
         response.StatusCode = status;
@@ -61,17 +34,7 @@ internal static class JsonAnswer
         response.Headers.CacheControl = "no-store";
     }
 
-    /// <summary>Names the log index at which an answer was decided; 0 for none.</summary>
-    public static void SetIndex(HttpResponse response, ulong index)
-    {
-        if (index != 0)
-        {
-            response.Headers[HeaderNames.Index] = index.ToString(CultureInfo.InvariantCulture);
-        }
-    }
-
-    /// <summary>Writes what stands between the quotes, in pieces, as fast as the client reads
-    /// it.</summary>
+    /// <summary>Writes a JSON string without its quotes, as fast as the client reads.</summary>
     public static async ValueTask WriteTextAsync(HttpContext context, ReadOnlyMemory<byte> text)
     {
         PipeWriter body = context.Response.BodyWriter;
@@ -85,7 +48,7 @@ internal static class JsonAnswer
         JsonText.WriteEscaped(body, text.Span);
     }
 
-    /// <summary>Writes bytes in Base64, in pieces, as fast as the client reads them.</summary>
+    /// <summary>Writes bytes in Base64, as fast as the client reads.</summary>
     public static async ValueTask WriteBase64Async(HttpContext context, ReadOnlyMemory<byte> bytes)
     {
         PipeWriter body = context.Response.BodyWriter;
@@ -102,21 +65,14 @@ internal static class JsonAnswer
         }
     }
 
-    /// <summary>Sends an object that may be large, as fast as the client reads it.</summary>
-    public static async Task SendAsync(HttpContext context, ulong index, Action<Utf8JsonWriter> writeFields)
+    /// <summary>Sends encoded JSON that may be large, with the status 200, as fast as the client reads.</summary>
+    public static async Task SendJsonAsync(HttpContext context, ReadOnlyMemory<byte> body)
     {
-        await SendAsync(context, index, Encode(writeFields));
-    }
-
-    /// <summary>Sends JSON that may be large, as fast as the client reads it.</summary>
-    public static async Task SendAsync(HttpContext context, ulong index, ReadOnlyMemory<byte> body)
-    {
-        SetIndex(context.Response, index);
         Begin(context.Response, StatusCodes.Status200OK, body.Length);
         await SendAsync(context, body);
     }
 
-    /// <summary>Sends bytes in pieces, as fast as the client reads them.</summary>
+    /// <summary>Sends bytes as fast as the client reads.</summary>
     public static async Task SendAsync(HttpContext context, ReadOnlyMemory<byte> bytes)
     {
         for (; bytes.Length > PieceBytes; bytes = bytes[PieceBytes..])

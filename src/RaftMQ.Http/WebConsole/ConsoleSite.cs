@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using RaftMQ.Http.OpenApi;
 
 namespace RaftMQ.Http.WebConsole;
 

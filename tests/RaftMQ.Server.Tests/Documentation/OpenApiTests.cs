@@ -32,9 +32,32 @@ public sealed class OpenApiTests : IAsyncLifetime
         Operations().Select(each => each.Item3.GetProperty("operationId").GetString()).ShouldBeUnique();
 
     [Fact]
+    public void Each_operation_has_a_summary_described_parameters_and_an_error_response()
+    {
+        foreach ((string method, string path, JsonElement operation) in Operations())
+        {
+            operation.TryGetProperty("summary", out _).ShouldBeTrue($"{method} {path}");
+            operation.GetProperty("responses").TryGetProperty("default", out _).ShouldBeTrue($"{method} {path}");
+            if (operation.TryGetProperty("parameters", out JsonElement parameters))
+            {
+                parameters.EnumerateArray().Where(parameter => !parameter.TryGetProperty("description", out _)).Select(Name)
+                    .ShouldBeEmpty($"{method} {path}");
+            }
+        }
+    }
+
+    [Fact]
+    public void The_bounds_of_the_records_are_those_of_the_engine()
+    {
+        FieldBounds.MaxDelayMs.ShouldBe(EngineLimits.MaxDelayMs);
+        ((long)FieldBounds.MaxPolicyPriority).ShouldBe(Policy.MaxPriority);
+        FieldBounds.MaxListLength.ShouldBe(BrokerSession.MaxTransactionParts);
+    }
+
+    [Fact]
     public void It_has_version_3_1_and_all_its_references_lead_somewhere()
     {
-        _document.GetProperty("openapi").GetString().ShouldBe("3.1.0");
+        _document.GetProperty("openapi").GetString().ShouldStartWith("3.1.");
         _document.GetProperty("info").GetProperty("version").GetString().ShouldBe("0.0.0");
         string[] references = [.. References(_document).Distinct()];
         references.ShouldNotBeEmpty();
@@ -90,6 +113,9 @@ public sealed class OpenApiTests : IAsyncLifetime
     [InlineData("/v1/queues")]
     [InlineData("/v1/queues/{queue}/messages")]
     [InlineData("/v1/vhosts")]
+    [InlineData("/v1/exchanges")]
+    [InlineData("/v1/whoami")]
+    [InlineData("/topic")]
     [InlineData("/v1/vhosts/{vhost}/limits")]
     [InlineData("/v1/node")]
     [InlineData("/v1/overview")]
@@ -108,16 +134,32 @@ public sealed class OpenApiTests : IAsyncLifetime
             path.Replace("{queue}", "jobs", StringComparison.Ordinal).Replace("{vhost}", "%2F", StringComparison.Ordinal));
 
         answer.Status.ShouldBe(200);
+        schema.TryGetProperty("properties", out _).ShouldBeTrue();
         ShouldFit(answer.Json, schema, path);
+    }
+
+    [Fact]
+    public async Task It_has_every_field_of_a_received_message()
+    {
+        await _service.Put("/v1/queues/jobs");
+        await _service.Post("/v1/exchanges/amq.fanout/bindings", """{"queue":"jobs"}""");
+        await _service.Post(
+            "/v1/exchanges/amq.fanout/messages",
+            """{"body":"m","contentType":"a/b","headers":{},"messageId":"1","correlationId":"2","replyTo":"3","type":"4"}""");
+
+        JsonElement received = (await _service.Post("/v1/queues/jobs/receive")).Json;
+
+        received.GetProperty("messages").GetArrayLength().ShouldBe(1);
+        ShouldFit(received, Resolve("#/components/schemas/ReceiveResponse"), "receive");
     }
 
     [Fact]
     public void It_has_the_reasons_and_the_settings_with_their_ranges_and_defaults()
     {
         JsonElement schemas = _document.GetProperty("components").GetProperty("schemas");
-        schemas.GetProperty("Problem").GetProperty("properties").GetProperty("code").GetProperty("enum").EnumerateArray()
+        schemas.GetProperty("ProblemResponse").GetProperty("properties").GetProperty("code").GetProperty("enum").EnumerateArray()
             .Select(code => code.GetString()).ShouldBe(Reason.All.Select(reason => reason.Token));
-        JsonElement settings = schemas.GetProperty("QueueSettings").GetProperty("properties");
+        JsonElement settings = schemas.GetProperty("QueueSettingValues").GetProperty("properties");
         settings.EnumerateObject().Select(setting => setting.Name).ShouldBe(SettingValues.Names);
         foreach (QueueSetting setting in Enum.GetValues<QueueSetting>()
             .Where(each => SettingValues.Names.Contains(SettingText.NameOf(each)) && QueueSettings.RangeOf(each).Max > 3))
@@ -130,7 +172,7 @@ public sealed class OpenApiTests : IAsyncLifetime
         foreach (EngineLimit limit in ClusterLimits.All)
         {
             ShouldHaveRange(
-                schemas.GetProperty("Limits").GetProperty("properties").GetProperty(ClusterLimits.NameOf(limit)),
+                schemas.GetProperty("ClusterLimitValues").GetProperty("properties").GetProperty(ClusterLimits.NameOf(limit)),
                 ClusterLimits.RangeOf(limit));
         }
     }
@@ -182,7 +224,8 @@ public sealed class OpenApiTests : IAsyncLifetime
             ? parameters.EnumerateArray().Select(Resolve).Where(parameter =>
                 parameter.GetProperty("in").GetString() == "query") : [];
 
-    private static bool IsOfRawBody(JsonElement parameter) => parameter.GetProperty("description").GetString() == "of a raw body";
+    private static bool IsOfRawBody(JsonElement parameter) =>
+        parameter.GetProperty("description").GetString() == "Of a raw body.";
 
     private static string Name(JsonElement parameter) => parameter.GetProperty("name").GetString()!;
 
@@ -192,17 +235,18 @@ public sealed class OpenApiTests : IAsyncLifetime
     private string[] FieldsOf(JsonElement body)
     {
         JsonElement schema = Resolve(body.GetProperty("content").GetProperty("application/json").GetProperty("schema"));
-        IEnumerable<JsonElement> schemas =
-            schema.TryGetProperty("oneOf", out JsonElement choices) ? choices.EnumerateArray() : [schema];
-        return [.. schemas.SelectMany(each => Resolve(each).GetProperty("properties").EnumerateObject())
-            .Select(field => field.Name)];
+        return [.. schema.GetProperty("properties").EnumerateObject().Select(field => field.Name)];
     }
 
     private Task<Reply> SendAsync(string method, string target, string? json) =>
         _service.Send(new HttpMethod(method), target, json, cancellation: TestContext.Current.CancellationToken);
 
+    /// <summary>Follows a reference, also one that is an alternative to null.</summary>
     private JsonElement Resolve(JsonElement element) =>
-        element.TryGetProperty("$ref", out JsonElement reference) ? Resolve(reference.GetString()!) : element;
+        element.TryGetProperty("$ref", out JsonElement reference) ? Resolve(reference.GetString()!)
+        : element.TryGetProperty("oneOf", out JsonElement choices)
+            ? Resolve(choices.EnumerateArray().Single(choice => choice.TryGetProperty("$ref", out _)))
+        : element;
 
     private JsonElement Resolve(string reference) =>
         reference.Split('/').Skip(1).Aggregate(_document, (element, name) => element.GetProperty(name));

@@ -18,7 +18,7 @@ internal static class Routes
     /// <summary>
     /// Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.
     /// </summary>
-    public static IReadOnlyList<(string Method, string Path)> All { get; } = Find(HttpApi.Map);
+    public static IReadOnlyList<(string Method, string Path)> All { get; } = Find((routes, _) => HttpApi.Map(routes));
 
     /// <summary>The same of the management API.</summary>
     public static IReadOnlyList<(string Method, string Path)> Management { get; } =

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Queues;
 
-namespace RaftMQ.Http.OpenApi;
+namespace RaftMQ.Http.WebConsole;
 
-/// <summary>Describes the rows of <see cref="SettingTable"/> as JSON Schema, for <c>openapi.json</c> and the console.</summary>
+/// <summary>Describes the rows of <see cref="SettingTable"/> as JSON Schema, for the forms of the console.</summary>
 internal static class SettingSchema
 {
     /// <summary>The schema of each setting by its name, without the dead-letter target, which has three fields.</summary>

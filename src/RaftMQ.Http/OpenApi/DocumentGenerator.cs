@@ -1,0 +1,84 @@
+using System.Text.Json.Serialization.Metadata;
+using Microsoft.AspNetCore.Http.Metadata;
+using Microsoft.AspNetCore.OpenApi;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.OpenApi;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Course;
+using RaftMQ.Http.Management;
+
+namespace RaftMQ.Http.OpenApi;
+
+/// <summary>
+/// Generates the OpenAPI document from a node's endpoints. It uses a container of its own, because registering the services of
+/// OpenAPI in the node's container would load their assemblies at every start.
+/// </summary>
+internal static class DocumentGenerator
+{
+    /// <summary>Stands for all errors, until <see cref="OperationTransformer"/> makes it the default response.</summary>
+    public const int ErrorStatus = StatusCodes.Status500InternalServerError;
+
+    public static async Task<byte[]> GenerateAsync(IServiceProvider application, string version)
+    {
+        IEnumerable<RouteEndpoint> routes = application.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
+            .Where(route => !RouteConventions.PathOf(route).StartsWith(ManagementApi.Prefix, StringComparison.Ordinal));
+        IServiceCollection services = new ServiceCollection().AddLogging().AddHttpApi()
+            .ConfigureHttpJsonOptions(json => json.SerializerOptions.TypeInfoResolverChain.Add(new DefaultJsonTypeInfoResolver()))
+            .AddSingleton(application.GetRequiredService<IHostEnvironment>())
+            .AddSingleton<EndpointDataSource>(new DefaultEndpointDataSource([.. routes.Select(ForDocument)]));
+        services.AddOpenApi(options =>
+        {
+            options.CreateSchemaReferenceId = SchemaTransformer.ReferenceIdOf;
+            options.AddSchemaTransformer(new SchemaTransformer()).AddOperationTransformer(new OperationTransformer());
+        });
+        await using ServiceProvider provider = services.BuildServiceProvider();
+        OpenApiDocument document =
+            await provider.GetRequiredKeyedService<IOpenApiDocumentProvider>("v1").GetOpenApiDocumentAsync();
+        Describe(document, version);
+        using var json = new MemoryStream();
+        await document.SerializeAsJsonAsync(json, OpenApiSpecVersion.OpenApi3_1);
+        return json.ToArray();
+    }
+
+    /// <summary>The route with its error response, and without the methods that follow from the others.</summary>
+    private static RouteEndpoint ForDocument(RouteEndpoint route)
+    {
+        ProducesResponseTypeMetadata error = route.Metadata.GetMetadata<TagsAttribute>() is { Tags: [CourseEndpoints.Tag] }
+            ? new(ErrorStatus, typeof(CourseErrorResponse), [MediaType.Json])
+            : new(ErrorStatus, typeof(ProblemResponse), [ProblemAnswer.ProblemJson]);
+        var methods = new HttpMethodMetadata(RouteConventions.MethodsOf(route).Except([HttpMethods.Head, HttpMethods.Options]));
+
+        // The request delegate generator also declares an array in the query as a possible body.
+        IEnumerable<object> metadata = route.Metadata.Where(each => each is not IAcceptsMetadata { RequestType.IsArray: true });
+        return new RouteEndpoint(
+            route.RequestDelegate!, route.RoutePattern, route.Order, new([.. metadata, error, methods]), route.DisplayName);
+    }
+
+    private static void Describe(OpenApiDocument document, string version)
+    {
+        document.Info = new OpenApiInfo
+        {
+            Title = "RaftMQ",
+            Version = version,
+            Description =
+                "A replicated, durable message broker. You can send every request to any node. Times are in milliseconds.",
+            License = new OpenApiLicense { Name = "Apache-2.0", Identifier = "Apache-2.0" },
+        };
+        document.Servers = [new OpenApiServer { Url = "/" }];
+        var schemes = new Dictionary<string, IOpenApiSecurityScheme>
+        {
+            ["password"] = new OpenApiSecurityScheme { Type = SecuritySchemeType.Http, Scheme = "basic" },
+            ["token"] = new OpenApiSecurityScheme { Type = SecuritySchemeType.Http, Scheme = "bearer" },
+            ["certificate"] = new OpenApiSecurityScheme { Type = SecuritySchemeType.MutualTLS },
+        };
+        document.Components!.SecuritySchemes = schemes;
+
+        // The empty requirement is for the guest, who needs no credentials.
+        document.Security =
+        [
+            .. schemes.Keys.Select(name => new OpenApiSecurityRequirement { [new(name, document)] = [] }),
+            [],
+        ];
+    }
+}
