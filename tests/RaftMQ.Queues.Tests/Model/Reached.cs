@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Tests.Rules;
 
 namespace RaftMQ.Queues.Tests.Model;
 

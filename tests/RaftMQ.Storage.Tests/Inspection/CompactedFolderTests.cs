@@ -2,6 +2,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Simulation;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Inspection;
+using RaftMQ.Storage.Tests.Bodies;
 
 namespace RaftMQ.Storage.Tests.Inspection;
 

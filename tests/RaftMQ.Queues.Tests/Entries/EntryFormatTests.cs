@@ -1,0 +1,214 @@
+using System.Text;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Queues.Tests.Entries;
+
+/// <summary>Every written log entry can be read. Invalid entries are refused.</summary>
+public sealed class EntryFormatTests
+{
+    private static readonly QueueName Name = QueueName.Of("orders");
+
+    private static readonly IOperation[] Operations =
+    [
+        new Publish(MessageContent.For(Name, Encoding.UTF8.GetBytes("body"))),
+        new Publish(new MessageContent(new byte[3], new byte[255], new byte[1_000]) { Properties = new byte[200] })
+        {
+            Priority = 15,
+            TimeToLiveMs = 0,
+            DelayMs = EngineLimits.MaxDelayMs,
+            Id = new byte[255],
+            MustRoute = true,
+            VirtualHost = 7,
+        },
+        new Take(Name, 1_000, 1)
+        {
+            MaxBytes = long.MaxValue,
+            RemoveAtDeadline = true,
+            Session = uint.MaxValue,
+        },
+        new Settle(
+            9,
+            SettleOutcome.Fail,
+            ReceiptList.Of(new Receipt(Position.Of(0, 5), 1), new Receipt(Position.Of(15, 1), Message.MaxHandOuts)))
+        {
+            DelayMs = 0,
+        },
+        new Subscribe(Name, 1, 2, Subscribe.MaxCredit) { Priority = 255, Exclusive = true, User = 3 },
+        new Credit(3, 4),
+        new Cancel(5, true),
+        new EndSession(6, true),
+        new DeclareQueue(Name, new QueueSettings { TimeToLiveMs = 0, AutoDelete = true, MaxFailures = 0, RetryFactor = 3 }, 8),
+        new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.TimeToLiveMs, null).Set(QueueSetting.MaxFailures, 1), 9),
+        new DeleteQueue(Name, 10) { IfEmpty = true },
+        new PurgeQueue(Name, 11) { Number = 12, Below = 13 },
+        new RedriveQueue(Name, 14) { Number = 15, Below = 16 },
+        new ChangeLimits(LimitChanges.To(new EngineLimits { MaxQueues = 17, MaxBytes = 18 })),
+        new ChangeVirtualHostLimits(19, ResourceLimits.None.With(Resource.Queues, 0).With(Resource.Connections, null)),
+        new DeleteVirtualHost(Utf8Text.Of("shop")) { IfEmpty = true },
+        new Take(Name, 1, 0) { Consumer = 20, User = ulong.MaxValue },
+    ];
+
+    [Fact]
+    public void Each_operation_is_read_as_it_was_written()
+    {
+        Batch.TryRead(AllOperations(), out Batch batch).ShouldBeTrue();
+
+        (batch.Run, batch.Number, batch.Count).ShouldBe((3U, 4UL, Operations.Length));
+        foreach (Request request in batch)
+        {
+            IOperation read = request.ReadOperation();
+            read.Kind.ShouldBe(Operations[request.Place].Kind);
+            Request
+                .Encode(read)
+                .ShouldBe(Request.Encode(Operations[request.Place]), "reading and writing again gives the same bytes");
+        }
+    }
+
+    [Fact]
+    public void The_content_of_a_message_is_found_in_its_entry()
+    {
+        var engine = new TestEngine();
+        engine.Declare("a");
+        engine.DoTogether(
+            Request.Encode(TestEngine.Message("a", "first")),
+            Request.Encode(TestEngine.Message("a", "second"), "key"u8));
+
+        engine.Take("a", max: 2);
+
+        engine.Delivered().ShouldBe(["first", "second"]);
+    }
+
+    [Fact]
+    public void Damaged_entries_are_refused_and_never_throw()
+    {
+        byte[] payload = AllOperations();
+        Enumerable.Range(0, payload.Length).Count(length => Batch.TryRead(payload.AsMemory(0, length), out _))
+            .ShouldBe(Operations.Length - 1, "only a cut between two requests leaves a batch");
+
+        var random = new Random(1);
+        for (int i = 0; i < 20_000; i++)
+        {
+            byte[] damaged = [.. payload];
+            damaged[random.Next(damaged.Length)] = (byte)random.Next(256);
+            damaged[random.Next(damaged.Length)] ^= (byte)(1 << random.Next(8));
+            if (Batch.TryRead(damaged, out Batch batch))
+            {
+                foreach (Request request in batch)
+                {
+                    request.ReadOperation().ShouldNotBeNull();
+                }
+            }
+        }
+    }
+
+    [Fact]
+    public void Fields_outside_their_limits_are_not_written()
+    {
+        Should.Throw<ArgumentException>(() => Request.Encode(new Take(Name, 0, 1)));
+        Should.Throw<ArgumentException>(() => Request.Encode(new Take(Name, 1, 0)), "a take without a deadline needs a consumer");
+        Should.Throw<ArgumentException>(() =>
+            Request.Encode(new Settle(1, SettleOutcome.Extend, ReceiptList.Of(new Receipt(1, 1)))));
+        Should.Throw<ArgumentException>(() => Request.Encode(new Credit(1, 1), "key"u8));
+        Should.Throw<ArgumentException>(() => BatchWriter.Alone(new Credit(1, 1)));
+    }
+
+    [Fact]
+    public void A_batch_takes_requests_up_to_its_limits_and_a_larger_one_alone()
+    {
+        byte[] large = Request.Encode(new Publish(MessageContent.For(Name, new byte[BatchWriter.DefaultMaxBytes])));
+        byte[] small = Request.Encode(new Credit(1, 1));
+        var writer = new BatchWriter();
+
+        writer.TryAdd(large).ShouldBeTrue();
+        writer.TryAdd(small).ShouldBeFalse();
+        Batch.TryRead(writer.Complete(1, 1), out _).ShouldBeTrue();
+
+        for (int i = 0; i < BatchWriter.MaxRequests; i++)
+        {
+            writer.TryAdd(small).ShouldBeTrue();
+        }
+
+        writer.TryAdd(small).ShouldBeFalse();
+        Batch.TryRead(writer.Complete(1, 2), out Batch full).ShouldBeTrue();
+        full.Count.ShouldBe(BatchWriter.MaxRequests);
+    }
+
+    [Fact]
+    public void A_list_of_requests_is_written_like_single_ones()
+    {
+        var single = new BatchWriter();
+        var list = new RequestList();
+        foreach (Publish publish in Operations.OfType<Publish>())
+        {
+            single.TryAdd(Request.Encode(publish)).ShouldBeTrue();
+            list.Add(publish);
+        }
+
+        var writer = new BatchWriter();
+        int count = list.Count;
+        byte[] requests = list.Complete();
+        writer.TryAddList(requests, count).ShouldBeTrue();
+
+        writer.Complete(1, 1).ShouldBe(single.Complete(1, 1));
+        RequestList.Read(requests).Count().ShouldBe(count);
+        list.Count.ShouldBe(0);
+        writer.TryAddList(requests, BatchWriter.MaxRequests).ShouldBeTrue();
+        writer.TryAddList(requests, 1).ShouldBeFalse("the batch is full");
+    }
+
+    [Fact]
+    public void A_batch_stores_the_name_of_a_user_only_where_the_user_changes()
+    {
+        byte[] request = Request.Encode(new EndSession(1, Lost: false));
+        string[] users = ["", "zoë", "zoë", new string('x', BatchWriter.MaxUserBytes), "", "zoë"];
+        var writer = new BatchWriter();
+        Array.ForEach(users, user => writer.TryAdd(request, user).ShouldBeTrue());
+
+        byte[] payload = writer.Complete(1, 1);
+        writer.TryAdd(request, "zoë");
+
+        Batch.TryRead(payload, out Batch batch).ShouldBeTrue();
+        batch.WithUsers().Select(sent => sent.User.ToString()).ShouldBe(users);
+        batch.WithUsers().Select(sent => sent.Request.Place).ShouldBe([0, 1, 2, 3, 4, 5]);
+        payload.Length.ShouldBe(Batch.HeaderBytes + (6 * (1 + request.Length)) + (2 + 4) + (2 + 255) + 2 + (2 + 4));
+        Batch.TryRead(writer.Complete(1, 2), out Batch next).ShouldBeTrue();
+        next.WithUsers().Single().User.ToString().ShouldBe("zoë", "each batch can be read alone");
+        Batch.TryRead(payload.AsMemory(..^(1 + request.Length)), out _).ShouldBeFalse("a name without a request");
+    }
+
+    [Fact]
+    public void A_completed_list_does_not_keep_the_memory_of_a_large_request()
+    {
+        const int BodyBytes = 100_000;
+        var large = new Publish(MessageContent.For(Name, new byte[BodyBytes]));
+        var list = new RequestList();
+        list.Add(large);
+        list.Complete();
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        list.Add(large);
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeGreaterThan(2L * BodyBytes, "both buffers grow again");
+    }
+
+    [Fact]
+    public void Operations_without_a_run_have_their_own_entry()
+    {
+        var writer = new BatchWriter();
+        writer.TryAdd(Request.Encode(new EndRun(1)));
+        Batch.TryRead(writer.Complete(1, 1), out _).ShouldBeFalse();
+        Batch.TryRead(BatchWriter.Alone(new EndRun(1)), out _).ShouldBeTrue();
+    }
+
+    private static byte[] AllOperations()
+    {
+        var writer = new BatchWriter();
+        foreach (IOperation operation in Operations)
+        {
+            writer.TryAdd(Request.Encode(operation)).ShouldBeTrue();
+        }
+
+        return writer.Complete(run: 3, number: 4);
+    }
+}

@@ -1,0 +1,126 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Queues.Tests.Limits;
+
+/// <summary>
+/// The engine's estimates of its memory and of its snapshots. These tests measure the heap of the
+/// process, so they run alone.
+/// </summary>
+[Collection("memory")]
+public sealed class FootprintTests
+{
+    private const int RequestsPerBatch = 100;
+
+
+    private readonly QueueEngine _engine = new();
+    private readonly BatchWriter _writer = new();
+    private EngineResults _results = new();
+    private ulong _batch;
+
+    public FootprintTests() => _engine.Apply(new CommittedEntry(1, 1_000_000, BatchWriter.Alone(new OpenRun(1, 0, 1))), _results);
+
+    [Theory]
+    [InlineData(1, 200_000, 0, 0, 0)]
+    [InlineData(1, 100_000, 100_000, 0, 0)]
+    [InlineData(9_000, 9_000, 0, 0, 0)]
+    [InlineData(10, 50_000, 0, 50_000, 0)]
+    [InlineData(10, 0, 0, 0, 20_000)]
+    [InlineData(5_000, 0, 0, 0, 5_000)]
+    [InlineData(2_000, 34_000, 0, 0, 0)]
+    public void The_engine_estimates_its_memory(int queues, int messages, int held, int keys, int consumers)
+    {
+        long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
+
+        Fill(queues, messages, held, keys, consumers);
+
+        long taken = GC.GetTotalMemory(forceFullCollection: true) - before;
+
+        // A ready message counts as if it were held.
+        _engine.MemoryBytes.ShouldBeInRange(taken, 7 * taken / 2);
+    }
+
+    [Theory]
+    [InlineData("amq.topic", 2, 0)]
+    [InlineData("amq.topic", 250, 0)]
+    [InlineData("amq.headers", 0, 300)]
+    public void The_engine_estimates_the_memory_of_bindings(string exchange, int dots, int arguments)
+    {
+        Fill(queues: 1, messages: 0, held: 0, keys: 0, consumers: 0);
+        FieldTable table = FieldTable.Join(Enumerable.Repeat(new Field(default, 'V', default), arguments));
+        long before = GC.GetTotalMemory(forceFullCollection: true) - _engine.MemoryBytes;
+
+        Send(2_000, i => Request.Encode(
+            new Bind(0, Utf8Text.Of(exchange), new Utf8Text(Name(0).Utf8), Utf8Text.Of(i + new string('.', dots)))
+            {
+                Arguments = table,
+            }));
+
+        long taken = GC.GetTotalMemory(forceFullCollection: true) - before;
+        _engine.MemoryBytes.ShouldBeInRange(taken, 2 * taken);
+    }
+
+    [Fact]
+    public void A_long_header_is_not_decoded_for_each_binding()
+    {
+        Fill(queues: 1, messages: 0, held: 0, keys: 0, consumers: 0);
+        var wanted = FieldTable.Of(new Dictionary<string, object?> { ["h"] = true });
+        Send(1_000, i => Request.Encode(
+            new Bind(0, Utf8Text.Of("amq.headers"), new Utf8Text(Name(0).Utf8), Utf8Text.Of($"{i}")) { Arguments = wanted }));
+        var headers = FieldTable.Of(new Dictionary<string, object?> { ["h"] = new string('a', 100_000) });
+        var content = new MessageContent("amq.headers"u8.ToArray(), default, default)
+        {
+            Properties = new MessageProperties { Headers = headers }.Encode(),
+        };
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        Send(1, _ => Request.Encode(new Publish(content)));
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(2_000_000);
+    }
+
+    [Theory]
+    [InlineData(1, 50_000, 0, 0, 0)]
+    [InlineData(1, 50_000, 50_000, 0, 0)]
+    [InlineData(1_000, 1_000, 0, 0, 0)]
+    [InlineData(10, 10_000, 0, 10_000, 10_000)]
+    public void The_engine_estimates_the_largest_size_of_a_snapshot(int queues, int messages, int held, int keys, int consumers)
+    {
+        Fill(queues, messages, held, keys, consumers);
+
+        using EngineSnapshot snapshot = _engine.Capture();
+        long bytes = snapshot.Encode(10_000).Sum(chunk => (long)chunk.Length);
+
+        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 13 * bytes / 2);
+    }
+
+    private void Fill(int queues, int messages, int held, int keys, int consumers)
+    {
+        Send(queues, i => Request.Encode(new DeclareQueue(Name(i), QueueSettings.Default)));
+        Send(consumers, i => Request.Encode(new Subscribe(Name(i % queues), (uint)i + 1, (uint)i + 1, 0)));
+        Send(messages, i => Request.Encode(
+            new Publish(MessageContent.For(Name(i % queues), new byte[100])), i < keys ? BitConverter.GetBytes(i) : default));
+        Send(held / RequestsPerBatch, _ => Request.Encode(new Take(Name(0), RequestsPerBatch, 60_000)));
+
+        // The engine keeps the last results, which are large after many deliveries.
+        _results = new EngineResults();
+        Send(1, _ => Request.Encode(new Credit(1, 1)));
+    }
+
+    private static QueueName Name(int i) => QueueName.Of($"a usual name {i}");
+
+    private void Send(int count, Func<int, byte[]> request)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            _writer.TryAdd(request(i)).ShouldBeTrue();
+            if (i % RequestsPerBatch == RequestsPerBatch - 1 || i == count - 1)
+            {
+                _engine.Apply(
+                    new CommittedEntry(_engine.LastIndex + 1, _engine.LastTimeMs + 1, _writer.Complete(1, ++_batch)), _results);
+            }
+        }
+    }
+}

@@ -1,0 +1,102 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Queues.Tests.Rules;
+
+/// <summary>Users, permissions and tokens in the state.</summary>
+public sealed class AccountChangesTests
+{
+    private readonly TestEngine _engine = new();
+
+    public AccountChangesTests()
+    {
+        _engine.Do(new CreateVirtualHost(Utf8Text.Of("other")));
+        foreach (string user in new[] { "ada", "bob" })
+        {
+            _engine.Do(new SetUser(user) { PasswordHash = "hash", Role = UserRole.Monitor });
+            _engine.Do(new SetPermission(new Permission(user, 0, "a", "b", "ü")));
+            _engine.Do(new SetPermission(new Permission(user, 1, "", "", "")));
+            _engine.Do(new AddToken(new Token($"of {user}", user, "hash", _engine.Now + 1_000, "a test")));
+        }
+    }
+
+    private Accounts Accounts => _engine.Engine.Accounts;
+
+    [Fact]
+    public void A_snapshot_has_all_of_them()
+    {
+        _engine.Do(new SetUser(User.FirstAdmin));
+        _engine.Do(new DeleteUser(User.FirstAdmin));
+        EngineSnapshot snapshot = _engine.Engine.Capture();
+        ReadOnlyMemory<byte>[] chunks = [.. snapshot.Encode(16).Select(chunk => (ReadOnlyMemory<byte>)chunk.ToArray())];
+
+        Accounts restored = QueueEngine.Restore(chunks, snapshot.StateHash).Accounts;
+
+        restored.Users.ShouldBe(Accounts.Users);
+        restored.Permissions.ShouldBe(Accounts.Permissions);
+        restored.Tokens.ShouldBe(Accounts.Tokens);
+        (restored.Version, restored.HasHadFirstAdmin).ShouldBe((Accounts.Version, true));
+        chunks.Sum(chunk => (long)chunk.Length).ShouldBeLessThanOrEqualTo(_engine.Engine.MaxSnapshotBytes);
+        Should.Throw<FormatException>(() => QueueEngine.Restore(chunks[..^1], snapshot.StateHash));
+    }
+
+    [Fact]
+    public void A_change_keeps_what_it_does_not_name()
+    {
+        _engine.Do(new SetUser("ada") { Role = UserRole.Admin }).Declared.IsNew.ShouldBeFalse();
+        _engine.Do(new SetUser("bob") { PasswordHash = "" });
+
+        Accounts.Users.ShouldBe([new User("ada", UserRole.Admin, "hash"), new User("bob", UserRole.Monitor, "")]);
+    }
+
+    [Fact]
+    public void Permissions_and_tokens_go_with_their_user_and_permissions_with_their_virtual_host()
+    {
+        _engine.Do(new DeleteUser("ada"));
+        _engine.Do(new DeleteVirtualHost(Utf8Text.Of("other")));
+
+        Accounts.Permissions.ShouldBe([new Permission("bob", 0, "a", "b", "ü")]);
+        Accounts.Tokens.Select(token => token.User).ShouldBe(["bob"]);
+    }
+
+    [Fact]
+    public void A_new_token_removes_the_expired_ones()
+    {
+        _engine.Wait(1_001);
+
+        _engine.Do(new AddToken(new Token("new", "ada", "hash", _engine.Now + 1, "")));
+
+        Accounts.Tokens.Select(token => token.Id).ShouldBe(["new"]);
+    }
+
+    [Fact]
+    public void A_refusal_changes_nothing()
+    {
+        Accounts before = Accounts;
+
+        _engine.Do(new SetUser("")).Refusal.ShouldBe(Refusal.InvalidName);
+        _engine.Do(new SetUser("ada", UserCondition.IfNew)).Refusal.ShouldBe(Refusal.UserExists);
+        _engine.Do(new SetUser("eve", UserCondition.IfExists)).Refusal.ShouldBe(Refusal.NoSuchUser);
+        _engine.Do(new DeleteUser("eve")).Refusal.ShouldBe(Refusal.NoSuchUser);
+        _engine.Do(new SetPermission(new Permission("eve", 0, "", "", ""))).Refusal.ShouldBe(Refusal.NoSuchUser);
+        _engine.Do(new SetPermission(new Permission("ada", 2, "", "", ""))).Refusal.ShouldBe(Refusal.NoSuchVirtualHost);
+        _engine.Do(new AddToken(new Token("t", "eve", "", 0, ""))).Refusal.ShouldBe(Refusal.NoSuchUser);
+        _engine.Do(new DeleteToken("t")).Refusal.ShouldBe(Refusal.NoSuchToken);
+
+        Accounts.ShouldBeSameAs(before);
+    }
+
+    [Fact]
+    public void There_is_a_limit_and_existing_users_can_still_change()
+    {
+        foreach (int[] numbers in Enumerable.Range(2, Accounts.MaxOfEach - 2).Chunk(BatchWriter.MaxRequests))
+        {
+            _engine.DoTogether([.. numbers.Select(number => Request.Encode(new SetUser($"user {number}")))]);
+        }
+
+        _engine.Do(new SetUser("one more")).Refusal.ShouldBe(Refusal.TooManyAccounts);
+        _engine.Do(new SetUser("ada") { Role = UserRole.None }).Refusal.ShouldBe(Refusal.None);
+    }
+}

@@ -1,0 +1,162 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Queues.Tests.Rules;
+
+/// <summary>The rules for consumers in which RabbitMQ's queue types differ, and the order of paused publishes.</summary>
+public sealed class ConsumerRuleTests
+{
+    private static readonly QueueName Name = QueueName.Of("a");
+
+    private readonly TestEngine _engine = new();
+
+    [Fact]
+    public void Priorities_of_any_size_differ()
+    {
+        Declare(QueueType.Classic);
+        _engine.Subscribe("a", 1, credit: 1, priority: long.MinValue);
+        _engine.Subscribe("a", 2, credit: 1, priority: 1_000);
+        _engine.Subscribe("a", 3, credit: 1, priority: 1_001);
+
+        (Publish(), Publish(), Publish()).ShouldBe((3u, 2u, 1u));
+    }
+
+    [Fact]
+    public void A_new_consumer_joins_the_end_of_the_round_robin()
+    {
+        Declare(QueueType.Classic);
+        _engine.Subscribe("a", 1, credit: 9);
+        _engine.Subscribe("a", 2, credit: 9);
+        Publish().ShouldBe(1u);
+
+        _engine.Subscribe("a", 3, credit: 9);
+
+        (Publish(), Publish(), Publish()).ShouldBe((2u, 1u, 3u));
+    }
+
+    [Theory]
+    [InlineData(QueueType.Classic, 1u)]
+    [InlineData(QueueType.Quorum, 2u)]
+    public void A_consumer_that_was_full_loses_its_place_only_in_a_quorum_queue(QueueType type, uint next)
+    {
+        Declare(type);
+        _engine.Subscribe("a", 1, credit: 1);
+        Publish();
+        Delivery held = _engine.Results.Deliveries[0];
+        _engine.Subscribe("a", 2, credit: 1);
+
+        _engine.Settle(held, SettleOutcome.Accept);
+
+        Publish().ShouldBe(next);
+    }
+
+    [Theory]
+    [InlineData(QueueType.Classic, 1u, Refusal.None, Refusal.ExclusiveConsumer)]
+    [InlineData(QueueType.Quorum, 2u, Refusal.SingleActiveConsumer, Refusal.None)]
+    public void The_single_active_consumer_follows_the_type(QueueType type, uint active, Refusal ofTake, Refusal ofExclusive)
+    {
+        Declare(type, singleActive: true);
+        _engine.Do(new Subscribe(Name, 9, 1, 1) { Exclusive = true, Priority = -1 }).Refusal.ShouldBe(ofExclusive);
+        _engine.Subscribe("a", 1, credit: 1);
+
+        _engine.Subscribe("a", 2, credit: 1, priority: 5);
+
+        Publish().ShouldBe(active);
+        _engine.Do(new Take(Name, 1, 1_000)).Refusal.ShouldBe(ofTake);
+    }
+
+    [Fact]
+    public void An_auto_delete_queue_goes_when_its_last_consumer_is_cancelled_with_unacknowledged_messages()
+    {
+        Declare(QueueType.Classic, autoDelete: true);
+        _engine.Subscribe("a", 1, credit: 1);
+        Publish();
+
+        _engine.Do(new Cancel(1, ReturnHeld: false));
+
+        _engine.Engine.FindQueue(Name).ShouldBeNull();
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void An_auto_delete_queue_outlives_a_lost_node_if_a_client_has_declared_it_again(bool declares, bool subscribes)
+    {
+        Declare(QueueType.Classic, autoDelete: true);
+        _engine.Subscribe("a", 1, credit: 1);
+        uint lost = _engine.Run;
+        _engine.Run = _engine.OpenRun(node: 2, former: 0);
+        if (declares)
+        {
+            Declare(QueueType.Classic, autoDelete: true);
+        }
+
+        _engine.EndRun(lost);
+        (_engine.Engine.FindQueue(Name) is not null).ShouldBe(declares);
+        if (subscribes)
+        {
+            _engine.Subscribe("a", 1, credit: 1);
+        }
+
+        _engine.Wait(EngineLimits.SubscribeGraceMs);
+        (_engine.Engine.FindQueue(Name) is not null).ShouldBe(subscribes);
+    }
+
+    [Theory]
+    [InlineData(QueueType.Classic, false)]
+    [InlineData(QueueType.Quorum, true)]
+    public void An_unacknowledged_message_keeps_only_a_quorum_queue_from_expiring(QueueType type, bool stays)
+    {
+        Declare(type, expiresMs: 1_000);
+        _engine.Subscribe("a", 1, credit: 1);
+        Publish();
+        _engine.Do(new Cancel(1, ReturnHeld: false));
+
+        _engine.Wait(1_000);
+
+        (_engine.Engine.FindQueue(Name) is not null).ShouldBe(stays);
+    }
+
+    [Fact]
+    public void A_time_to_live_of_zero_allows_one_delivery_on_arrival_also_within_one_millisecond()
+    {
+        Declare(QueueType.Classic);
+        Publish fleeting = TestEngine.Message("a", "m") with { TimeToLiveMs = 0 };
+        _engine.Do(fleeting);
+        _engine.Queue("a").Ready.ShouldBe(0);
+        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Do(fleeting);
+
+        _engine.Settle(_engine.Results.Deliveries.ShouldHaveSingleItem(), SettleOutcome.Release);
+
+        _engine.Queue("a").Counters.Expired.ShouldBe(2);
+    }
+
+    [Fact]
+    public void A_publish_without_space_ends_the_epoch_of_those_behind_it()
+    {
+        _engine.Declare("a");
+        _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxBytes, 50)));
+        static byte[] Encode(int bytes, uint? epoch) =>
+            Request.Encode(TestEngine.Message("a", new string('x', bytes)), epoch: epoch);
+
+        _engine.DoTogether(Encode(100, 0), Encode(1, 0), Encode(1, null), Encode(1, 1));
+
+        _engine.Results.Requests.Select(result => (result.Refusal, result.NextEpoch))
+            .ShouldBe([(Refusal.LimitReached, 1u), (Refusal.StaleEpoch, 1u), (Refusal.None, 0u), (Refusal.None, 0u)]);
+    }
+
+    private void Declare(QueueType type, bool singleActive = false, bool autoDelete = false, long expiresMs = 0) =>
+        _engine.Declare(
+            "a",
+            new() { Type = type, SingleActiveConsumer = singleActive, AutoDelete = autoDelete, ExpiresUnusedMs = expiresMs });
+
+    /// <returns>The number of the consumer that gets the message.</returns>
+    private uint Publish()
+    {
+        _engine.Publish("a", "m");
+        return (uint)_engine.Results.Deliveries.ShouldHaveSingleItem().Holder;
+    }
+}

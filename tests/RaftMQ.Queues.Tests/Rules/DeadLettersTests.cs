@@ -1,0 +1,284 @@
+using System.Text;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Queues.Tests.Rules;
+
+/// <summary>What happens to messages that their queue gives up.</summary>
+public sealed class DeadLettersTests
+{
+    private readonly TestEngine _engine = new();
+
+    [Fact]
+    public void A_rejected_message_goes_to_the_target_and_says_where_it_was()
+    {
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Publish("work", "1");
+
+        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject).ShouldBe(SettleResult.Done);
+
+        (_engine.Queue("work").Counters.Moved, _engine.Queue("work").Bytes).ShouldBe((1, 0));
+        Delivery delivery = _engine.Take("dead").ShouldHaveSingleItem();
+        _engine.BodyOf(delivery.Message).ShouldBe("1");
+        Death death = delivery.Origin!.Deaths.ShouldHaveSingleItem();
+        (death.Queue.ToString(), death.Reason, death.Count).ShouldBe(("work", DeathReason.Rejected, 1));
+    }
+
+    [Fact]
+    public void A_message_that_failed_too_often_goes_to_the_target()
+    {
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings { MaxFailures = 1, DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Publish("work", "1");
+
+        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Fail);
+
+        (_engine.Queue("work").Parked, _engine.Queue("dead").Ready).ShouldBe((0, 1));
+    }
+
+    [Fact]
+    public void Expired_messages_go_to_the_target()
+    {
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Publish("work", "1");
+
+        _engine.Wait(1_001);
+
+        _engine.Queue("dead").Ready.ShouldBe(1);
+        _engine.Queue("work").Counters.Expired.ShouldBe(0, "it has not disappeared");
+    }
+
+    /// <summary>A queue for retries: rejected messages come back after a while.</summary>
+    [Fact]
+    public void A_rejected_message_may_follow_a_cycle_of_dead_letter_queues()
+    {
+        _engine.Declare("retry", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("work") });
+        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("retry") });
+        _engine.Publish("work", "1");
+        for (int i = 1; i <= 3; i++)
+        {
+            _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+            _engine.Queue("retry").Ready.ShouldBe(1);
+            _engine.Wait(1_001);
+            _engine.Queue("work").Ready.ShouldBe(1);
+        }
+
+        Origin origin = _engine.Take("work").Single().Origin!;
+        origin.Deaths.Select(death => (death.Queue.ToString(), death.Count)).ShouldBe([("retry", 3), ("work", 3)]);
+    }
+
+    [Fact]
+    public void A_message_that_only_expires_does_not_follow_a_cycle()
+    {
+        _engine.Declare("a", new QueueSettings { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("b") });
+        _engine.Declare("b", new QueueSettings { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("a") });
+        _engine.Publish("a", "1");
+
+        _engine.Wait(11);
+        _engine.Wait(11);
+        _engine.Wait(11);
+
+        _engine.Queue("b").Parked.ShouldBe(1);
+    }
+
+    [Theory]
+    [InlineData("nowhere", 10)]
+    [InlineData("full", 0)]
+    public void A_dead_letter_without_a_target_is_parked(string target, int maxMessages)
+    {
+        _engine.Declare("full", new QueueSettings { MaxMessages = maxMessages });
+        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue(target) });
+        _engine.Publish("work", "1");
+
+        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Discard);
+
+        _engine.Queue("work").Parked.ShouldBe(1);
+        _engine.Do(new RedriveQueue(QueueName.Of("work"))).Purged.Messages.ShouldBe(1);
+        _engine.Take("work").ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public void The_routing_key_is_kept_if_the_target_has_none()
+    {
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings { DeadLetters = new DeadLetterTarget(Utf8Text.Of("amq.topic"), null) });
+        _engine.Do(new Bind(0, Utf8Text.Of("amq.direct"), Utf8Text.Of("work"), Utf8Text.Of("orders.new")));
+        _engine.Do(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("dead"), Utf8Text.Of("orders.*")));
+        _engine.Do(
+            new Publish(new MessageContent(Encoding.UTF8.GetBytes("amq.direct"), Encoding.UTF8.GetBytes("orders.new"), default)))
+            .Published.QueueCount.ShouldBe(1);
+
+        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+
+        _engine.Take("dead").Single().Origin!.RoutingKey.ToString().ShouldBe("orders.new");
+    }
+
+    [Fact]
+    public void A_full_queue_turns_its_oldest_messages_into_dead_letters()
+    {
+        _engine.Declare("old");
+        _engine.Declare("work", new QueueSettings
+        {
+            MaxMessages = 1,
+            Overflow = QueueOverflow.DeadLetterOldest,
+            DeadLetters = DeadLetterTarget.Queue("old"),
+        });
+        _engine.Publish("work", "1");
+        _engine.Publish("work", "2");
+
+        _engine.BodyOf(_engine.Take("old").Single().Message).ShouldBe("1");
+        _engine.BodyOf(_engine.Take("work").Single().Message).ShouldBe("2");
+    }
+
+    /// <summary>Interleaving 11: two queues that send each other what they cannot keep.</summary>
+    [Theory]
+    [InlineData(QueueOverflow.Reject)]
+    [InlineData(QueueOverflow.DeadLetterOldest)]
+    public void A_message_that_expires_into_a_full_queue_is_not_lost_and_does_not_cycle(QueueOverflow overflow)
+    {
+        _engine.Declare("home", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("full") });
+        _engine.Declare("full", new QueueSettings
+        {
+            MaxMessages = 1,
+            Overflow = overflow,
+            DeadLetters = DeadLetterTarget.Queue("home"),
+        });
+        _engine.Publish("full", "old");
+        _engine.Publish("home", "new");
+
+        _engine.Wait(1_001);
+        _engine.Wait(1_001);
+
+        QueueInfo home = _engine.Queue("home");
+        QueueInfo full = _engine.Queue("full");
+        (home.Parked, full.Ready, home.Ready + full.Parked).ShouldBe((1, 1, 0));
+    }
+
+    [Fact]
+    public void A_repeated_take_tells_the_origin_again()
+    {
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Publish("work", "1");
+        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        Origin origin = _engine.Take("dead", key: "key").Single().Origin.ShouldNotBeNull();
+
+        _engine.Take("dead", key: "key").Single().Origin.ShouldBe(origin);
+    }
+
+    [Fact]
+    public void Dead_letters_go_back_where_they_came_from()
+    {
+        _engine.Engine.Limits.MaxMessagesPerPurge.ShouldBeGreaterThan(2);
+        _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessagesPerPurge, 2)));
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Publish("dead", "own");
+        for (int i = 0; i < 3; i++)
+        {
+            _engine.Publish("work", $"{i}");
+            _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        }
+
+        var redrive = new RedriveQueue(QueueName.Of("dead")) { ToSource = true };
+        RequestResult result = _engine.Do(redrive);
+        result.Purged.Messages.ShouldBe(1);
+        redrive = redrive with
+        {
+            Number = result.Purged.QueueId,
+            Below = result.Purged.ContinueBelow,
+            From = result.Purged.ContinueFrom,
+        };
+        _engine.Do(redrive).ShouldBe(new RequestResult { Purged = new(result.Purged.QueueId, 2) });
+
+        (_engine.Queue("dead").Ready, _engine.Queue("work").Ready).ShouldBe((1, 3));
+        Delivery delivery = _engine.Take("work").Single();
+        (_engine.BodyOf(delivery.Message), delivery.Origin).ShouldBe(("0", null));
+    }
+
+    [Theory]
+    [InlineData(QueueOverflow.Reject)]
+    [InlineData(QueueOverflow.DropOldest)]
+    [InlineData(QueueOverflow.DeadLetterOldest)]
+    public void A_dead_letter_does_not_go_back_to_a_full_queue(QueueOverflow overflow)
+    {
+        _engine.Declare("dead");
+        _engine.Declare("work", new QueueSettings
+        {
+            MaxMessages = 1,
+            Overflow = overflow,
+            DeadLetters = DeadLetterTarget.Queue("dead"),
+        });
+        _engine.Publish("work", "old");
+        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        _engine.Publish("work", "new");
+
+        _engine.Do(new RedriveQueue(QueueName.Of("dead")) { ToSource = true }).Purged.Messages.ShouldBe(0);
+
+        _engine.BodyOf(_engine.Take("work").Single().Message).ShouldBe("new");
+        _engine.BodyOf(_engine.Take("dead").Single().Message).ShouldBe("old");
+    }
+
+    [Theory]
+    [InlineData(QueueOverflow.DropOldest)]
+    [InlineData(QueueOverflow.DeadLetterOldest)]
+    public void A_redrive_leaves_messages_parked_that_a_full_queue_would_give_up(QueueOverflow overflow)
+    {
+        _engine.Declare("work", new QueueSettings { MaxMessages = 2, Overflow = overflow });
+        for (int i = 0; i < 3; i++)
+        {
+            _engine.Publish("work", $"{i}");
+            _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        }
+
+        _engine.Publish("work", "new");
+
+        _engine.Do(new RedriveQueue(QueueName.Of("work"))).Purged.Messages.ShouldBe(1);
+
+        _engine.Queue("work").Parked.ShouldBe(2);
+        _engine.Take("work", max: 3);
+        _engine.Delivered().ShouldBe(["0", "new"]);
+    }
+
+    [Fact]
+    public void A_transaction_replaces_a_message_in_a_full_queue()
+    {
+        uint work = _engine.Declare("work", new QueueSettings { MaxMessages = 1 });
+        _engine.Publish("work", "in");
+        Delivery taken = _engine.Take("work").Single();
+        _engine.Publish("work", "next");
+        Transaction transaction = Replace(work, taken, TestEngine.Message("work", "out"));
+
+        RequestResult result = _engine.Do(transaction, "key");
+
+        result.Refusal.ShouldBe(Refusal.None);
+        _engine.Queue("work").Ready.ShouldBe(2);
+        RequestResult published = _engine.Results.Published.ShouldHaveSingleItem();
+        _engine.Do(transaction, "key").IsDuplicate.ShouldBeTrue();
+        _engine.Results.Published.ShouldHaveSingleItem().Published.Id.ShouldBe(published.Published.Id);
+        _engine.Queue("work").Ready.ShouldBe(2);
+    }
+
+    /// <summary>Interleaving 9: the lease ended, and somebody else has the message.</summary>
+    [Fact]
+    public void A_transaction_with_a_stale_receipt_publishes_nothing()
+    {
+        uint work = _engine.Declare("work", new QueueSettings { RetryDelayMs = 0 });
+        _engine.Declare("out");
+        _engine.Publish("work", "1");
+        Delivery late = _engine.Take("work", leaseMs: 1_000).Single();
+        _engine.Wait(1_000);
+        _engine.Take("work").ShouldHaveSingleItem();
+
+        _engine.Do(Replace(work, late, TestEngine.Message("out", "1"))).Refusal.ShouldBe(Refusal.StaleReceipt);
+
+        _engine.Queue("out").Counters.Published.ShouldBe(0);
+        _engine.Queue("work").Held.ShouldBe(1);
+    }
+
+    private static Transaction Replace(uint queue, in Delivery taken, Publish publish) =>
+        new([new Settle(queue, SettleOutcome.Accept, ReceiptList.Of(TestEngine.ReceiptOf(taken)))], [publish]);
+}
