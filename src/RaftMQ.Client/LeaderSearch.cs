@@ -18,7 +18,7 @@ public sealed record FoundNode(ClusterReport Report, Uri Url, Uri? Leader)
 }
 
 /// <summary>
-/// Finds the leader, because only the leader knows the progress of the other members (docs/decisions/0052). The search starts
+/// Finds the leader, because only the leader knows the progress of the other members (docs/decisions/0039). The search starts
 /// with the given nodes and continues with the members in their reports. The first node that responds decides which cluster is
 /// meant: another cluster may use the address of a former member.
 /// </summary>

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
-using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
@@ -71,7 +70,7 @@ public sealed class ManagementClientTests
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         WebApplication app = builder.Build();
-        var broker = new MessageBroker(cluster.QueuesOf(1), new(), NullLogger.Instance) { Clients = cluster.Clients };
+        var broker = new Broker.MessageBroker(cluster.QueuesOf(1), new(), NullLogger.Instance) { Clients = cluster.Clients };
         var service = new HttpService(broker, new ClientConnections(new HttpOptions()));
         HttpApi.Use(app, service, NullLogger.Instance);
         await app.StartAsync();

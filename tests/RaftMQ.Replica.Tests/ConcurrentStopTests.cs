@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests;
 
@@ -49,7 +50,7 @@ public sealed class ConcurrentStopTests
         TestNode[] followers = [.. cluster.Running.Where(node => node != leader)];
         cluster.Pass(10);
         cluster.Cut(leader.Id, followers[1].Id);
-        cluster.Do(leader.Id, Ask.Create("orders")).Outcome.ShouldBe(Requests.RequestOutcome.Replied);
+        cluster.Do(leader.Id, Ask.Create("orders")).Outcome.ShouldBe(RequestOutcome.Replied);
 
         followers[0].Handle(new StopInput(HandOver: true));
         leader.Kill();

@@ -57,7 +57,7 @@ public sealed class Caller
         Login.Method == LoginMethod.Password ? new Caller(_access, Login with { PasswordHash = null }, Address) : this;
 
     /// <summary>Adds the name of the user to a request, so that the log says who sent it.</summary>
-    public QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
+    internal QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
 
     /// <summary>
     /// Whether its messages may have this <c>user_id</c>: its own name, or any with the tag <c>impersonator</c>.
@@ -95,7 +95,7 @@ public sealed class Caller
 
     /// <summary>Requires what an operation needs.</summary>
     /// <exception cref="ProblemException">It is refused.</exception>
-    public async ValueTask RequireAsync(IOperation operation, CancellationToken cancellation)
+    internal async ValueTask RequireAsync(IOperation operation, CancellationToken cancellation)
     {
         Func<uint, QueueName?> queues = await _access.QueueNumbers.FindAsync(operation, cancellation);
         await RequireAsync(
@@ -106,7 +106,7 @@ public sealed class Caller
 
     /// <summary>Requires what a request with one operation needs.</summary>
     /// <exception cref="ProblemException">It is refused.</exception>
-    public ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
+    internal ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
         Role == UserRole.Admin ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
 
     /// <summary>
@@ -115,7 +115,7 @@ public sealed class Caller
     /// <param name="request">The request.</param>
     /// <param name="cancellation">The client has gone.</param>
     /// <exception cref="ProblemException">It is refused.</exception>
-    public ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
+    internal ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         Role == UserRole.Admin && !OperationTraits.Of(request.Kind).IsAudited
             ? _access.Node.SubmitAsync(AsSender(request), cancellation)
             : SubmitAsync(request, null, cancellation);
@@ -124,7 +124,7 @@ public sealed class Caller
     /// <param name="request">The request.</param>
     /// <param name="consumer">The consumer that it subscribes or cancels, or null.</param>
     /// <param name="cancellation">The client has gone.</param>
-    public async ValueTask<OperationResult> SubmitAsync(
+    internal async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {
         await RequireAsync(request, cancellation);

@@ -9,7 +9,7 @@ namespace RaftMQ.Broker.Security;
 /// Tokens that users get for their password, so that a browser need not keep it (decision 25).
 /// </summary>
 /// <param name="access">The access control of the node.</param>
-public sealed class LoginTokens(MessageBroker access)
+internal sealed class LoginTokens(MessageBroker access)
 {
     /// <summary>Every user can create them, and must not fill the table of tokens.</summary>
     private const int MaxPerUser = 10;

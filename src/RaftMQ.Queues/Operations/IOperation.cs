@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// The operation of a request. <see cref="Request.Encode"/> writes it, and <see cref="Request.ReadOperation"/> reads it. No
-/// member has a default, so the compiler finds a trait that a new operation has not stated (docs/decisions/0050).
+/// member has a default, so the compiler finds a trait that a new operation has not stated (docs/decisions/0038).
 /// </summary>
 public interface IOperation
 {

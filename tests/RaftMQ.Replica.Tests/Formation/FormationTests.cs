@@ -2,6 +2,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Wal;
 
@@ -97,7 +98,7 @@ public sealed class FormationTests
         leader.Handle(
             new PeerMessageInput(
                 leader.Replica.Identity.Cluster,
-                new Peers.RaftPeerMessage(
+                new RaftPeerMessage(
                     new Consensus.Messages.ReadIndexRequest(
                         previous,
                         leader.Replica.Identity.Server,
@@ -114,7 +115,7 @@ public sealed class FormationTests
         var cluster = new TestCluster(seed: 12, nodes: 5);
         cluster.StartAndElect();
 
-        cluster.SentDuring(() => cluster.Pass(500)).ShouldNotContain(message => message is Peers.BootstrapMessage);
+        cluster.SentDuring(() => cluster.Pass(500)).ShouldNotContain(message => message is BootstrapMessage);
     }
 
     [Fact]
@@ -516,9 +517,9 @@ public sealed class FormationTests
         (ServerId from, ServerId to) = (leader.Replica.Identity.Server, follower.Replica.Identity.Server);
         var notice = new Consensus.Messages.HistoryNotice(from, to, new Term(9), LogIndex.Zero, LogPosition.Zero);
 
-        List<Peers.PeerMessage> sent = cluster.SentDuring(() =>
+        List<PeerMessage> sent = cluster.SentDuring(() =>
         {
-            follower.Handle(new PeerMessageInput(follower.Replica.Identity.Cluster, new Peers.RaftPeerMessage(notice)));
+            follower.Handle(new PeerMessageInput(follower.Replica.Identity.Cluster, new RaftPeerMessage(notice)));
             follower.DoDiskWork();
         });
 
@@ -654,7 +655,7 @@ public sealed class FormationTests
         leader.Handle(
             new PeerMessageInput(
                 new ClusterId(77),
-                new Peers.RaftPeerMessage(
+                new RaftPeerMessage(
                     new Consensus.Messages.AppendEntriesResponse(
                         other,
                         leader.Replica.Identity.Server,
@@ -727,7 +728,7 @@ public sealed class FormationTests
             .Handle(
                 new PeerMessageInput(
                     new ClusterId(77),
-                    new Peers.RaftPeerMessage(
+                    new RaftPeerMessage(
                         new Consensus.Messages.HistoryNotice(
                             other,
                             cluster[1].Replica.Identity.Server,

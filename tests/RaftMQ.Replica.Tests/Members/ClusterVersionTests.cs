@@ -2,6 +2,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Events;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage;
@@ -333,7 +334,7 @@ public sealed class ClusterVersionTests
         var entry = new LogEntry(previous.Index.Next, previous.Term, EntryKind.Membership, time, configuration);
         var append = new Consensus.Messages.AppendEntries(
             from.Replica.Identity.Server, node.Replica.Identity.Server, term, previous, new[] { entry }, LogIndex.Zero, 0, 200);
-        node.Handle(new PeerMessageInput(node.Replica.Identity.Cluster, new Peers.RaftPeerMessage(append)));
+        node.Handle(new PeerMessageInput(node.Replica.Identity.Cluster, new RaftPeerMessage(append)));
     }
 
     private static TestCluster WithNewer(int seed, int nodes, uint[] newer, int? initialMembers = null)

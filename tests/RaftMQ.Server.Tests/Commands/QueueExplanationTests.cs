@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker.Status;
 using RaftMQ.Cli.Queues;
+using RaftMQ.Client;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Commands;

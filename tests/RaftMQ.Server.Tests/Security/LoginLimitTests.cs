@@ -119,7 +119,8 @@ public sealed class LoginLimitTests
         var guess = new Credentials(System.Net.IPAddress.Parse("192.0.2.1")) { User = "admin", Secret = "guess" };
         for (int i = 0; i < 10; i++)
         {
-            await Should.ThrowAsync<Broker.ProblemException>(node.Access.LogInAsync(guess, new CancellationToken(canceled: true)).AsTask());
+            await Should.ThrowAsync<Broker.ProblemException>(
+                node.Access.LogInAsync(guess, new PlainConnection(new CancellationToken(canceled: true))).AsTask());
         }
 
         (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("security.maxFailedLogins");

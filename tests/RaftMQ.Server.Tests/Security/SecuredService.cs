@@ -83,7 +83,7 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
         try
         {
             var credentials = new Credentials(IPAddress.Parse(address)) { User = user, Secret = secret };
-            await Access.LogInAsync(credentials, CancellationToken.None);
+            await Access.LogInAsync(credentials, new PlainConnection(CancellationToken.None));
             return "ok";
         }
         catch (Broker.ProblemException refused)
@@ -101,4 +101,12 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
     void ILogger.Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
         Audit.Enqueue(formatter(state, exception));
+}
+
+/// <summary>The connection of a test that logs in without a protocol.</summary>
+internal sealed record PlainConnection(CancellationToken Aborted) : IClientConnection
+{
+    public string Protocol => "test";
+
+    public object Id => this;
 }

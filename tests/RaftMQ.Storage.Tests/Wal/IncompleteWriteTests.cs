@@ -223,5 +223,5 @@ public sealed class IncompleteWriteTests
         return log;
     }
 
-    private const int Page = Wal.Page.Bytes;
+    private const int Page = Storage.Wal.Page.Bytes;
 }
