@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker;
-using RaftMQ.Node;
 using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Amqp;

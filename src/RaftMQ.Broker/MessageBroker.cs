@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
@@ -112,6 +111,6 @@ public interface IClientConnection
     /// </summary>
     CancellationToken Aborted { get; }
 
-    /// <summary>Waits until the protocol has memory for a large response. The session calls this before it reads a list.</summary>
+    /// <summary>Waits until the protocol has memory for a large response. The session calls this before a list.</summary>
     Task ReserveResponseAsync() => Task.CompletedTask;
 }

@@ -5,10 +5,8 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RabbitMQ.Client;
-using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
-using RaftMQ.Node;
 
 namespace RaftMQ.Frameworks.Tests;
 

@@ -5,7 +5,6 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
@@ -13,7 +12,8 @@ public sealed partial class BrokerSession
 {
     /// <summary>Creates an exchange, or confirms that it exists with these settings.</summary>
     /// <returns>Whether the exchange is new.</returns>
-    public async Task<bool> DeclareExchangeAsync(uint virtualHost, Utf8Text name, ExchangeSettings settings, string? key = null) =>
+    public async Task<bool> DeclareExchangeAsync(
+        uint virtualHost, Utf8Text name, ExchangeSettings settings, string? key = null) =>
         (await ExecuteAsync(new DeclareExchange(virtualHost, name, settings), OfExchange(name), key))
             .Reply.Declared.IsNew;
 
@@ -93,7 +93,8 @@ public sealed partial class BrokerSession
     /// <summary>The bindings of a virtual host, or with null of all visible ones.</summary>
     /// <param name="filter">It runs on the replica's thread, so it must be fast.</param>
     /// <param name="includeImplicit">Adds each queue's binding to the default exchange, with the id 0.</param>
-    public Task<BindingInfo[]> ListBindingsAsync(uint? virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = false) =>
+    public Task<BindingInfo[]> ListBindingsAsync(
+        uint? virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = false) =>
         ListAsync(virtualHost, state => BindingsOf(state, includeImplicit).Where(filter), binding => binding.VirtualHost);
 
     /// <summary>The first binding that matches a filter, or null. Bindings to the default exchange are included.</summary>
@@ -102,7 +103,8 @@ public sealed partial class BrokerSession
     {
         await RequireVisibleAsync(virtualHost);
         return await ScanAsync(
-            state => BindingsOf(state, includeImplicit: true).FirstOrDefault(each => each.VirtualHost == virtualHost && filter(each)),
+            state => BindingsOf(state, includeImplicit: true)
+                .FirstOrDefault(each => each.VirtualHost == virtualHost && filter(each)),
             isLarge: false);
     }
 

@@ -101,7 +101,7 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>Receives messages and settles them before it returns, as the <c>get</c> of RabbitMQ's management API does.</summary>
+    /// <summary>Receives messages and settles them at once, as the <c>get</c> of RabbitMQ's management API does.</summary>
     /// <returns>The messages, and how many other messages were ready meanwhile.</returns>
     public async Task<(IReadOnlyList<TakenMessage> Messages, long Ready)> ReceiveAndSettleAsync(
         QueueName queue, int maxMessages, SettleOutcome outcome)
@@ -177,8 +177,9 @@ public sealed partial class BrokerSession
         Problem? OfRefusedPart(in OperationResult result)
         {
             int part = Math.Min(result.Reply.RefusedOperation, settlements.Count + messages.Count - 1);
-            return (part < settlements.Count ? Usual($"{settlements[part].Queue}") : OfTarget(messages[part - settlements.Count]))(
-                result);
+            Explain explain =
+                part < settlements.Count ? Usual($"{settlements[part].Queue}") : OfTarget(messages[part - settlements.Count]);
+            return explain(result);
         }
     }
 
@@ -252,7 +253,8 @@ public sealed partial class BrokerSession
             : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, "it is too long for a list of messages"));
     }
 
-    private async Task<OperationResult[]> SubmitInOrderAsync(QueueRequest[] requests, bool hasTurn, CancellationToken cancellation)
+    private async Task<OperationResult[]> SubmitInOrderAsync(
+        QueueRequest[] requests, bool hasTurn, CancellationToken cancellation)
     {
         try
         {
@@ -280,7 +282,9 @@ public sealed partial class BrokerSession
 
     /// <summary>The queue that a message is sent to by name; null if the client has chosen an exchange.</summary>
     private static QueueName? QueueOf(in NewMessage message) =>
-        message.Content.Exchange.IsEmpty && message.MustRoute ? new QueueName(message.Content.RoutingKey, message.VirtualHost) : null;
+        message.Content.Exchange.IsEmpty && message.MustRoute
+            ? new QueueName(message.Content.RoutingKey, message.VirtualHost)
+            : null;
 
     private Explain OfTarget(NewMessage message) => (in result) =>
         (QueueOf(message) is { } queue ? Usual($"{queue}") : OfExchange(new Utf8Text(message.Content.Exchange)))(result);
@@ -366,7 +370,7 @@ public readonly record struct ReceiveOptions(int MaxMessages, long? LeaseMs)
 /// <param name="Receipts">1 to 10,000 receipts, each with the id that its queue had at the delivery.</param>
 public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnlyList<(uint Queue, Receipt Receipt)> Receipts)
 {
-    /// <summary>The new lease of an extension, or the delay of a release or failure, in milliseconds; null for the default.</summary>
+    /// <summary>In milliseconds: the lease of an extension, or the delay of a release or failure. Null is the default.</summary>
     public long? DelayMs { get; init; }
 
     internal Settle ToOperation(uint queue) =>

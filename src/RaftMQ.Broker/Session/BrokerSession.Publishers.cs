@@ -13,7 +13,7 @@ public sealed partial class BrokerSession
     /// <summary>The most entries of each of the two caches.</summary>
     private const int MaxCachedTargets = 256;
 
-    /// <summary>How long an exchange stays cached. If the exchange is deleted meanwhile, the engine refuses the message.</summary>
+    /// <summary>How long an exchange stays cached. The engine refuses a message to a deleted exchange.</summary>
     private const int ExchangeCacheMs = 1_000;
 
     /// <summary>Valid for <see cref="_rightsVersion"/>, so that most messages need no pattern match and no allocation.</summary>

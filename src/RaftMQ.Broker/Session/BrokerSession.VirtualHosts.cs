@@ -104,9 +104,11 @@ public sealed partial class BrokerSession
     public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
     {
         Definitions all = await ScanAsync(state => new Definitions(
-            [.. state.VirtualHosts()], [.. state.Policies()], [.. state.Queues()], [.. state.Exchanges()], [.. state.Bindings()]));
+            [.. state.VirtualHosts()], [.. state.Policies()], [.. state.Queues()],
+            [.. state.Exchanges()], [.. state.Bindings()]));
         VirtualHostInfo[] hosts = Array.FindAll(
-            all.VirtualHosts, host => !host.IsDeleted && host.Number == (virtualHost ?? host.Number) && Caller.MaySee(host.Number));
+            all.VirtualHosts,
+            host => !host.IsDeleted && host.Number == (virtualHost ?? host.Number) && Caller.MaySee(host.Number));
         HashSet<uint> ids = [.. hosts.Select(host => host.Number)];
         return new Definitions(
             hosts,

@@ -153,7 +153,8 @@ public sealed partial class BrokerSession
 
     private QueueRequest FromConnection(in QueueRequest request) => request with
     {
-        Client = new RequestClient(request.Client.VirtualHost is not 0 and var named ? named : VirtualHost.Number, _connection.Id),
+        Client = new RequestClient(
+            request.Client.VirtualHost is not 0 and var named ? named : VirtualHost.Number, _connection.Id),
     };
 
     private byte[] StoredKeyOf(string? key) => key is null ? [] : Caller.KeyOf(System.Text.Encoding.ASCII.GetBytes(key));

@@ -46,6 +46,6 @@ public sealed record PageQuery(int Limit)
 /// <param name="Total">How many items the search finds on all pages.</param>
 public sealed record ListPage<T>(IReadOnlyList<T> Items, int Total)
 {
-    /// <summary>The <see cref="PageQuery.After"/> of the next page; null on the last page, or in another order than by name.</summary>
+    /// <summary>The <see cref="PageQuery.After"/> of the next page; null on the last page, and unless sorted by name.</summary>
     public string? Next { get; init; }
 }

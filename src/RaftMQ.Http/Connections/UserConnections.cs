@@ -18,7 +18,7 @@ internal sealed class UserConnections(int maxConnections)
     private int _count;
 
     /// <summary>Counts the connection of a request, unless it is counted already.</summary>
-    /// <exception cref="ProblemException">The user has reached its limit. The connection is closed after the response.</exception>
+    /// <exception cref="ProblemException">The user is at its limit. The connection closes after the response.</exception>
     public void Count(HttpContext context, string user)
     {
         if (context.Features.Get<IConnectionItemsFeature>()?.Items is not { } items || items.ContainsKey(this))

@@ -53,7 +53,8 @@ internal sealed class BindingRoutes(HttpService service)
     {
         IEnumerable<(BindingInfo Item, string Host)> found = await context.ListByHostAsync(
             host => context.Session().ListBindingsAsync(host, isWanted, includeImplicit: true), binding => binding.VirtualHost);
-        await ManagementAnswer.SendAsync(context, found, each => $"{each.Item.Target}", each => QueueJson.Of(each.Item, each.Host));
+        await ManagementAnswer.SendAsync(
+            context, found, each => $"{each.Item.Target}", each => QueueJson.Of(each.Item, each.Host));
     }
 
     private async Task PostAsync(HttpContext context)

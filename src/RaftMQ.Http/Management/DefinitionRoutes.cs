@@ -170,7 +170,8 @@ internal sealed class DefinitionRoutes(HttpService service)
         VirtualHostInfo InfoOf(ManagementFields item)
         {
             string name = only ?? item.Text("vhost") ?? "/";
-            return hosts.TryGetValue(name, out VirtualHostInfo host) ? host : throw ManagementPaths.NotFound($"no vhost '{name}'");
+            return hosts.TryGetValue(name, out VirtualHostInfo host) ? host
+                : throw ManagementPaths.NotFound($"no vhost '{name}'");
         }
     }
 

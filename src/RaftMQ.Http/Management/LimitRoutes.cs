@@ -1,11 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Management;
 

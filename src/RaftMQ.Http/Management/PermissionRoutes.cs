@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Management;

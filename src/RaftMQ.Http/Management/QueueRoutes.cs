@@ -60,7 +60,8 @@ internal sealed class QueueRoutes(HttpService service)
             await context.ListByHostAsync(context.Session().ListQueuesAsync, each => each.Queue.Name.VirtualHost);
         await ManagementAnswer.SendAsync(
             context,
-            all.OrderBy(each => each.Host, StringComparer.Ordinal).ThenBy(each => $"{each.Item.Queue.Name}", StringComparer.Ordinal),
+            all.OrderBy(each => each.Host, StringComparer.Ordinal)
+                .ThenBy(each => $"{each.Item.Queue.Name}", StringComparer.Ordinal),
             each => $"{each.Item.Queue.Name}",
             each => Describe(each.Item, each.Host));
     }

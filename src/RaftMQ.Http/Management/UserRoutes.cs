@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Management;

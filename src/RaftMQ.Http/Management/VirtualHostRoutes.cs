@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Http.Management;
 

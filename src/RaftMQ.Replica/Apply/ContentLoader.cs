@@ -3,7 +3,6 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Apply;
 

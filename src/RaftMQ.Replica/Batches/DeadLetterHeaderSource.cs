@@ -4,7 +4,6 @@ using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
 using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Batches;
 

@@ -57,9 +57,10 @@ public sealed class MethodPermissionTests
         {
             await cluster.AddUserAsync(user, Pattern("configure"), Pattern("write"), Pattern("read"));
             await cluster.DoAsync(new SetUser(user) { Role = Enum.TryParse(user, true, out UserRole role) ? role : null });
-            await using IConnection connection = await cluster.LogInAsync(user);
             foreach ((AmqpMethod method, (string permitted, Func<IChannel, Task> call)) in _methods)
             {
+                // After a refused publish the client may send its next method behind close-ok, which ends the connection.
+                await using IConnection connection = await cluster.LogInAsync(user);
                 await using IChannel channel = await connection.CreateChannelAsync();
                 Exception? refusal = await Record.ExceptionAsync(() => call(channel));
 

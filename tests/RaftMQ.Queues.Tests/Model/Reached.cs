@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Tests.Rules;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker.Status;
-using RaftMQ.Cli.Queues;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
 

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
-using RaftMQ.Server.Tests.Http;
 
 namespace RaftMQ.Server.Tests.Hosting;
 

@@ -3,11 +3,9 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker;
-using RaftMQ.Consensus;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
-using RaftMQ.Node;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;

@@ -1,5 +1,3 @@
-using RaftMQ.Server.Tests.Http;
-
 namespace RaftMQ.Server.Tests.Security;
 
 /// <summary>The token that a user gets for its password, with <c>POST /v1/login</c>.</summary>

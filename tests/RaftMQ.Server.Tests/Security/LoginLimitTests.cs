@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Tests.Http;
 using static RaftMQ.Server.Tests.Security.SecuredService;
 
 namespace RaftMQ.Server.Tests.Security;

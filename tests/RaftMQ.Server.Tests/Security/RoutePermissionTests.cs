@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using RaftMQ.Broker.Security;
 using RaftMQ.Http.Pipeline;
 using RaftMQ.Server.Tests.Http;
 

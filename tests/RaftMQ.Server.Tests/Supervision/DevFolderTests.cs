@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Contracts;
-using RaftMQ.Server.Tests.Commands;
 
 namespace RaftMQ.Server.Tests.Supervision;
 

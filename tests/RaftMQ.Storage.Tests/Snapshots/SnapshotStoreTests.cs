@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using RaftMQ.Consensus;
 using RaftMQ.Simulation.Disk;
 using RaftMQ.Storage.Checksums;
+using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Snapshots;
 
 namespace RaftMQ.Storage.Tests.Snapshots;
@@ -105,7 +106,7 @@ public sealed class SnapshotStoreTests
         {
             SimulatedDisk disk = WithTwo();
             string newest = disk.List()[^1];
-            using (Files.IFile file = disk.Open(newest))
+            using (IFile file = disk.Open(newest))
             {
                 if (bit / 8 == file.Length)
                 {
@@ -131,7 +132,7 @@ public sealed class SnapshotStoreTests
         for (int length = 0; length < bytes.Length; length += 7)
         {
             SimulatedDisk disk = WithTwo();
-            using (Files.IFile file = disk.Create(newest))
+            using (IFile file = disk.Create(newest))
             {
                 file.Write(0, bytes.AsSpan(0, length));
             }
@@ -174,7 +175,7 @@ public sealed class SnapshotStoreTests
         int header = BitConverter.ToInt32(bytes, 12);
         bytes[8] = 2;
         BitConverter.GetBytes(Checksums.Crc32C.Compute(0, bytes.AsSpan(0, header - 4))).CopyTo(bytes, header - 4);
-        using (Files.IFile file = disk.Open(newest))
+        using (IFile file = disk.Open(newest))
         {
             file.Write(0, bytes);
         }
@@ -348,7 +349,7 @@ public sealed class SnapshotStoreTests
 
     private static byte[] ReadAll(SimulatedDisk disk, string name)
     {
-        using Files.IFile file = disk.Open(name);
+        using IFile file = disk.Open(name);
         byte[] bytes = new byte[file.Length];
         file.Read(0, bytes);
         return bytes;
