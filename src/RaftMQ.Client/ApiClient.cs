@@ -90,7 +90,8 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
         {
             return limit.IsCancellationRequested
                 ? NoResponse(node, wasSent: true, $"no answer within {request.Timeout.TotalSeconds} s")
-                    with { HasTimedOut = true }
+                    with
+                { HasTimedOut = true }
                 : NoResponse(node, wasSent: false, ConnectionText.TimeoutOf(node));
         }
     }
