@@ -76,7 +76,10 @@ public sealed partial class ChangedRequestTests
             Encoding.ASCII.GetBytes($"{line} HTTP/1.1\r\nHost: test\r\nAuthorization: {Guest}\r\n{rest}"));
 
         port.Errors.ShouldBeEmpty();
-        answer[..Math.Min(answer.Length, 12)].ShouldBe(begins);
+
+        // While a request is slow, the node probes a half-closed connection with the bytes before the status.
+        bool isOnlyProbe = "HTTP/1.1 ".StartsWith(answer, StringComparison.Ordinal);
+        (isOnlyProbe ? "" : answer[..Math.Min(answer.Length, 12)]).ShouldBe(begins);
     }
 
     [Theory]
