@@ -16,7 +16,8 @@ internal static class NodeEndpoints
     {
         // Not MapFeature: a load balancer may add any query.
         RouteGroupBuilder api = routes.MapGroup("").WithTags("Node");
-        api.MapGet("/v1/node", GetNodeAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        api.MapGet("/v1/node", GetNodeAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true })
+            .Produces<NodeReport>();
         api.MapGet("/v1/backup", GetBackupAsync).Requires(Requirement.Admin with { IsAudited = true })
             .Produces<Stream>(contentType: BackupType);
         api.MapMethods("/healthz/live", _healthMethods, IsAlive).Requires(Requirement.Anyone);
@@ -25,8 +26,8 @@ internal static class NodeEndpoints
     }
 
     /// <summary>Show the state of this node. The request never waits.</summary>
-    internal static async Task<Ok<NodeReport>> GetNodeAsync(BrokerSession session) =>
-        TypedResults.Ok(await session.GetNodeAsync());
+    internal static async Task GetNodeAsync(HttpResponse response, BrokerSession session) =>
+        JsonAnswer.WriteRecord(response, StatusCodes.Status200OK, await session.GetNodeAsync());
 
     /// <summary>Download everything that the node holds, for raftmq restore.</summary>
     /// <remarks>If the backup is incomplete, the node aborts the connection instead of ending the response.</remarks>
