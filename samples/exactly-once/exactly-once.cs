@@ -27,7 +27,7 @@ while (true)
     }
     catch (HttpRequestException error)
     {
-        // If the transaction was carried out, its numbers are gone. Otherwise they come again.
+        // If the transaction was executed, its numbers are gone. Otherwise they come again.
         Console.WriteLine(error.Message);
         await Task.Delay(1_000);
     }
@@ -41,7 +41,7 @@ static string SquareOf(JsonElement message)
 
 async Task<JsonElement> PostAsync(string path, object request)
 {
-    using HttpResponseMessage answer = await http.PostAsJsonAsync($"{node}/v1/{path}", request);
-    string text = await answer.Content.ReadAsStringAsync();
-    return answer.IsSuccessStatusCode ? JsonElement.Parse(text) : throw new HttpRequestException(text);
+    using HttpResponseMessage response = await http.PostAsJsonAsync($"{node}/v1/{path}", request);
+    string text = await response.Content.ReadAsStringAsync();
+    return response.IsSuccessStatusCode ? JsonElement.Parse(text) : throw new HttpRequestException(text);
 }

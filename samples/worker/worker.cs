@@ -45,7 +45,7 @@ bool Work(JsonElement job)
 async Task<JsonElement> PostAsync(string action, string json)
 {
     using var body = new StringContent(json, Encoding.UTF8, "application/json");
-    using HttpResponseMessage answer = await http.PostAsync($"{node}/v1/queues/jobs/{action}", body);
-    string text = await answer.Content.ReadAsStringAsync();
-    return answer.IsSuccessStatusCode ? JsonElement.Parse(text) : throw new HttpRequestException(text);
+    using HttpResponseMessage response = await http.PostAsync($"{node}/v1/queues/jobs/{action}", body);
+    string text = await response.Content.ReadAsStringAsync();
+    return response.IsSuccessStatusCode ? JsonElement.Parse(text) : throw new HttpRequestException(text);
 }

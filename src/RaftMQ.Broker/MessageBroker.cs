@@ -24,7 +24,7 @@ public sealed partial class MessageBroker
         (Node, Options, Clock) = (node, options, clock ?? TimeProvider.System);
         Audit = new AuditLog(auditLog, node, Clock);
         Accounts = new KnownAccounts(node, options.AdminPasswordHash, Audit);
-        QueueNumbers = new QueueNumbers(Accounts);
+        QueueIds = new QueueIds(Accounts);
         Passwords = new Passwords(options.PasswordIterations);
         LoginTokens = new LoginTokens(this);
         _logins = new Logins(options, Accounts, Passwords, Clock);
@@ -54,7 +54,7 @@ public sealed partial class MessageBroker
 
     internal KnownAccounts Accounts { get; }
 
-    internal QueueNumbers QueueNumbers { get; }
+    internal QueueIds QueueIds { get; }
 
     internal Passwords Passwords { get; }
 

@@ -20,7 +20,7 @@ public static class NodeLimitText
             $"the folder of this node, or of the leader, is limited to {limit.Value} bytes (budgets.diskBytes)",
         NodeLimit.NodesWithSpace =>
             $"fewer than {limit.Value} nodes have space for it on disk and in memory (budgets.diskBytes, budgets.memoryBytes)",
-        NodeLimit.PoppedBytes =>
+        NodeLimit.ReceivedBytes =>
             $"{limit.Value} bytes of messages over {BodyBudget.SmallBytes} bytes are on their way to clients",
         _ => null,
     };

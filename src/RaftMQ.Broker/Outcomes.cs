@@ -12,7 +12,7 @@ namespace RaftMQ.Broker;
 /// </summary>
 public static class Outcomes
 {
-    /// <summary>Why a request was not carried out, or null if it was.</summary>
+    /// <summary>Why a request was not executed, or null if it was.</summary>
     /// <param name="result">Its result; not <see cref="RequestOutcome.Cancelled"/>, because nobody
     /// would read the answer.</param>
     /// <param name="queue">The queue that it names.</param>

@@ -4,7 +4,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Broker;
 
-/// <summary>Why a request was not carried out, in words for people.</summary>
+/// <summary>Why a request was not executed, in words for people.</summary>
 /// <param name="Reason">The reason.</param>
 /// <param name="What">What is special about this case, for example which limit was reached; null
 /// if the title of the reason says everything.</param>

@@ -1,9 +1,9 @@
 namespace RaftMQ.Broker;
 
 /// <summary>Ends the handling of a request. The client gets the problem as its answer.</summary>
-/// <param name="problem">Why it was not carried out.</param>
+/// <param name="problem">Why it was not executed.</param>
 public sealed class ProblemException(Problem problem) : Exception(problem.Text)
 {
-    /// <summary>Why it was not carried out.</summary>
+    /// <summary>Why it was not executed.</summary>
     public Problem Problem => problem;
 }

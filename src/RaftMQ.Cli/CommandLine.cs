@@ -79,18 +79,18 @@ internal static class CommandLine
             await Console.Error.WriteLineAsync($"raftmq: {failure.Message}");
             return failure.ExitCode.Value;
         }
-        catch (Exception defect)
+        catch (Exception damage)
         {
-            return Report(defect).Value;
+            return Report(damage).Value;
         }
     }
 
     /// <summary>Reports an internal error.</summary>
     /// <returns>The exit code.</returns>
-    public static ExitCode Report(object defect)
+    public static ExitCode Report(object damage)
     {
-        Console.Error.WriteLine($"raftmq: internal error, please report it: {defect}");
-        return ExitCode.Defect;
+        Console.Error.WriteLine($"raftmq: internal error, please report it: {damage}");
+        return ExitCode.InternalError;
     }
 
     private static string ErrorOf(ParseResult parsed)

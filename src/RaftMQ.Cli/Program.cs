@@ -5,7 +5,7 @@ OwnerOnly.Apply();
 SupervisedProcess.IgnoreTerminalIfSupervised(args);
 
 // Otherwise the runtime writes the exception, and a process whose output nobody reads never ends.
-AppDomain.CurrentDomain.UnhandledException += (_, defect) => Environment.Exit(CommandLine.Report(defect.ExceptionObject).Value);
+AppDomain.CurrentDomain.UnhandledException += (_, damage) => Environment.Exit(CommandLine.Report(damage.ExceptionObject).Value);
 
 int exitCode = await CommandLine.RunAsync(args);
 

@@ -96,7 +96,7 @@ public sealed partial class ApiClient
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            string why = last?.Problem ?? $"{AwaitedNode ?? "the cluster has not answered"}; repeat the command to try again";
+            string why = last?.Problem ?? $"{AwaitedNode ?? "the cluster has not responded"}; repeat the command to try again";
             throw new CommandFailedException(
                 ExitCode.ClusterRefused, $"not begun after {deadline.Seconds} s, as far as this command knows: {why}");
         }
@@ -124,7 +124,7 @@ public sealed partial class ApiClient
 
         // To the address that has responded. The address of the leader in the report may be wrong or old.
         ApiReply reply = await SendOnceAsync(found.Url, request, cancellation);
-        string problem = reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"the cluster answered {(int)status}"
+        string problem = reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"the cluster responded {(int)status}"
             : reply.Problem;
         return reply.Status switch
         {

@@ -28,7 +28,7 @@ public sealed partial class ApiClient
             }
 
             problem = reply.HasTimedOut
-                ? $"{node.Authority} does not answer within {OverviewRequest.Timeout.TotalSeconds} s; name more nodes with --url"
+                ? $"{node.Authority} does not respond within {OverviewRequest.Timeout.TotalSeconds} s; name more nodes with --url"
                 : WithAdvice(reply, node).Problem;
         }
 

@@ -89,7 +89,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return limit.IsCancellationRequested
-                ? NoResponse(node, wasSent: true, $"no answer within {request.Timeout.TotalSeconds} s")
+                ? NoResponse(node, wasSent: true, $"no response within {request.Timeout.TotalSeconds} s")
                     with
                 { HasTimedOut = true }
                 : NoResponse(node, wasSent: false, ConnectionText.TimeoutOf(node));
@@ -124,7 +124,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     }
 
     private static ApiReply NoResponse(Uri node, bool wasSent, string why) =>
-        new(wasSent ? ReplyKind.Unknown : ReplyKind.Unavailable, default, $"{AuthorityOf(node)} cannot be asked: {why}");
+        new(wasSent ? ReplyKind.Unknown : ReplyKind.Unavailable, default, $"cannot connect to {AuthorityOf(node)}: {why}");
 
     /// <summary>Adds what the user can do, if the node has not responded.</summary>
     private ApiReply WithAdvice(ApiReply reply, Uri node)

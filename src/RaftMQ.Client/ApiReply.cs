@@ -78,7 +78,7 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
             : ReplyKind.Refused;
         string problem = code == Reason.NotFound.Token
             ? $"{node} does not support this command; a newer program may"
-            : ErrorText.Of(error) ?? $"{node} answered {(int)status} without a reason; is it the client address of a node?";
+            : ErrorText.Of(error) ?? $"{node} responded {(int)status} without a reason; is it the client address of a node?";
         return new ApiReply(kind, json, problem) { Status = status, Error = error };
     }
 }

@@ -19,8 +19,8 @@ public static class ConnectionText
             return $"the TLS handshake failed; if the node has no TLS, write http://; otherwise, {Question}";
         }
 
-        bool isAnswerWrong = failure.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse;
-        if (!isAnswerWrong && failure.InnerException is not IOException)
+        bool isResponseWrong = failure.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse;
+        if (!isResponseWrong && failure.InnerException is not IOException)
         {
             return failure.Message.TrimEnd('.');
         }
@@ -30,6 +30,6 @@ public static class ConnectionText
         string cause = url.Scheme == Uri.UriSchemeHttp ? "if the node uses TLS, write https://; otherwise, "
             : credentials.Certificate is null ? ""
             : "the node does that if the client certificate is expired or from another authority; otherwise, ";
-        return $"the connection ended without an answer; {cause}{Question}";
+        return $"the connection ended without a response; {cause}{Question}";
     }
 }

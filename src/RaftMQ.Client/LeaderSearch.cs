@@ -71,7 +71,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
 
             string who = url == follower?.Leader ? $"says that node {follower.Report.Leader} leads, which"
                 : "does not lead, and another";
-            Awaited = follower is null ? null : $"node {follower.Report.Node} {who} does not answer at {AuthorityOf(url)}";
+            Awaited = follower is null ? null : $"node {follower.Report.Node} {who} does not respond at {AuthorityOf(url)}";
             FoundNode? found = await TryAsync(url, failures, cancellation);
             Awaited = null;
             if (found is null)
@@ -127,7 +127,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         {
             throw new CommandFailedException(
                 reply.ExitCode,
-                reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"{url}v1/cluster answered {(int)status}"
+                reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"{url}v1/cluster responded {(int)status}"
                     : reply.Problem);
         }
 
@@ -141,7 +141,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         {
             throw new CommandFailedException(
                 ExitCode.ClusterRefused,
-                $"{url}v1/cluster did not answer with a list of members; is it the client address of a node?");
+                $"{url}v1/cluster did not respond with a list of members; is it the client address of a node?");
         }
     }
 

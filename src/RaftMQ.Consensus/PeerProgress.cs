@@ -22,8 +22,8 @@ public sealed class PeerProgress
     private LogIndex _roundEnd;
     private int _roundTicks;
     private int _lastRoundTicks = int.MaxValue;
-    private ulong? _unansweredRound;
-    private int _unansweredRoundTicks;
+    private ulong? _pendingRound;
+    private int _pendingRoundTicks;
     private LogIndex? _undurableEntry;
     private int _undurableEntryTicks;
 
@@ -60,7 +60,7 @@ public sealed class PeerProgress
 
     /// <summary>How long the leader has been waiting for the oldest outstanding response.</summary>
     public int WaitingTicks => Math.Max(
-        _unansweredRound is null ? 0 : _unansweredRoundTicks, _undurableEntry is null ? 0 : _undurableEntryTicks);
+        _pendingRound is null ? 0 : _pendingRoundTicks, _undurableEntry is null ? 0 : _undurableEntryTicks);
 
     /// <summary>
     /// The duration of the last catch-up round or of the current round, whichever is longer; int.MaxValue until the first round
@@ -74,7 +74,7 @@ public sealed class PeerProgress
     internal int TicksSinceRemoval { get; set; }
 
     /// <summary>Whether the peer has ever responded to this leader.</summary>
-    internal bool HasAnswered { get; private set; }
+    internal bool HasResponded { get; private set; }
 
     /// <summary>How the log is replicated to the peer. The initial mode is <see cref="PeerMode.Probe"/>.</summary>
     public PeerMode Mode { get; private set; }
@@ -105,7 +105,7 @@ public sealed class PeerProgress
     /// <summary>The sequence number of the last InstallSnapshot that was sent to the peer.</summary>
     internal ulong SentNumber { get; set; }
 
-    internal ulong AnsweredNumber { get; set; }
+    internal ulong AcknowledgedNumber { get; set; }
 
     /// <summary>
     /// Whether the peer refused a leadership transfer because it is shutting down. A new connection resets this flag, because the
@@ -136,7 +136,7 @@ public sealed class PeerProgress
     internal bool HeartbeatDue { get; set; }
 
     /// <summary>Whether a probe is in flight. Until the response arrives, the leader sends only heartbeats.</summary>
-    internal bool IsProbeUnanswered { get; set; }
+    internal bool IsProbeInFlight { get; set; }
 
     /// <summary>Whether entries for the peer are being loaded from disk.</summary>
     internal bool IsLoading { get; set; }
@@ -165,7 +165,7 @@ public sealed class PeerProgress
         }
         else
         {
-            IsProbeUnanswered = true;
+            IsProbeInFlight = true;
         }
     }
 
@@ -173,7 +173,7 @@ public sealed class PeerProgress
     {
         SilentTicks++;
         _roundTicks++;
-        _unansweredRoundTicks++;
+        _pendingRoundTicks++;
         _undurableEntryTicks++;
     }
 
@@ -181,9 +181,9 @@ public sealed class PeerProgress
     internal void OnHeartbeat(ulong round)
     {
         HeartbeatDue = true;
-        if (_unansweredRound is null)
+        if (_pendingRound is null)
         {
-            (_unansweredRound, _unansweredRoundTicks) = (round, 0);
+            (_pendingRound, _pendingRoundTicks) = (round, 0);
         }
     }
 
@@ -192,15 +192,15 @@ public sealed class PeerProgress
     /// The election timeout. The recorded wait is capped at this value, because a longer wait probably means that the peer was
     /// down.
     /// </param>
-    internal void OnAnswered(ulong round, int timeoutTicks)
+    internal void OnResponse(ulong round, int timeoutTicks)
     {
-        HasAnswered = true;
+        HasResponded = true;
         SilentTicks = 0;
         AckedRound = Math.Max(AckedRound, round);
-        if (round >= _unansweredRound)
+        if (round >= _pendingRound)
         {
-            _unansweredRound = null;
-            Waits.Record(Math.Min(_unansweredRoundTicks, timeoutTicks));
+            _pendingRound = null;
+            Waits.Record(Math.Min(_pendingRoundTicks, timeoutTicks));
         }
     }
 
@@ -241,7 +241,7 @@ public sealed class PeerProgress
     {
         Mode = PeerMode.Replicate;
         Transfer = null;
-        IsProbeUnanswered = false;
+        IsProbeInFlight = false;
         NextIndex = MatchIndex.Next;
     }
 
@@ -265,7 +265,7 @@ public sealed class PeerProgress
         NextIndex = LogIndex.Max(MatchIndex.Next, LogIndex.Min(candidate, highest));
 
         // An unchanged index means that the rejection was stale. Only a new index is probed at once.
-        IsProbeUnanswered = NextIndex == before;
+        IsProbeInFlight = NextIndex == before;
     }
 
     /// <summary>
@@ -274,7 +274,7 @@ public sealed class PeerProgress
     internal void OnLinkUp()
     {
         // The response may be lost, and the time without a connection must not count as response time.
-        _unansweredRound = null;
+        _pendingRound = null;
         IsLoading = false;
         IsStopping = false;
         HasOlderCopy = false;
@@ -291,7 +291,7 @@ public sealed class PeerProgress
     private void StopReplicating()
     {
         Mode = PeerMode.Probe;
-        IsProbeUnanswered = false;
+        IsProbeInFlight = false;
         _undurableEntry = null;
         _inFlight.Clear();
         InFlightBytes = 0;

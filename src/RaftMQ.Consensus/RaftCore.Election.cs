@@ -78,7 +78,7 @@ public sealed partial class RaftCore
         if (delayHasPassed || isAlone || _electionElapsedTicks >= _electionTimeoutTicks + extraTicks)
         {
             bool votesAreMissing =
-                !delayHasPassed && Role == Role.Candidate && !_isPreVote && !AllReachableHaveAnswered(except: null);
+                !delayHasPassed && Role == Role.Candidate && !_isPreVote && !AllReachableHaveResponded(except: null);
             if (votesAreMissing)
             {
                 _timeout.Double();
@@ -127,9 +127,9 @@ public sealed partial class RaftCore
     /// Whether every reachable voter has responded and this candidate has not won. If so, the candidate need not wait for the
     /// election timer. No response is expected from the previous leader.
     /// </summary>
-    private bool HasLostElection => Role == Role.Candidate && !_isPreVote && AllReachableHaveAnswered(except: _leaderBefore);
+    private bool HasLostElection => Role == Role.Candidate && !_isPreVote && AllReachableHaveResponded(except: _leaderBefore);
 
-    private bool AllReachableHaveAnswered(ServerId? except) =>
+    private bool AllReachableHaveResponded(ServerId? except) =>
         Membership!.Voters.All(voter =>
             _votes.Contains(voter) || _refusals.Contains(voter) || voter == _options.Self || voter == except || !IsLinked(voter));
 

@@ -34,7 +34,7 @@ public sealed partial class RaftCore
         {
             // The reply carries the newer term, so that a deposed leader steps down. The round and the sequence number are 0,
             // because the sender may restart and count from 1 again (see OnAppendEntries).
-            Reply(AnswerTo(request with { ReadRound = 0, Number = 0 }, nextOffset: 0, isInstalled: false, isBusy: false));
+            Reply(ResponseTo(request with { ReadRound = 0, Number = 0 }, nextOffset: 0, isInstalled: false, isBusy: false));
             return;
         }
 
@@ -50,11 +50,11 @@ public sealed partial class RaftCore
         if (IsInstallingSnapshot)
         {
             // The log is about to be replaced, so nothing in it may be acknowledged.
-            Reply(AnswerTo(request, isCurrentTransfer ? _reception!.NextOffset : 0, isInstalled: false, isBusy: true));
+            Reply(ResponseTo(request, isCurrentTransfer ? _reception!.NextOffset : 0, isInstalled: false, isBusy: true));
         }
         else if (request.Snapshot.Index <= CommitIndex || _log.Holds(request.Snapshot))
         {
-            AnswerInstalled(request);
+            RespondInstalled(request);
         }
         else if (request.IsPiece && MayStore(request, isCurrentTransfer, restarts))
         {
@@ -63,7 +63,7 @@ public sealed partial class RaftCore
         else
         {
             long nextOffset = isCurrentTransfer ? _reception!.NextOffset : 0;
-            Reply(AnswerTo(request, nextOffset, isInstalled: false, isBusy: isCurrentTransfer && _reception!.IsBusy));
+            Reply(ResponseTo(request, nextOffset, isInstalled: false, isBusy: isCurrentTransfer && _reception!.IsBusy));
         }
     }
 
@@ -71,12 +71,12 @@ public sealed partial class RaftCore
     /// Reports success without installing, because the log already contains the last entry of the snapshot. Installing would only
     /// remove the later entries (§7, step 6 of Figure 13).
     /// </summary>
-    private void AnswerInstalled(InstallSnapshot request)
+    private void RespondInstalled(InstallSnapshot request)
     {
         _reception = null;
         bool isDurable = _durableTerm == CurrentTerm && request.Snapshot.Index <= _durableIndex;
         bool isHeartbeat = !request.IsPiece && _durableTerm == CurrentTerm;
-        InstallSnapshotResponse response = AnswerTo(
+        InstallSnapshotResponse response = ResponseTo(
             request, nextOffset: 0, isInstalled: isDurable || !isHeartbeat, isBusy: !isDurable && isHeartbeat);
         (isDurable || isHeartbeat ? _sendNow : _sendAfterPersist).Add(response);
     }
@@ -107,7 +107,7 @@ public sealed partial class RaftCore
         if (_reception?.IsWriting(piece) == true)
         {
             _reception.OnSaved();
-            AnswerForReception(isInstalled: false);
+            RespondForReception(isInstalled: false);
         }
     }
 
@@ -122,7 +122,7 @@ public sealed partial class RaftCore
         {
             _refusedPieces = Math.Min(_refusedPieces + 1, MaxRefusedPieces);
             _reception.OnFailed(_options.ElectionTimeoutTicks << (_refusedPieces - 1));
-            AnswerForReception(isInstalled: false);
+            RespondForReception(isInstalled: false);
         }
     }
 
@@ -156,20 +156,20 @@ public sealed partial class RaftCore
         AdvanceCommit(last.Index);
         OnSnapshotSaved(last);
         _reception!.OnSaved();
-        AnswerForReception(isInstalled: true);
+        RespondForReception(isInstalled: true);
         (_reception, _refusedPieces) = (null, 0);
     }
 
     /// <summary>Responds to the sender of the snapshot, unless a newer term has begun.</summary>
-    private void AnswerForReception(bool isInstalled)
+    private void RespondForReception(bool isInstalled)
     {
         if (_reception!.Term == CurrentTerm)
         {
-            Reply(_reception.Answer(_options.Self, isInstalled, AcceptsPublishes));
+            Reply(_reception.Respond(_options.Self, isInstalled, AcceptsPublishes));
         }
     }
 
-    private InstallSnapshotResponse AnswerTo(InstallSnapshot request, long nextOffset, bool isInstalled, bool isBusy) =>
+    private InstallSnapshotResponse ResponseTo(InstallSnapshot request, long nextOffset, bool isInstalled, bool isBusy) =>
         new(_options.Self, request.From, CurrentTerm, request.Snapshot, nextOffset, isInstalled, request.ReadRound,
             AcceptsPublishes, request.Number, isBusy);
 

@@ -86,7 +86,7 @@ public sealed partial class RaftCore
     /// </summary>
     public bool HearsMajorityOf(Membership membership) =>
         Quorum.IsMajority(membership, server =>
-            server == _options.Self || (PeerFor(server) is { HasAnswered: true } peer && IsActive(peer)));
+            server == _options.Self || (PeerFor(server) is { HasResponded: true } peer && IsActive(peer)));
 
     /// <summary>
     /// Proposes a configuration that is one step away from the configuration in force

@@ -62,7 +62,7 @@ public sealed partial class RaftCore
         }
     }
 
-    private void AnswerAsOlderCopy(Message message)
+    private void RespondAsOlderCopy(Message message)
     {
         if (message is AppendEntries or InstallSnapshot)
         {

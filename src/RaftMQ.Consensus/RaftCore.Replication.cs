@@ -141,7 +141,7 @@ public sealed partial class RaftCore
 
     private void OnAppendEntriesResponse(AppendEntriesResponse response)
     {
-        if (RecordAnswer(response, response.ReadRound, response.AcceptsPublishes) is not { } peer)
+        if (RecordResponse(response, response.ReadRound, response.AcceptsPublishes) is not { } peer)
         {
             return;
         }
@@ -165,7 +165,7 @@ public sealed partial class RaftCore
     /// Records the fields that all responses to a leader have. Returns null if the response is not for this leader, or if the
     /// response has a newer term, which makes this server step down.
     /// </summary>
-    private PeerProgress? RecordAnswer(Message response, ulong readRound, bool acceptsPublishes)
+    private PeerProgress? RecordResponse(Message response, ulong readRound, bool acceptsPublishes)
     {
         if (response.Term > CurrentTerm)
         {
@@ -179,8 +179,8 @@ public sealed partial class RaftCore
             return null;
         }
 
-        Invariant.Require(readRound <= _readRound, "an answer names only a round that this leader has started");
-        peer.OnAnswered(readRound, _timeout.Ticks);
+        Invariant.Require(readRound <= _readRound, "a response names only a round that this leader has started");
+        peer.OnResponse(readRound, _timeout.Ticks);
         peer.AcceptsPublishes = acceptsPublishes;
         return peer;
     }
@@ -241,7 +241,7 @@ public sealed partial class RaftCore
 
         bool sent = false;
         while (peer.NextIndex <= _log.Last.Index && !peer.IsLoading
-            && (peer.IsReplicating ? peer.HasWindow(_options) : !peer.IsProbeUnanswered))
+            && (peer.IsReplicating ? peer.HasWindow(_options) : !peer.IsProbeInFlight))
         {
             if (!_log.TryGet(peer.NextIndex, out _))
             {
@@ -256,7 +256,7 @@ public sealed partial class RaftCore
 
         bool hasNewCommit = peer.IsReplicating && peer.SentCommit < LogIndex.Min(CommitIndex, peer.AwaitedCommit);
         bool hasNews = peer.SentRound < _readRound || hasNewCommit;
-        bool needsProbe = !peer.IsReplicating && !peer.IsProbeUnanswered && !peer.IsLoading;
+        bool needsProbe = !peer.IsReplicating && !peer.IsProbeInFlight && !peer.IsLoading;
         if (!sent && (peer.HeartbeatDue || hasNews || needsProbe))
         {
             SendEntries(peer, default);
@@ -304,7 +304,7 @@ public sealed partial class RaftCore
         }
         else if (!peer.IsReplicating)
         {
-            peer.IsProbeUnanswered = true;
+            peer.IsProbeInFlight = true;
         }
     }
 
@@ -327,7 +327,7 @@ public sealed partial class RaftCore
         }
 
         bool mayBeSent = peer.NextIndex > _log.Base.Index
-            && (peer.IsReplicating || (peer.Mode == PeerMode.Probe && !peer.IsProbeUnanswered));
+            && (peer.IsReplicating || (peer.Mode == PeerMode.Probe && !peer.IsProbeInFlight));
         bool stillWanted = mayBeSent && entries.Length > 0
             && entries.Span[0].Index == peer.NextIndex && _log.Holds(entries.Span[^1].Position);
         if (stillWanted)

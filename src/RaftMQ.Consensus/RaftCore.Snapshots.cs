@@ -126,7 +126,7 @@ public sealed partial class RaftCore
     private void SendSnapshot(PeerProgress peer)
     {
         // An unreachable server gets only heartbeats. A transfer would needlessly keep the snapshot on disk.
-        bool isThere = peer.HasAnswered && IsActive(peer);
+        bool isThere = peer.HasResponded && IsActive(peer);
         if (peer.Transfer is null && peer.PauseTicks == 0 && isThere)
         {
             peer.Transfer = new SnapshotTransfer(_newestSnapshot);
@@ -163,20 +163,20 @@ public sealed partial class RaftCore
 
     private void OnInstallSnapshotResponse(InstallSnapshotResponse response)
     {
-        if (RecordAnswer(response, response.ReadRound, response.AcceptsPublishes) is not { } peer)
+        if (RecordResponse(response, response.ReadRound, response.AcceptsPublishes) is not { } peer)
         {
             return;
         }
 
         // Sequence numbers restart when a removed server is added again. So a number that was not sent yet is stale too.
-        bool isLate = response.Number < peer.AnsweredNumber || response.Number > peer.SentNumber;
-        peer.AnsweredNumber = isLate ? peer.AnsweredNumber : response.Number;
+        bool isLate = response.Number < peer.AcknowledgedNumber || response.Number > peer.SentNumber;
+        peer.AcknowledgedNumber = isLate ? peer.AcknowledgedNumber : response.Number;
         if (response.IsInstalled)
         {
             OnMatched(peer, response.Snapshot.Index);
         }
         else if (!isLate && peer.Transfer is { } transfer && transfer.Snapshot == response.Snapshot
-            && !transfer.OnAnswered(response))
+            && !transfer.OnResponse(response))
         {
             peer.Transfer = null;
         }

@@ -105,7 +105,7 @@ public sealed partial class RaftCore
         Role == Role.Leader && response.Term == CurrentTerm && PeerFor(response.From) is not null;
 
     private string? ValidateRound(ulong round) =>
-        round > _readRound ? $"it answers read round {round}, but the latest one is {_readRound}" : null;
+        round > _readRound ? $"it acknowledges read round {round}, but the latest one is {_readRound}" : null;
 
     private string? ValidateMatch(LogIndex match) =>
         match > _log.Last.Index ? $"it acknowledges entry {match}, but the log ends with entry {_log.Last.Index}" : null;

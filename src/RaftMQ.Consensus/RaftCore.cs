@@ -142,7 +142,7 @@ public sealed partial class RaftCore
 
         if (OlderCopy is not null)
         {
-            AnswerAsOlderCopy(message);
+            RespondAsOlderCopy(message);
             return null;
         }
 

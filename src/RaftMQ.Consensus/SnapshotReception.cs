@@ -91,6 +91,6 @@ internal sealed class SnapshotReception
     }
 
     /// <summary>Creates the response to the latest request of this transfer.</summary>
-    public InstallSnapshotResponse Answer(ServerId self, bool isInstalled, bool acceptsPublishes) =>
+    public InstallSnapshotResponse Respond(ServerId self, bool isInstalled, bool acceptsPublishes) =>
         new(self, _leader, Term, _snapshot, NextOffset, isInstalled, _readRound, acceptsPublishes, _latestNumber, IsBusy);
 }

@@ -21,7 +21,7 @@ public sealed class SnapshotTransfer
     public long Offset { get; private set; }
 
     /// <summary>Whether a piece is in flight.</summary>
-    public bool IsPieceUnanswered { get; private set; }
+    public bool IsPieceInFlight { get; private set; }
 
     /// <summary>Ticks since the start of the transfer.</summary>
     internal int Ticks { get; set; }
@@ -32,41 +32,41 @@ public sealed class SnapshotTransfer
     /// <summary>The pending request to load the next piece, or null.</summary>
     internal SnapshotLoad? Loading { get; set; }
 
-    internal bool WantsPiece => !IsPieceUnanswered && Loading is null;
+    internal bool WantsPiece => !IsPieceInFlight && Loading is null;
 
     internal void OnSent(ulong number, int bytes)
     {
         (_lastPieceNumber, _lastPieceEnd) = (number, Offset + bytes);
-        IsPieceUnanswered = true;
+        IsPieceInFlight = true;
     }
 
     /// <summary>Handles a response. The caller has already dropped stale responses.</summary>
     /// <returns>False if the follower does not know this transfer. Then the transfer must restart.</returns>
-    internal bool OnAnswered(InstallSnapshotResponse answer)
+    internal bool OnResponse(InstallSnapshotResponse response)
     {
-        if (answer.IsBusy)
+        if (response.IsBusy)
         {
             // The follower's disk is still writing the piece. A second copy would be ignored.
             return true;
         }
 
-        if (answer.NextOffset == Offset || answer.NextOffset > _lastPieceEnd)
+        if (response.NextOffset == Offset || response.NextOffset > _lastPieceEnd)
         {
             // No progress. An offset after the last sent byte is no progress either: it belongs to an earlier transfer of the
             // same snapshot. If this response is to a message that was sent after the piece, the piece is lost and must be
             // resent.
-            IsPieceUnanswered &= answer.Number <= _lastPieceNumber;
+            IsPieceInFlight &= response.Number <= _lastPieceNumber;
             return true;
         }
 
-        if (answer.NextOffset == 0)
+        if (response.NextOffset == 0)
         {
             return false;
         }
 
-        StalledTicks = answer.NextOffset > Offset ? 0 : StalledTicks;
-        Offset = answer.NextOffset;
-        IsPieceUnanswered = false;
+        StalledTicks = response.NextOffset > Offset ? 0 : StalledTicks;
+        Offset = response.NextOffset;
+        IsPieceInFlight = false;
         Loading = null;
         return true;
     }

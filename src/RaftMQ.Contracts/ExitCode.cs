@@ -16,7 +16,7 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
     /// <summary>
     /// A defect of RaftMQ: an invariant did not hold, or an internal error.
     /// </summary>
-    public static readonly ExitCode Defect = new(1, "defect", "an internal error, a bug of RaftMQ", NeedsPerson: false);
+    public static readonly ExitCode InternalError = new(1, "internal-error", "an internal error, a bug of RaftMQ", NeedsPerson: false);
 
     /// <summary>The command line or the configuration is wrong.</summary>
     public static readonly ExitCode Configuration = new(
@@ -67,7 +67,7 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
 
     /// <summary>All exit codes, ascending.</summary>
     public static IReadOnlyList<ExitCode> All { get; } =
-        [Ok, Defect, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused, EntryFailed];
+        [Ok, InternalError, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused, EntryFailed];
 
     /// <summary>
     /// The meaning of a code, or null if RaftMQ does not define it (128 + n: ended by signal n).

@@ -1,7 +1,7 @@
 namespace RaftMQ.Contracts;
 
 /// <summary>
-/// Why a request was not carried out. All protocols use this list, and
+/// Why a request was not executed. All protocols use this list, and
 /// <c>docs/reference/errors.md</c> describes it. The token is sent in the header
 /// <c>RaftMQ-Reason</c> and as the code of an error object. Its meaning never changes.
 /// </summary>
@@ -136,9 +136,9 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason BadReceipt = new(
         "bad-receipt", 400, "the receipt is not valid", "send receipts as POST /v1/queues/{queue}/receive returned them");
 
-    /// <summary>A part of the request was carried out.</summary>
+    /// <summary>A part of the request was executed.</summary>
     public static readonly Reason PartlyDone = new(
-        "partly-done", 409, "only a part of the request was carried out", "the answer says which part; send the rest again");
+        "partly-done", 409, "only a part of the request was executed", "the response says which part; send the rest again");
 
     /// <summary>Some messages could not be settled, because their time was over.</summary>
     public static readonly Reason StaleReceipt = new(
@@ -232,7 +232,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>Undecided at the deadline: it may still happen.</summary>
     public static readonly Reason OutcomeUnknown = new(
-        "outcome-unknown", 504, "no result in time; the request may have been carried out, or may still be",
+        "outcome-unknown", 504, "no result in time; the request may have been executed, or may still be",
         "send it again with the same Idempotency-Key; without a key it may be done twice");
 
     /// <summary>The number or an address of a member is invalid.</summary>
@@ -378,7 +378,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>A defect of RaftMQ.</summary>
     public static readonly Reason Internal = new(
         "internal-error", 500, "an internal error, a bug of RaftMQ",
-        "see the node's log; it is unknown whether the request was carried out");
+        "see the node's log; it is unknown whether the request was executed");
 
     /// <summary>All reasons, in the order of the documentation.</summary>
     public static IReadOnlyList<Reason> All { get; } =

@@ -12,7 +12,7 @@ internal sealed class BodyReservation(BodyBudget budget) : IBodyReservation
         long counted = BodyBudget.CountedBytes(bytes);
         if (!budget.TryRaise(0, counted))
         {
-            return new LimitReached(NodeLimit.PoppedBytes, budget.Limit);
+            return new LimitReached(NodeLimit.ReceivedBytes, budget.Limit);
         }
 
         _bytes = counted;

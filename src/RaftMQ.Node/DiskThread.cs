@@ -12,7 +12,7 @@ internal sealed class DiskThread(
     string name, IDiskWorker worker, bool isUrgent, Inbox<ReplicaInput> replica, Func<long> gauge, Action<Exception> onFailure)
 {
     private readonly Inbox<DiskWork> _inbox = new(isUrgent);
-    private readonly List<DiskAnswer> _answers = [];
+    private readonly List<DiskResult> _results = [];
     private readonly BackgroundTimer _timer = new(Environment.TickCount64);
     private DiskThread? _other;
     private Thread? _thread;
@@ -56,11 +56,11 @@ internal sealed class DiskThread(
                 }
 
                 bool hasWork = hasMore || work.Count > 0;
-                worker.Do(work, _answers);
+                worker.Do(work, _results);
                 work.Clear();
                 Deliver();
 
-                hasMore = worker.WorkInBackground(_timer.Update(Environment.TickCount64, hasWork), _answers);
+                hasMore = worker.WorkInBackground(_timer.Update(Environment.TickCount64, hasWork), _results);
                 Volatile.Write(ref _gauge, gauge());
                 Deliver();
             }
@@ -73,18 +73,18 @@ internal sealed class DiskThread(
 
     private void Deliver()
     {
-        foreach (DiskAnswer answer in _answers)
+        foreach (DiskResult result in _results)
         {
-            if (answer.Input is { } input)
+            if (result.Input is { } input)
             {
                 replica.Post(input);
             }
             else
             {
-                _other!.Post(answer.Message!);
+                _other!.Post(result.Message!);
             }
         }
 
-        _answers.Clear();
+        _results.Clear();
     }
 }

@@ -23,7 +23,7 @@ public interface IQueueService
 
     /// <summary>
     /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
-    /// count against <see cref="NodeOptions.MaxPoppedBytes"/> until <see cref="Release"/> is called.
+    /// count against <see cref="NodeOptions.MaxReceivedBytes"/> until <see cref="Release"/> is called.
     /// </summary>
     /// <param name="request">Its bytes must not change afterwards.</param>
     /// <param name="cancellation">Drops a request that was not sent to the leader yet. Messages that a receive gets after the
@@ -59,7 +59,7 @@ public interface IQueueService
     /// <summary>Reads messages with their payloads, and leaves them in their queue.</summary>
     /// <param name="find">Runs on the replica thread. It must be fast, change nothing, and select a few MiB at most.</param>
     /// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is linearizable.</param>
-    ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
+    ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation);
 
     /// <summary>

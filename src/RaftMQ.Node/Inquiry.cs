@@ -5,7 +5,7 @@ namespace RaftMQ.Node;
 
 /// <summary>A question to another node, or the reply. The replica never sees inquiries.</summary>
 /// <param name="Number">The id of the question. The reply repeats the id.</param>
-/// <param name="IsAnswer">Whether this is the reply.</param>
+/// <param name="IsResponse">Whether this is the reply.</param>
 /// <param name="Body">The question or the reply.</param>
-public sealed record Inquiry(ServerId From, ServerId To, ulong Number, bool IsAnswer, ReadOnlyMemory<byte> Body)
+public sealed record Inquiry(ServerId From, ServerId To, ulong Number, bool IsResponse, ReadOnlyMemory<byte> Body)
     : PeerMessage(From, To);

@@ -17,7 +17,7 @@ public enum NodeEndReason
     DiskFailed,
 
     /// <summary>An internal error: an invariant did not hold.</summary>
-    Defect,
+    InternalError,
 
     /// <summary>Applying a committed entry has thrown. <see cref="NodeEnd.FailedEntry"/> says which.</summary>
     EntryFailed,

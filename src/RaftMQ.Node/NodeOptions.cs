@@ -42,7 +42,7 @@ public sealed record NodeOptions
     public long MaxRequestBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>The most bytes of large messages that are on their way to the clients of this node.</summary>
-    public long MaxPoppedBytes { get; init; } = 64L * 1024 * 1024;
+    public long MaxReceivedBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>The largest size of the data folder; null for the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }

@@ -12,7 +12,7 @@ namespace RaftMQ.Node;
 public sealed class PeerInquiries
 {
     /// <summary>The most questions that are handled at a time. Further questions are dropped.</summary>
-    private const int MaxAnswers = 256;
+    private const int MaxResponses = 256;
 
     private readonly IPeerNetwork _network;
     private readonly Func<ServerIdentity> _self;
@@ -22,13 +22,13 @@ public sealed class PeerInquiries
 
     /// <summary>Starts at random, so that no reply to a previous process matches.</summary>
     private ulong _lastNumber = (ulong)Random.Shared.NextInt64();
-    private int _answering;
+    private int _responding;
 
     internal PeerInquiries(IPeerNetwork network, Func<ServerIdentity> self, ILogger logger) =>
         (_network, _self, _logger) = (network, self, logger);
 
     /// <summary>Handles a question, on the thread pool. While this is null, no question gets a reply.</summary>
-    public Func<ReadOnlyMemory<byte>, Task<byte[]>>? Answer { get; set; }
+    public Func<ReadOnlyMemory<byte>, Task<byte[]>>? Responder { get; set; }
 
     /// <summary>Sends a question to another node, and waits for the reply.</summary>
     /// <returns>The reply. Null if the question was not sent. Empty after a timeout, or if the link broke.</returns>
@@ -40,16 +40,16 @@ public sealed class PeerInquiries
         }
 
         ulong number = Interlocked.Increment(ref _lastNumber);
-        var answer = new TaskCompletionSource<ReadOnlyMemory<byte>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _waiting[(server, number)] = answer;
+        var response = new TaskCompletionSource<ReadOnlyMemory<byte>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _waiting[(server, number)] = response;
         try
         {
-            if (!_network.TrySend(new Inquiry(_self().Server, server, number, IsAnswer: false, question)))
+            if (!_network.TrySend(new Inquiry(_self().Server, server, number, IsResponse: false, question)))
             {
                 return null;
             }
 
-            return await answer.Task.WaitAsync(timeout).ConfigureAwait(false);
+            return await response.Task.WaitAsync(timeout).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -66,11 +66,11 @@ public sealed class PeerInquiries
     internal void OnLinkDown(ServerId server)
     {
         _linked.TryRemove(KeyValuePair.Create(server.Node, server));
-        foreach (((ServerId asked, _), TaskCompletionSource<ReadOnlyMemory<byte>> answer) in _waiting)
+        foreach (((ServerId asked, _), TaskCompletionSource<ReadOnlyMemory<byte>> response) in _waiting)
         {
             if (asked == server)
             {
-                answer.TrySetResult(ReadOnlyMemory<byte>.Empty);
+                response.TrySetResult(ReadOnlyMemory<byte>.Empty);
             }
         }
     }
@@ -83,31 +83,31 @@ public sealed class PeerInquiries
             return;
         }
 
-        if (inquiry.IsAnswer)
+        if (inquiry.IsResponse)
         {
             _waiting.GetValueOrDefault((inquiry.From, inquiry.Number))?.TrySetResult(inquiry.Body);
         }
-        else if (Answer is { } answer && Volatile.Read(ref _answering) < MaxAnswers)
+        else if (Responder is { } response && Volatile.Read(ref _responding) < MaxResponses)
         {
-            Interlocked.Increment(ref _answering);
-            _ = Task.Run(() => AnswerAsync(inquiry, answer));
+            Interlocked.Increment(ref _responding);
+            _ = Task.Run(() => RespondAsync(inquiry, response));
         }
     }
 
-    private async Task AnswerAsync(Inquiry question, Func<ReadOnlyMemory<byte>, Task<byte[]>> answer)
+    private async Task RespondAsync(Inquiry question, Func<ReadOnlyMemory<byte>, Task<byte[]>> response)
     {
         try
         {
-            byte[] body = await answer(question.Body).ConfigureAwait(false);
-            _network.TrySend(new Inquiry(question.To, question.From, question.Number, IsAnswer: true, body));
+            byte[] body = await response(question.Body).ConfigureAwait(false);
+            _network.TrySend(new Inquiry(question.To, question.From, question.Number, IsResponse: true, body));
         }
-        catch (Exception defect)
+        catch (Exception damage)
         {
-            Log.InquiryFailed(_logger, defect, question.From.Node.Value);
+            Log.InquiryFailed(_logger, damage, question.From.Node.Value);
         }
         finally
         {
-            Interlocked.Decrement(ref _answering);
+            Interlocked.Decrement(ref _responding);
         }
     }
 }

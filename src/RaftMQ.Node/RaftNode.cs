@@ -58,7 +58,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _network = network;
         _logger = logger;
         _report = report;
-        _popped = new BodyBudget(options.MaxPoppedBytes);
+        _popped = new BodyBudget(options.MaxReceivedBytes);
         _status = new StatusPublisher(options.Node);
         Inquiries = new PeerInquiries(network, () => Status.Identity, logger);
     }
@@ -103,16 +103,16 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             });
         }
 
-        BodyReservation? reservation = request.Kind == OperationKind.Take ? new BodyReservation(_popped) : null;
+        BodyReservation? reservation = request.Kind == OperationKind.Receive ? new BodyReservation(_popped) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
         ValueTask<OperationResult> result = PostLimitedAsync(operation, bytes, cancellation);
         return reservation is null ? result : SettleAsync(reservation, result);
 
-        static async ValueTask<OperationResult> SettleAsync(BodyReservation reservation, ValueTask<OperationResult> take)
+        static async ValueTask<OperationResult> SettleAsync(BodyReservation reservation, ValueTask<OperationResult> receive)
         {
-            OperationResult taken = await take.ConfigureAwait(false);
-            reservation.Settle(taken);
-            return taken;
+            OperationResult received = await receive.ConfigureAwait(false);
+            reservation.Settle(received);
+            return received;
         }
     }
 
@@ -141,7 +141,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             : PostAsync(new PendingRead<TValue>(read) { IsLocal = true }, cancellation);
 
     /// <inheritdoc/>
-    public ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
+    public ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
         PostLimitedAsync(new PendingMessages(find, isLocal), 0, cancellation);
 

@@ -192,7 +192,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         StorageFailedException or IOException => new NodeEnd(
             NodeEndReason.DiskFailed,
             $"the disk under {_files.Description} failed: {failure.Message}; repair the disk, then start again"),
-        _ => new NodeEnd(NodeEndReason.Defect, failure.ToString()),
+        _ => new NodeEnd(NodeEndReason.InternalError, failure.ToString()),
     };
 
     private void OnDiskFailure(Exception failure)

@@ -58,7 +58,7 @@ internal sealed class ReplicaSupervisor(
         }
         catch (Exception e)
         {
-            return new NodeEnd(NodeEndReason.Defect, e.ToString());
+            return new NodeEnd(NodeEndReason.InternalError, e.ToString());
         }
     }
 

@@ -3,7 +3,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Queues;
 
 /// <summary>A binding.</summary>
-/// <param name="Number">Its number. A binding that is removed and added again has another.</param>
+/// <param name="Id">Its number. A binding that is removed and added again has another.</param>
 /// <param name="VirtualHost">The number of its virtual host.</param>
 /// <param name="Exchange">The exchange that it leads from.</param>
 /// <param name="Target">The name of the queue or exchange that it leads to.</param>
@@ -11,7 +11,7 @@ namespace RaftMQ.Queues;
 /// <param name="RoutingKey">The routing key, or the pattern of a topic exchange.</param>
 /// <param name="Arguments">What a headers exchange compares.</param>
 public sealed record BindingInfo(
-    uint Number,
+    uint Id,
     uint VirtualHost,
     Utf8Text Exchange,
     Utf8Text Target,

@@ -45,7 +45,7 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     internal bool NamesAlternate => HasEmptyAlternate || !Alternate.IsEmpty;
 
     /// <summary>Whether another declaration describes the same exchange. Between two protocols, only the effects count.</summary>
-    internal bool Fits(in ExchangeSettings other) =>
+    internal bool Matches(in ExchangeSettings other) =>
         (Type, AutoDelete, IsInternal, Alternate) == (other.Type, other.AutoDelete, other.IsInternal, other.Alternate)
         && (Durable is null || other.Durable is null
             || (Durable, IsDelayed, HasEmptyAlternate) == (other.Durable, other.IsDelayed, other.HasEmptyAlternate));

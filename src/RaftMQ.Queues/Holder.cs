@@ -27,21 +27,21 @@ public static class Holder
     /// </summary>
     public const ulong Retried = 5;
 
-    private const ulong TakeBit = 1UL << 63;
+    private const ulong ReceiveBit = 1UL << 63;
     private const int PlaceBits = 10;
 
     /// <summary>The id of a consumer or session.</summary>
     /// <param name="run">The run of its node.</param>
-    /// <param name="number">Its number within the run, from 1.</param>
-    public static ulong Of(uint run, uint number) => ((ulong)run << 32) | number;
+    /// <param name="id">Its number within the run, from 1.</param>
+    public static ulong Of(uint run, uint id) => ((ulong)run << 32) | id;
 
     /// <summary>The id of a take that names no consumer.</summary>
     /// <param name="index">The log index of its entry.</param>
     /// <param name="place">The place of its request in the entry, from 0.</param>
-    public static ulong OfTake(ulong index, int place) => TakeBit | (index << PlaceBits) | (uint)place;
+    public static ulong OfReceive(ulong index, int place) => ReceiveBit | (index << PlaceBits) | (uint)place;
 
     /// <summary>Whether it is a take that names no consumer.</summary>
-    public static bool IsTake(ulong holder) => (holder & TakeBit) != 0;
+    public static bool IsReceive(ulong holder) => (holder & ReceiveBit) != 0;
 
     /// <summary>Whether nobody has the message; also for 0, a ready one.</summary>
     public static bool IsNobody(ulong holder) => holder <= Retried;

@@ -12,10 +12,10 @@ public readonly record struct Message : IPageValue
     public const int MaxFailures = (1 << FailureBits) - 1;
 
     /// <summary>The highest number of a delivery. The next one has the number 1 again.</summary>
-    public const int MaxHandOuts = (1 << HandOutBits) - 1;
+    public const int MaxDeliveryCount = (1 << DeliveryCountBits) - 1;
 
     /// <summary>The latest log time that fits, in milliseconds.</summary>
-    public const long MaxTimeMs = (1L << (64 - HandOutBits)) - 1;
+    public const long MaxTimeMs = (1L << (64 - DeliveryCountBits)) - 1;
 
     /// <summary>The highest log index that fits. At 100,000 entries a second it is reached after 89 years.</summary>
     internal const ulong MaxEntry = (1UL << (64 - PriorityBits - FlagBits)) - 1;
@@ -29,7 +29,7 @@ public readonly record struct Message : IPageValue
     /// <summary>The bits of <see cref="FailuresAndFlags"/>.</summary>
     internal const int FailureAndFlagBits = FailureBits + FlagBits;
 
-    private const int HandOutBits = 21;
+    private const int DeliveryCountBits = 21;
     private const int SizeBits = 25;
     private const int HeadBits = 19;
     private const int FailureBits = 20;
@@ -42,7 +42,7 @@ public readonly record struct Message : IPageValue
     {
         EntryWord = ((entry << PriorityBits) | priority) << FlagBits;
         PlaceWord = (((ulong)offset << HeadBits) | (length - bodyLength)) << FailureBits;
-        TimeWord = (ulong)publishedMs << HandOutBits;
+        TimeWord = (ulong)publishedMs << DeliveryCountBits;
         BodyWord = bodyLength;
     }
 
@@ -51,7 +51,7 @@ public readonly record struct Message : IPageValue
     {
         None = 0,
 
-        /// <summary>The receipt of the last hand-out was used, and is no longer valid.</summary>
+        /// <summary>The receipt of the last delivery was used, and is no longer valid.</summary>
         ReceiptClosed = 1,
 
         /// <summary>It was handed out as the only message of its consumer.</summary>
@@ -92,10 +92,10 @@ public readonly record struct Message : IPageValue
     /// The log time from which it could be handed out first, in milliseconds: its publish, or the
     /// end of its delay.
     /// </summary>
-    public long PublishedMs => (long)(TimeWord >> HandOutBits);
+    public long PublishedMs => (long)(TimeWord >> DeliveryCountBits);
 
     /// <summary>How often it has been handed out. This is the number of its last receipt.</summary>
-    public int HandOuts => (int)(TimeWord & MaxHandOuts);
+    public int DeliveryCount => (int)(TimeWord & MaxDeliveryCount);
 
     /// <summary>
     /// The log time after which it has expired by its own time to live, in milliseconds; 0 if it
@@ -106,10 +106,10 @@ public readonly record struct Message : IPageValue
     /// <summary>How often it has failed since it was published or redriven.</summary>
     public int Failures => (int)(PlaceWord & MaxFailures);
 
-    /// <summary>Whether a consumer may have seen it before this hand-out.</summary>
+    /// <summary>Whether a consumer may have seen it before this delivery.</summary>
     public bool IsRedelivered => Has(Flag.Redelivered);
 
-    /// <summary>Whether the receipt of its last hand-out can no longer be used.</summary>
+    /// <summary>Whether the receipt of its last delivery can no longer be used.</summary>
     public bool IsReceiptClosed => Has(Flag.ReceiptClosed);
 
     /// <summary>Whether it was handed out as the only message of its consumer.</summary>
@@ -150,14 +150,14 @@ public readonly record struct Message : IPageValue
     private ulong BodyWord { get; init; }
 
     /// <summary>A message that was just published, with what a snapshot has besides.</summary>
-    internal Message Restored(int handOuts, uint failuresAndFlags) =>
-        WithHandOuts(handOuts).WithFailures((int)(failuresAndFlags >> FlagBits)).WithFlags(Flag.None, (Flag)failuresAndFlags);
+    internal Message Restored(int deliveryCount, uint failuresAndFlags) =>
+        WithDeliveryCount(deliveryCount).WithFailures((int)(failuresAndFlags >> FlagBits)).WithFlags(Flag.None, (Flag)failuresAndFlags);
 
     /// <summary>The message as a dead letter that waits.</summary>
     internal Message DeadOf(DeathReason reason) => WithFlags(Flag.Reason, (Flag)((int)(reason - 1) << ReasonShift));
 
-    /// <summary>The message after one more hand-out, with a new receipt.</summary>
-    internal Message HandedOut(Flag flags) => WithHandOuts(HandOuts == MaxHandOuts ? 1 : HandOuts + 1)
+    /// <summary>The message after one more delivery, with a new receipt.</summary>
+    internal Message Delivered(Flag flags) => WithDeliveryCount(DeliveryCount == MaxDeliveryCount ? 1 : DeliveryCount + 1)
         .WithFlags(Flag.ReceiptClosed | Flag.Alone | Flag.RemoveAtDeadline, flags);
 
     /// <summary>The same content as a new message of another queue.</summary>
@@ -166,7 +166,7 @@ public readonly record struct Message : IPageValue
 
     /// <summary>The message without a time to live of its own, as if it was published now.</summary>
     internal Message PublishedAgain(long nowMs) =>
-        this with { TimeWord = ((ulong)nowMs << HandOutBits) | (uint)HandOuts, BodyWord = BodyLength };
+        this with { TimeWord = ((ulong)nowMs << DeliveryCountBits) | (uint)DeliveryCount, BodyWord = BodyLength };
 
     /// <summary>The message after its hold has ended.</summary>
     internal Message Returned(Flag flags) => WithFlags(Flag.Alone | Flag.RemoveAtDeadline, flags);
@@ -181,7 +181,7 @@ public readonly record struct Message : IPageValue
     /// <summary>The log time after which it has expired by its own time to live or by this one, in milliseconds.</summary>
     internal long DeadlineMs(long? timeToLiveMs) => PublishedMs + ExpiringWithin(timeToLiveMs).TimeToLiveMs ?? long.MaxValue;
 
-    private Message WithHandOuts(int handOuts) => this with { TimeWord = (TimeWord & ~(ulong)MaxHandOuts) | (uint)handOuts };
+    private Message WithDeliveryCount(int deliveryCount) => this with { TimeWord = (TimeWord & ~(ulong)MaxDeliveryCount) | (uint)deliveryCount };
 
     private Message WithFlags(Flag cleared, Flag set) => this with { EntryWord = (EntryWord & ~(ulong)cleared) | (ulong)set };
 

@@ -28,7 +28,7 @@ public readonly record struct MessageCounts
     public long Bytes { get; init; }
 
     /// <summary>
-    /// The hand-outs in the whole cluster since this engine was created or restored. Snapshots and
+    /// The deliveries in the whole cluster since this engine was created or restored. Snapshots and
     /// the state hash do not contain it, so nodes agree only on how fast it grows.
     /// </summary>
     public long Delivered { get; init; }

@@ -47,7 +47,7 @@ public sealed class QueueEngine
     public int QueueCount => _state.Queues.Count;
 
     /// <summary>No queue has had this number or a higher one, unless the numbers have wrapped after 2³² queues.</summary>
-    public uint NextQueueNumber => _state.Queues.NextNumber;
+    public uint NextQueueId => _state.Queues.NextId;
 
     /// <summary>The messages of all queues, whoever holds them. The remains of deleted queues do not count.</summary>
     public long MessageCount => Used(Resource.Messages) - _state.Queues.Remains.Sum(queue => queue.Messages.Count);
@@ -206,10 +206,10 @@ public sealed class QueueEngine
         {
             foreach (StoredMessage letter in queue.Messages.HeldBy(Holder.DeadLetter))
             {
-                yield return new Delivery(letter.Holder, queue.Number, letter.Position, letter.Message);
+                yield return new Delivery(letter.Holder, queue.Id, letter.Position, letter.Message);
             }
 
-            queue = _state.Queues.NextWithoutHeaders(virtualHost, queue.Number) is var next && next != first ? next : null;
+            queue = _state.Queues.NextWithoutHeaders(virtualHost, queue.Id) is var next && next != first ? next : null;
         }
     }
 
@@ -217,23 +217,23 @@ public sealed class QueueEngine
     public IEnumerable<RunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);
 
     /// <summary>A run, or null if it is not the last one of its node.</summary>
-    public RunInfo? FindRun(uint number) => _state.Runs.FindRun(number);
+    public RunInfo? FindRun(uint id) => _state.Runs.FindRun(id);
 
     /// <summary>The name of a queue, or null if there is none with this number.</summary>
-    public QueueName? NameOfQueue(uint number) => _state.Queues.Find(number)?.Name;
+    public QueueName? NameOfQueue(uint id) => _state.Queues.Find(id)?.Name;
 
     /// <summary>A queue, or null if there is none of this name.</summary>
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 
     /// <summary>The name of the queue with this number, or null if there is none.</summary>
-    public QueueName? NameOf(uint number) => _state.Queues.Find(number)?.Name;
+    public QueueName? NameOf(uint id) => _state.Queues.Find(id)?.Name;
 
     /// <summary>The settings of the queue with this number, or null if there is none.</summary>
-    public QueueSettings? SettingsOf(uint number) => _state.Queues.Find(number)?.Settings;
+    public QueueSettings? SettingsOf(uint id) => _state.Queues.Find(id)?.Settings;
 
     /// <summary>
-    /// Whether a request with this key would be answered from memory, and not be carried out. Only
-    /// a take whose messages are all settled is carried out again.
+    /// Whether a request with this key would be answered from memory, and not be executed. Only
+    /// a take whose messages are all settled is executed again.
     /// </summary>
     public bool HasRequestKey(ReadOnlySpan<byte> key) => _state.RequestKeys.TryGet(KeyHash.Of(key), _state.NowMs, out _);
 
@@ -241,10 +241,10 @@ public sealed class QueueEngine
     /// Whether a take would find a message, unless all have expired. A node asks this for its long
     /// polls after each entry.
     /// </summary>
-    public bool CanTakeFrom(QueueName name) => HasMessagesForTakes(_state.Queues.Find(name));
+    public bool CanReceiveFrom(QueueName name) => HasMessagesToReceive(_state.Queues.Find(name));
 
     /// <summary>As the other overload, for a queue with this number.</summary>
-    public bool CanTakeFrom(uint number) => HasMessagesForTakes(_state.Queues.Find(number));
+    public bool CanReceiveFrom(uint id) => HasMessagesToReceive(_state.Queues.Find(id));
 
     /// <summary>
     /// All queues in the order of their numbers. Apply nothing while you read them.
@@ -330,7 +330,7 @@ public sealed class QueueEngine
     public bool IsHeldBy(in Delivery delivery) =>
         _state.Queues.Find(delivery.Queue)?.Messages.TryGet(delivery.Position, out StoredMessage stored) == true
             && stored.Holder == delivery.Holder
-            && stored.Message.HandOuts == delivery.Message.HandOuts;
+            && stored.Message.DeliveryCount == delivery.Message.DeliveryCount;
 
     /// <summary>How a message came into its queue; null if by the name of the queue.</summary>
     public Origin? OriginOf(QueueName name, in StoredMessage stored) =>
@@ -390,6 +390,6 @@ public sealed class QueueEngine
         (_state, _rules, _hash) = (state, new RequestRules(state, _scope), new StateHash(state));
     }
 
-    private static bool HasMessagesForTakes(Queue? queue) =>
+    private static bool HasMessagesToReceive(Queue? queue) =>
         queue is not null && queue.Messages.Ready + queue.Messages.Isolated > 0;
 }

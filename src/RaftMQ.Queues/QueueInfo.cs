@@ -1,7 +1,7 @@
 namespace RaftMQ.Queues;
 
 /// <summary>A queue at one moment.</summary>
-/// <param name="Number">Its number. A queue that is deleted and declared again has another.</param>
+/// <param name="Id">Its number. A queue that is deleted and declared again has another.</param>
 /// <param name="Name">Its name.</param>
 /// <param name="Settings">The settings in force.</param>
 /// <param name="Owner">The session that has it alone, or 0.</param>
@@ -9,7 +9,7 @@ namespace RaftMQ.Queues;
 /// <param name="Consumers">How many consumers it has, also cancelled ones that still hold
 /// messages.</param>
 public sealed record QueueInfo(
-    uint Number,
+    uint Id,
     QueueName Name,
     QueueSettings Settings,
     ulong Owner,

@@ -1,9 +1,9 @@
 namespace RaftMQ.Queues;
 
 /// <summary>A virtual host. Queues and exchanges of different ones never meet.</summary>
-/// <param name="Number">Its number; 0 for the default one.</param>
+/// <param name="Id">Its number; 0 for the default one.</param>
 /// <param name="Name">Its name.</param>
-public readonly record struct VirtualHostInfo(uint Number, Utf8Text Name)
+public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
 {
     /// <summary>The limits that an operator has set for it.</summary>
     public ResourceLimits Limits { get => field ?? ResourceLimits.None; init; } = ResourceLimits.None;

@@ -18,18 +18,18 @@ public sealed class FrameworkFeatureTests
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(nodes: 3);
         await using IConnection asking = await cluster.ConnectAsync(1);
-        await using IConnection answering = await cluster.ConnectAsync(2);
+        await using IConnection responding = await cluster.ConnectAsync(2);
         await using IChannel question = await asking.CreateChannelAsync();
-        await using IChannel answer = await answering.CreateChannelAsync();
+        await using IChannel response = await responding.CreateChannelAsync();
         await question.QueueDeclareAsync("questions", durable: true, exclusive: false, autoDelete: false);
-        var server = new AsyncEventingBasicConsumer(answer);
-        server.ReceivedAsync += async (_, asked) => await answer.BasicPublishAsync(
+        var server = new AsyncEventingBasicConsumer(response);
+        server.ReceivedAsync += async (_, asked) => await response.BasicPublishAsync(
             "",
             asked.BasicProperties.ReplyTo!,
             mandatory: true,
             new BasicProperties { CorrelationId = asked.BasicProperties.CorrelationId },
             "42"u8.ToArray());
-        await answer.BasicConsumeAsync("questions", autoAck: true, server);
+        await response.BasicConsumeAsync("questions", autoAck: true, server);
         var reply = new TaskCompletionSource<string>();
         var client = new AsyncEventingBasicConsumer(question);
         client.ReceivedAsync += (_, got) =>
@@ -73,7 +73,7 @@ public sealed class FrameworkFeatureTests
     }
 
     [Fact]
-    public async Task A_transaction_is_carried_out_whole_or_not_at_all()
+    public async Task A_transaction_is_executed_whole_or_not_at_all()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         await using IConnection connection = await cluster.ConnectAsync();

@@ -3,6 +3,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Amqp.Tests;
 

@@ -7,7 +7,7 @@ namespace RaftMQ.Amqp.Tests;
 /// <summary>A client that sends bytes without waiting for answers.</summary>
 internal static class RawClient
 {
-    private const int LongestAnswer = 64 * 1024;
+    private const int LongestResponse = 64 * 1024;
 
     /// <summary>The frames of a client that logs in and opens channel 1.</summary>
     public static FrameWriter WithChannel(
@@ -46,14 +46,14 @@ internal static class RawClient
         using var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", cluster.PortOf(1));
         NetworkStream stream = client.GetStream();
-        byte[] answer = new byte[LongestAnswer];
+        byte[] response = new byte[LongestResponse];
         int received = 0;
         try
         {
             await stream.WriteAsync(bytes);
             client.Client.Shutdown(SocketShutdown.Send);
             int read;
-            while ((read = await stream.ReadAsync(answer.AsMemory(received))) > 0)
+            while ((read = await stream.ReadAsync(response.AsMemory(received))) > 0)
             {
                 received += read;
             }
@@ -63,14 +63,14 @@ internal static class RawClient
             // The server has closed the connection while we sent.
         }
 
-        if (answer.AsSpan().StartsWith("AMQP"u8))
+        if (response.AsSpan().StartsWith("AMQP"u8))
         {
             return "the header of the protocol";
         }
 
         string last = "";
-        var rest = new System.Buffers.ReadOnlySequence<byte>(answer, 0, received);
-        while (Frame.TryRead(ref rest, LongestAnswer, out Frame frame))
+        var rest = new System.Buffers.ReadOnlySequence<byte>(response, 0, received);
+        while (Frame.TryRead(ref rest, LongestResponse, out Frame frame))
         {
             if (frame.Type == FrameType.Method)
             {

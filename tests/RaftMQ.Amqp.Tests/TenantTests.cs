@@ -4,6 +4,7 @@ using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Amqp.Tests;

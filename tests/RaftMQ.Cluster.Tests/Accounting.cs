@@ -12,7 +12,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <param name="cluster">The cluster under test.</param>
 /// <param name="topic">The topic that the clients use.</param>
 /// <param name="messageBytes">The length of each message.</param>
-/// <param name="keyedPops">Whether pops have keys, so that a pop without an answer can be retried.
+/// <param name="keyedPops">Whether pops have keys, so that a pop without a response can be retried.
 /// Without keys no node may be killed.</param>
 /// <param name="nodes">The nodes that the clients use, or null for all.</param>
 /// <param name="requestRate">The request rate, or null for as fast as possible. With a rate, each
@@ -28,8 +28,8 @@ internal sealed class Accounting(
     private readonly IReadOnlyList<NodeClient> _nodes = nodes ?? cluster.Nodes;
     private readonly ConcurrentDictionary<string, string> _outcomes = [];
     private readonly ConcurrentBag<List<string>> _consumed = [];
-    private readonly List<string> _handedOut = [];
-    private readonly ConcurrentDictionary<string, bool> _unanswered = [];
+    private readonly List<string> _delivered = [];
+    private readonly ConcurrentDictionary<string, bool> _inFlight = [];
     private readonly ConcurrentDictionary<NodeClient, bool> _excluded = [];
     private int _producers;
     private int _consumers;
@@ -59,7 +59,7 @@ internal sealed class Accounting(
     public async Task ExcludeAsync(NodeClient node)
     {
         _excluded[node] = true;
-        await Failures.UntilAnsweredAsync(node);
+        await Failures.UntilRespondedAsync(node);
     }
 
     /// <summary>Lets clients use the node again.</summary>
@@ -119,17 +119,17 @@ internal sealed class Accounting(
     /// Pops a message at this node, or at another node if this one cannot return it.
     /// </summary>
     public async Task PopAtAsync(NodeClient node) =>
-        _handedOut.Add(
-            await PopWithRetryAsync($"at-{_handedOut.Count}", node) ?? throw new InvalidOperationException("the topic is empty"));
+        _delivered.Add(
+            await PopWithRetryAsync($"at-{_delivered.Count}", node) ?? throw new InvalidOperationException("the topic is empty"));
 
     /// <summary>Pops all remaining messages and compares them with the published ones.</summary>
     public async Task VerifyAsync()
     {
-        _consumed.Add(_handedOut);
+        _consumed.Add(_delivered);
         var popped = _consumed.SelectMany(messages => messages).ToList();
 
         // A message that was popped in a lost answer is still stored under the key of the pop.
-        foreach (string key in _unanswered.Keys)
+        foreach (string key in _inFlight.Keys)
         {
             if (await PopWithRetryAsync(key) is { } message)
             {
@@ -206,7 +206,7 @@ internal sealed class Accounting(
         }
     }
 
-    private static string OutcomeOf(Answer answer) => answer.IsDone ? Acked : answer.MayHaveHappened ? Unknown : NotDone;
+    private static string OutcomeOf(NodeResponse response) => response.IsDone ? Acked : response.MayHaveHappened ? Unknown : NotDone;
 
     /// <summary>Publishes with a key, and retries on any node until the outcome is known.</summary>
     private async Task<string> PublishWithKeyAsync(string message, NodeChoice nodeChoice)
@@ -239,12 +239,12 @@ internal sealed class Accounting(
     {
         while (!stop.IsCancellationRequested)
         {
-            _unanswered[key] = true;
+            _inFlight[key] = true;
             try
             {
                 if ((await nodeChoice.AskAsync(node => node.PopAsync(topic, key))).Message is { } message)
                 {
-                    _unanswered.TryRemove(key, out _);
+                    _inFlight.TryRemove(key, out _);
                     return Counted(message);
                 }
             }
@@ -259,16 +259,16 @@ internal sealed class Accounting(
 
     private async Task<string?> PopOnceAsync(NodeChoice nodeChoice)
     {
-        Answer answer = await nodeChoice.AskAsync(node => node.PopAsync(topic));
-        answer.MayHaveHappened.ShouldBeFalse("a pop without a key always gets an answer");
-        return answer.Message is { } message ? Counted(message) : null;
+        NodeResponse response = await nodeChoice.AskAsync(node => node.PopAsync(topic));
+        response.MayHaveHappened.ShouldBeFalse("a pop without a key always gets an answer");
+        return response.Message is { } message ? Counted(message) : null;
     }
 
     /// <summary>Pops at any running node and retries while nodes fail.</summary>
     /// <returns>The message, or null if the topic is empty.</returns>
     private async Task<string?> PopWithRetryAsync(string? key, NodeClient? first = null)
     {
-        Answer? answer = null;
+        NodeResponse? response = null;
         int attempt = 0;
         await Eventually.TrueAsync(
             async () =>
@@ -276,8 +276,8 @@ internal sealed class Accounting(
                 try
                 {
                     NodeClient[] running = [.. cluster.Running];
-                    answer = await (first ?? running[attempt++ % running.Length]).PopAsync(topic, key);
-                    return answer.IsServed;
+                    response = await (first ?? running[attempt++ % running.Length]).PopAsync(topic, key);
+                    return response.IsServed;
                 }
                 catch (Exception gone) when (gone is HttpRequestException or OperationCanceledException or IOException)
                 {
@@ -288,8 +288,8 @@ internal sealed class Accounting(
                     first = null;
                 }
             },
-            () => $"no further message is delivered: {answer}\n" + cluster.Outputs());
-        return answer!.Message is { } message ? Counted(message) : null;
+            () => $"no further message is delivered: {response}\n" + cluster.Outputs());
+        return response!.Message is { } message ? Counted(message) : null;
     }
 
     private async Task<bool> HasMoreThanAsync(int backlog, CancellationToken stop)

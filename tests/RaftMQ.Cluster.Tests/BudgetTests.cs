@@ -16,7 +16,7 @@ public sealed class BudgetTests
     /// After consumption the node must accept at least this many messages. It could accept more,
     /// but a node reports free space in whole segments.
     /// </summary>
-    private const int MinTaken = 20;
+    private const int MinReceived = 20;
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
@@ -34,10 +34,10 @@ public sealed class BudgetTests
         for (int round = 0; round < 2; round++)
         {
             await Eventually.TrueAsync(
-                async () => await MinFreeBytesAsync(cluster) >= MinTaken * (MessageBytes + 1_000), cluster.Outputs);
-            int taken = await FillAsync(cluster, asked);
-            taken.ShouldBeInRange(MinTaken, 160, $"round {round}\n{cluster.Outputs()}");
-            for (int i = 0; i < taken; i++)
+                async () => await MinFreeBytesAsync(cluster) >= MinReceived * (MessageBytes + 1_000), cluster.Outputs);
+            int received = await FillAsync(cluster, asked);
+            received.ShouldBeInRange(MinReceived, 160, $"round {round}\n{cluster.Outputs()}");
+            for (int i = 0; i < received; i++)
             {
                 (await PopAsync(cluster, asked)).Message.ShouldBe(MessageOf(i), cluster.Outputs());
             }
@@ -87,21 +87,21 @@ public sealed class BudgetTests
         const int Topics = 4_000;
         using var cluster = new ServeCluster(1, budgets: new { memoryBytes = MemoryBudget });
         NodeClient node = await cluster.StartAllAsync();
-        var refused = new List<Answer>();
+        var refused = new List<NodeResponse>();
         await Parallel.ForEachAsync(
             Enumerable.Range(0, Topics), new ParallelOptions { MaxDegreeOfParallelism = 32 }, async (i, _) =>
         {
-            if (refused.Count == 0 && await node.CreateAsync($"topic {i}") is { IsDone: false } answer)
+            if (refused.Count == 0 && await node.CreateAsync($"topic {i}") is { IsDone: false } response)
             {
                 lock (refused)
                 {
-                    refused.Add(answer);
+                    refused.Add(response);
                 }
             }
         });
 
         refused.ShouldNotBeEmpty();
-        refused.ShouldAllBe(answer => answer.Status == HttpStatusCode.InsufficientStorage && answer.Reason == "memory-full");
+        refused.ShouldAllBe(response => response.Status == HttpStatusCode.InsufficientStorage && response.Reason == "memory-full");
         refused[0].Body.ShouldContain($"{MemoryBudget} bytes of memory (budgets.memoryBytes)");
         (await node.PublishAsync("topic 0", "message")).Reason.ShouldBe("memory-full");
         (await node.PopAsync("topic 0")).Reason.ShouldBe("empty");
@@ -113,15 +113,15 @@ public sealed class BudgetTests
     /// A follower that has used its reserve also refuses pops, without effect. Then another node is
     /// asked.
     /// </summary>
-    private static async Task<Answer> PopAsync(ServeCluster cluster, NodeClient asked)
+    private static async Task<NodeResponse> PopAsync(ServeCluster cluster, NodeClient asked)
     {
-        Answer answer = await asked.PopAsync("orders");
+        NodeResponse response = await asked.PopAsync("orders");
         foreach (NodeClient other in cluster.Nodes.Where(node => node != asked))
         {
-            answer = answer.Reason == "disk-full" ? await other.PopAsync("orders") : answer;
+            response = response.Reason == "disk-full" ? await other.PopAsync("orders") : response;
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>The smallest free space that a node reports.</summary>
@@ -140,16 +140,16 @@ public sealed class BudgetTests
     {
         // The leader learns the free space of a follower with the next answer of that follower.
         await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", MessageOf(0))).IsDone, cluster.Outputs);
-        int taken = 1;
-        Answer answer;
-        while ((answer = await node.PublishAsync("orders", MessageOf(taken))).IsDone)
+        int received = 1;
+        NodeResponse response;
+        while ((response = await node.PublishAsync("orders", MessageOf(received))).IsDone)
         {
-            (++taken).ShouldBeLessThan(400);
+            (++received).ShouldBeLessThan(400);
         }
 
-        answer.Status.ShouldBe(HttpStatusCode.InsufficientStorage, answer.Body);
-        answer.Reason.ShouldBeOneOf("disk-full", "nodes-full");
-        answer.Body.ShouldContain("budgets.diskBytes");
+        response.Status.ShouldBe(HttpStatusCode.InsufficientStorage, response.Body);
+        response.Reason.ShouldBeOneOf("disk-full", "nodes-full");
+        response.Body.ShouldContain("budgets.diskBytes");
         foreach (NodeClient each in cluster.Nodes)
         {
             ServeCluster.FolderBytesOf(cluster.DataOf(each.Id)).ShouldBeLessThanOrEqualTo(DiskBudget);
@@ -157,12 +157,12 @@ public sealed class BudgetTests
                 async () =>
                     await each.ReportAsync() is { } report && report.UsedOf("budgets.diskBytes") is > DiskBudget / 2
                     and <= DiskBudget,
-                () => $"refused after {taken}: {answer.Body}; one of three nodes may be behind only "
+                () => $"refused after {received}: {response.Body}; one of three nodes may be behind only "
                 + $"briefly\n{cluster.Outputs()}");
         }
 
         (await node.TopicsAsync()).Body.ShouldContain("orders");
-        return taken;
+        return received;
     }
 
     private static string MessageOf(int number) => $"message {number} ".PadRight(MessageBytes, 'x');

@@ -42,23 +42,23 @@ public sealed class ClassroomTests : IDisposable
         long listening = Stopwatch.GetTimestamp();
         await LeaderAsync();
         Stopwatch.GetElapsedTime(listening).ShouldBeLessThan(LeaderWithin);
-        (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Answer.Status.ShouldBe(HttpStatusCode.Created);
+        (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Response.Status.ShouldBe(HttpStatusCode.Created);
     }
 
     [CiFact]
     public async Task Followers_refuse_requests_and_name_the_leader()
     {
         await StartAllAsync(3);
-        (await AskTheLeaderAsync(node => node.CreateAsync("orders"))).Answer.Status.ShouldBe(HttpStatusCode.Created);
+        (await AskTheLeaderAsync(node => node.CreateAsync("orders"))).Response.Status.ShouldBe(HttpStatusCode.Created);
 
-        (NodeClient leader, Answer[] answers) = await AskAFollowerAsync(async follower =>
+        (NodeClient leader, NodeResponse[] responses) = await AskAFollowerAsync(async follower =>
         [
             await follower.StatusAsync(), await follower.CreateAsync("t"), await follower.PublishAsync("orders", "m"),
             await follower.PopAsync("orders"), await follower.TopicsAsync(),
         ]);
 
-        answers[0].Body.ShouldStartWith("""{"role":"Follower","term":""");
-        foreach (Answer refused in answers[1..])
+        responses[0].Body.ShouldStartWith("""{"role":"Follower","term":""");
+        foreach (NodeResponse refused in responses[1..])
         {
             refused.Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
             refused.Body.ShouldBe("""{"success":false}""");
@@ -70,14 +70,14 @@ public sealed class ClassroomTests : IDisposable
     public async Task The_state_survives_a_kill_but_not_a_regular_stop()
     {
         await StartAllAsync(3);
-        (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Answer.Status.ShouldBe(HttpStatusCode.Created);
+        (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Response.Status.ShouldBe(HttpStatusCode.Created);
         for (int i = 0; i < 3; i++)
         {
             _processes[i]!.Kill();
         }
 
         await StartAllAsync(3, configure: false);
-        (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Answer.Body.ShouldContain("orders");
+        (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Response.Body.ShouldContain("orders");
 
         for (int i = 0; i < 3; i++)
         {
@@ -86,14 +86,14 @@ public sealed class ClassroomTests : IDisposable
         }
 
         await StartAllAsync(3, configure: false);
-        (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Answer.Body.ShouldBe("""{"success":true,"topics":[]}""");
+        (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Response.Body.ShouldBe("""{"success":true,"topics":[]}""");
     }
 
     [Fact(Explicit = true)]
     public async Task After_a_regular_stop_a_majority_creates_a_new_cluster_and_the_minority_joins()
     {
         await StartAllAsync(3);
-        (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Answer.Status.ShouldBe(HttpStatusCode.Created);
+        (await AskTheLeaderAsync(leader => leader.CreateAsync("orders"))).Response.Status.ShouldBe(HttpStatusCode.Created);
         foreach (int i in new[] { 0, 1 })
         {
             Signals.Term(_processes[i]!.Process);
@@ -107,7 +107,7 @@ public sealed class ClassroomTests : IDisposable
             () => _processes[2]!.Output.Contains("leaving cluster", StringComparison.Ordinal), () =>
                 string.Join("\n---\n", _processes.Select(process => process!.Output)));
         await Eventually.TrueAsync(async () => (await _nodes[2].ReportAsync())?.Phase == "member", () => _processes[2]!.Output);
-        (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Answer.Body.ShouldBe("""{"success":true,"topics":[]}""");
+        (await AskTheLeaderAsync(leader => leader.TopicsAsync())).Response.Body.ShouldBe("""{"success":true,"topics":[]}""");
         _processes[2]!.Output.ShouldContain("lost");
     }
 
@@ -167,36 +167,36 @@ public sealed class ClassroomTests : IDisposable
     /// On a busy machine the leader may change while processes still start. The old leader then
     /// refuses the request without effect, and the next leader is asked.
     /// </summary>
-    private async Task<(NodeClient Leader, Answer Answer)> AskTheLeaderAsync(Func<NodeClient, Task<Answer>> ask)
+    private async Task<(NodeClient Leader, NodeResponse Response)> AskTheLeaderAsync(Func<NodeClient, Task<NodeResponse>> ask)
     {
-        (NodeClient Leader, Answer Answer)? answered = null;
+        (NodeClient Leader, NodeResponse Response)? responded = null;
         await Eventually.TrueAsync(
             async () =>
             {
                 NodeClient leader = await LeaderAsync();
-                answered = (leader, await ask(leader));
-                return answered.Value.Answer.Status != HttpStatusCode.ServiceUnavailable;
+                responded = (leader, await ask(leader));
+                return responded.Value.Response.Status != HttpStatusCode.ServiceUnavailable;
             },
-            () => $"{answered?.Answer}\n" + string.Join("\n---\n", _processes.Select(process => process?.Output)));
-        return answered!.Value;
+            () => $"{responded?.Response}\n" + string.Join("\n---\n", _processes.Select(process => process?.Output)));
+        return responded!.Value;
     }
 
     /// <summary>Asks again if there was an election meanwhile, as on a busy machine.</summary>
-    private async Task<(NodeClient Leader, Answer[] Answers)> AskAFollowerAsync(Func<NodeClient, Task<Answer[]>> ask)
+    private async Task<(NodeClient Leader, NodeResponse[] Responses)> AskAFollowerAsync(Func<NodeClient, Task<NodeResponse[]>> ask)
     {
-        (NodeClient Leader, Answer[] Answers) answered = default;
+        (NodeClient Leader, NodeResponse[] Responses) responded = default;
         await Eventually.TrueAsync(
             async () =>
             {
                 NodeClient leader = await LeaderAsync();
                 NodeClient follower = _nodes.First(node => node != leader);
                 Report?[] before = [await leader.ReportAsync(), await follower.ReportAsync()];
-                answered = (leader, await ask(follower));
+                responded = (leader, await ask(follower));
                 return before is [{ Role: "leader", Term: var term }, { Role: "follower", CaughtUp: true } known]
                     && known.Term == term && await follower.ReportAsync() is { Role: "follower" } after && after.Term == term;
             },
             () => string.Join("\n---\n", _processes.Select(process => process?.Output)));
-        return answered;
+        return responded;
     }
 
     private async Task<NodeClient> LeaderAsync()

@@ -158,15 +158,15 @@ public sealed class CompetingWorkerTests
 
     private static async Task<IReadOnlyList<Received>> ReceiveAsync(NodeClient node, int visibilityTimeoutMs, int waitMs = 20_000)
     {
-        JsonElement answer = await AskAsync(node, HttpMethod.Post, "/receive", new { visibilityTimeoutMs, waitMs });
-        return answer.GetProperty("messages").Deserialize<Received[]>(JsonSerializerOptions.Web)!;
+        JsonElement response = await AskAsync(node, HttpMethod.Post, "/receive", new { visibilityTimeoutMs, waitMs });
+        return response.GetProperty("messages").Deserialize<Received[]>(JsonSerializerOptions.Web)!;
     }
 
     private static async Task<string[]> SettleAsync(NodeClient node, string receipt)
     {
-        JsonElement answer =
+        JsonElement response =
             await AskAsync(node, HttpMethod.Post, "/settle", new { outcome = "accept", receipts = new[] { receipt } });
-        return answer.GetProperty("results").Deserialize<string[]>()!;
+        return response.GetProperty("results").Deserialize<string[]>()!;
     }
 
     /// <summary>A settle whose message somebody else has is answered, with its results.</summary>
@@ -174,9 +174,9 @@ public sealed class CompetingWorkerTests
         NodeClient node, HttpMethod method, string path, object body, string? key = null)
     {
         using var content = JsonContent.Create(body);
-        Answer answer = await node.SendAsync(method, $"/v1/queues/{Queue}{path}", content, key);
-        return answer.IsDone || answer.Reason == "stale-receipt" || answer.Status == System.Net.HttpStatusCode.Conflict
-            ? JsonElement.Parse(answer.Body) : throw new HttpRequestException($"{answer.Status} {answer.Reason}");
+        NodeResponse response = await node.SendAsync(method, $"/v1/queues/{Queue}{path}", content, key);
+        return response.IsDone || response.Reason == "stale-receipt" || response.Status == System.Net.HttpStatusCode.Conflict
+            ? JsonElement.Parse(response.Body) : throw new HttpRequestException($"{response.Status} {response.Reason}");
     }
 
     private sealed record Received(string Receipt, string Body, int Failures, bool Redelivered);

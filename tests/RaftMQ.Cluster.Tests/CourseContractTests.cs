@@ -23,7 +23,7 @@ public sealed class CourseContractTests
             Is(await node.CreateAsync(topic), HttpStatusCode.Conflict, """{"success":false}""", "queue-exists");
             Is(await node.PublishAsync(topic, "first \"quoted\" 🚀"), HttpStatusCode.OK, """{"success":true}""");
             Is(await node.PublishAsync("nowhere", "x"), HttpStatusCode.NotFound, """{"success":false}""", "no-such-queue");
-            Answer popped = await node.PopAsync(topic);
+            NodeResponse popped = await node.PopAsync(topic);
             popped.Status.ShouldBe(HttpStatusCode.OK);
             popped.Message.ShouldBe("first \"quoted\" 🚀");
             popped.Index.ShouldBeGreaterThan(0UL);
@@ -31,7 +31,7 @@ public sealed class CourseContractTests
             Is(await node.PopAsync("nowhere"), HttpStatusCode.NotFound, """{"success":false}""", "no-such-queue");
         }
 
-        Answer topics = await follower.TopicsAsync();
+        NodeResponse topics = await follower.TopicsAsync();
         topics.Body.ShouldBe($$"""{"success":true,"topics":["orders {{leader.Id}} ☃","orders {{follower.Id}} ☃"]}""");
 
         // On a busy machine the first election may need more than one term.
@@ -94,14 +94,14 @@ public sealed class CourseContractTests
         await leader.CreateAsync("orders");
         await leader.PublishAsync("orders", "first", "publish-1");
         await leader.PublishAsync("orders", "second");
-        Answer popped = await leader.PopAsync("orders", "pop-1");
+        NodeResponse popped = await leader.PopAsync("orders", "pop-1");
 
         cluster.Kill(leader.Id);
         NodeClient other = await cluster.LeaderAsync();
 
         (await other.PublishAsync("orders", "first", "publish-1")).IsDone.ShouldBeTrue();
         (await other.PublishAsync("orders", "another", "publish-1")).Status.ShouldBe(HttpStatusCode.UnprocessableEntity);
-        Answer again = await other.PopAsync("orders", "pop-1");
+        NodeResponse again = await other.PopAsync("orders", "pop-1");
         again.Message.ShouldBe("first");
         again.Index.ShouldBeGreaterThan(popped.Index, "the repetition has an entry of its own");
         (await other.PopAsync("orders")).Message.ShouldBe("second");
@@ -109,12 +109,12 @@ public sealed class CourseContractTests
     }
 
     private static async Task AskAsync(NodeClient node, BadRequestCase wrong) =>
-        wrong.ShouldBeAnsweredBy(await RawRequest.SendAsync(node.Address, wrong.Request));
+        wrong.ShouldHaveResponseFrom(await RawRequest.SendAsync(node.Address, wrong.Request));
 
-    private static void Is(Answer answer, HttpStatusCode status, string body, string? reason = null)
+    private static void Is(NodeResponse response, HttpStatusCode status, string body, string? reason = null)
     {
-        answer.Status.ShouldBe(status);
-        answer.Body.ShouldBe(body);
-        answer.Reason.ShouldBe(reason);
+        response.Status.ShouldBe(status);
+        response.Body.ShouldBe(body);
+        response.Reason.ShouldBe(reason);
     }
 }

@@ -23,7 +23,7 @@ public sealed class DamagedMinorityTests
 
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024, tailBytes = 64 * 1024 };
 
-    private static readonly Defect[] Kinds =
+    private static readonly DamageKind[] Kinds =
     [
         new("*.wal", Cuts: false, All: false), new("*.snapshot", Cuts: true, All: true),
         new("*.wal", Cuts: true, All: false), new(BodyFiles, Cuts: true, All: false),
@@ -70,11 +70,11 @@ public sealed class DamagedMinorityTests
 
         string[] incarnations =
             [.. await Task.WhenAll(targets.Select(async target => (await cluster[target].ReportAsync())!.Incarnation))];
-        Defect[] defects = [.. targets.Select((_, i) => Kinds[((2 * round) + i) % Kinds.Length])];
+        DamageKind[] damages = [.. targets.Select((_, i) => Kinds[((2 * round) + i) % Kinds.Length])];
         for (int i = 0; i < targets.Length; i++)
         {
             cluster.Kill(targets[i]);
-            Damage(cluster, targets[i], defects[i]);
+            Damage(cluster, targets[i], damages[i]);
         }
 
         int before = accounting.Acknowledged;
@@ -85,7 +85,7 @@ public sealed class DamagedMinorityTests
         Array.ForEach(targets, target => cluster.Start(target));
         for (int i = 0; i < targets.Length; i++)
         {
-            if (defects[i].Pattern == BodyFiles)
+            if (damages[i].Pattern == BodyFiles)
             {
                 // Damage is found when the message is read. This is the oldest message, if this
                 // node can return it.
@@ -94,7 +94,7 @@ public sealed class DamagedMinorityTests
                 await accounting.PopAtAsync(cluster[targets[i]]);
             }
 
-            await UntilHealedAsync(cluster, targets[i], incarnations[i], defects[i]);
+            await UntilHealedAsync(cluster, targets[i], incarnations[i], damages[i]);
         }
     }
 
@@ -103,14 +103,14 @@ public sealed class DamagedMinorityTests
     /// or an installed snapshot has replaced the damaged bodies, or the node has ignored damaged
     /// snapshots because its log is complete.
     /// </summary>
-    private static async Task UntilHealedAsync(ServeCluster cluster, int node, string before, Defect defect)
+    private static async Task UntilHealedAsync(ServeCluster cluster, int node, string before, DamageKind damage)
     {
         long began = Stopwatch.GetTimestamp();
         bool IsReplaced() =>
-            defect.Pattern == BodyFiles
+            damage.Pattern == BodyFiles
             && cluster.Process(node).Output.Contains("installed a snapshot", StringComparison.Ordinal);
         bool IsPassedOver() =>
-            defect.Pattern == "*.snapshot"
+            damage.Pattern == "*.snapshot"
             && cluster.Process(node).Output.Contains("ignoring a snapshot", StringComparison.Ordinal);
         string now = before;
         await Eventually.TrueAsync(
@@ -130,11 +130,11 @@ public sealed class DamagedMinorityTests
             + $"s{(now != before ? "" : IsReplaced() ? ", by a snapshot" : ", by its log")}");
     }
 
-    private void Damage(ServeCluster cluster, int node, Defect defect)
+    private void Damage(ServeCluster cluster, int node, DamageKind damage)
     {
         // The oldest message is in the first file of bodies.
-        string[] files = FilesOf(cluster, node, defect.Pattern);
-        foreach (string path in defect.All ? files : [files[defect.Pattern == BodyFiles ? 0 : _random.Next(files.Length)]])
+        string[] files = FilesOf(cluster, node, damage.Pattern);
+        foreach (string path in damage.All ? files : [files[damage.Pattern == BodyFiles ? 0 : _random.Next(files.Length)]])
         {
             using FileStream file = File.Open(path, FileMode.Open, FileAccess.ReadWrite);
             byte[] bytes = new byte[file.Length];
@@ -144,14 +144,14 @@ public sealed class DamagedMinorityTests
             // Damage in the last write cannot be distinguished from an incomplete write. So the
             // last quarter is not changed.
             int within = 3 * written / 4;
-            if (defect.Cuts)
+            if (damage.Cuts)
             {
-                file.SetLength(_random.Next(defect.Pattern == BodyFiles ? OrderBytes : within));
+                file.SetLength(_random.Next(damage.Pattern == BodyFiles ? OrderBytes : within));
                 TestLength.Print($"node {node}: {Path.GetFileName(path)} truncated from {bytes.Length} to {file.Length} bytes");
                 continue;
             }
 
-            int[] places = defect.Pattern == BodyFiles
+            int[] places = damage.Pattern == BodyFiles
                 ? [.. Enumerable.Range(0, written / BytesBetweenFlips)
                     .Select(i => (i * BytesBetweenFlips) + _random.Next(BytesBetweenFlips))]
                 : [.. Enumerable.Range(0, _random.Next(1, FlipsAtMost + 1)).Select(_ => _random.Next(within))];
@@ -172,5 +172,5 @@ public sealed class DamagedMinorityTests
     /// <param name="Pattern">The files to damage.</param>
     /// <param name="Cuts">Whether to truncate the files instead of changing bits.</param>
     /// <param name="All">Whether to damage all matching files instead of one.</param>
-    private sealed record Defect(string Pattern, bool Cuts, bool All);
+    private sealed record DamageKind(string Pattern, bool Cuts, bool All);
 }

@@ -11,7 +11,7 @@ namespace RaftMQ.Cluster.Tests;
 [Collection("cluster")]
 public sealed class DevCommandTests : IDisposable
 {
-    private readonly DevRun _run = new();
+    private readonly DevProcess _run = new();
 
     [CiFact]
     public async Task The_piped_output_is_plain_text_with_nodes_and_example_commands()
@@ -35,8 +35,8 @@ public sealed class DevCommandTests : IDisposable
         other.Start();
 
         RaftMqProcess dev = _run.Start(
-            "dev", "--nodes", "1", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(port),
-            "--management-port", DevRun.Text(port + 1), "--data", _run.Folder);
+            "dev", "--nodes", "1", "--port", DevProcess.Text(_run.Port), "--amqp-port", DevProcess.Text(port),
+            "--management-port", DevProcess.Text(port + 1), "--data", _run.Folder);
 
         await Eventually.TrueAsync(() => dev.Output.Contains("Ctrl-C stops it", StringComparison.Ordinal), () => dev.Output);
         Match chosen = Regex.Match(dev.Output, $@"port {port} is in use: node 1 listens for AMQP clients on port (\d+)");
@@ -58,9 +58,9 @@ public sealed class DevCommandTests : IDisposable
 
         using Process hanging = Process.GetProcessById(_run.PidOf(3));
         Signals.Pause(hanging);
-        await SaysAsync("node 3 has not answered for ");
+        await SaysAsync("node 3 has not responded for ");
         Signals.Resume(hanging);
-        await SaysAsync("node 3 answers again, after ");
+        await SaysAsync("node 3 responds again, after ");
 
         Task SaysAsync(string text) =>
             Eventually.TrueAsync(() => dev.Output.Contains(text, StringComparison.Ordinal), () => dev.Output);
@@ -70,8 +70,8 @@ public sealed class DevCommandTests : IDisposable
     public async Task Nodes_are_restarted_and_stopped_when_nobody_reads_the_output()
     {
         using Process dev = RaftMqProcess.StartUnread(
-            "dev", "--port", DevRun.Text(_run.Port), "--amqp-port", DevRun.Text(FreePorts.TakeInARow(3)),
-            "--management-port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
+            "dev", "--port", DevProcess.Text(_run.Port), "--amqp-port", DevProcess.Text(FreePorts.TakeInARow(3)),
+            "--management-port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         await Eventually.TrueAsync(async () => (await _run[1].ReportAsync())?.Phase == "member", () => "no cluster");
         int first = _run.PidOf(1);
         Process.GetProcessById(first).Kill();
@@ -94,8 +94,8 @@ public sealed class DevCommandTests : IDisposable
         dev.Kill();
 
         await Eventually.TrueAsync(
-            () => Array.TrueForAll(nodes, DevRun.HasEnded), () =>
-                "orphans: " + string.Join(", ", nodes.Where(pid => !DevRun.HasEnded(pid))));
+            () => Array.TrueForAll(nodes, DevProcess.HasEnded), () =>
+                "orphans: " + string.Join(", ", nodes.Where(pid => !DevProcess.HasEnded(pid))));
     }
 
     [CiFact]
@@ -112,7 +112,7 @@ public sealed class DevCommandTests : IDisposable
 
         (await dev.ExitAsync()).ShouldBe(0);
         dev.Output.TrimEnd().ShouldEndWith("all nodes have stopped");
-        Array.TrueForAll(nodes, DevRun.HasEnded).ShouldBeTrue();
+        Array.TrueForAll(nodes, DevProcess.HasEnded).ShouldBeTrue();
 
         await _run.StartAsync();
         (await _run[3].TopicsAsync()).Body.ShouldContain("orders");
@@ -131,9 +131,9 @@ public sealed class DevCommandTests : IDisposable
         (await _run[1].CreateAsync("orders")).IsDone.ShouldBeTrue();
         Signals.Pause(stuck);
         Signals.Int(dev.Process);
-        await Eventually.TrueAsync(() => DevRun.HasEnded(nodes[0]) && DevRun.HasEnded(nodes[2]), () => dev.Output);
+        await Eventually.TrueAsync(() => DevProcess.HasEnded(nodes[0]) && DevProcess.HasEnded(nodes[2]), () => dev.Output);
         await Eventually.TrueAsync(() => dev.Output.Contains("stopping all nodes", StringComparison.Ordinal), () => dev.Output);
-        DevRun.HasEnded(nodes[1]).ShouldBeFalse();
+        DevProcess.HasEnded(nodes[1]).ShouldBeFalse();
 
         // A second signal within one second of the first has no effect.
         await Eventually.TrueAsync(
@@ -146,7 +146,7 @@ public sealed class DevCommandTests : IDisposable
 
         (await dev.ExitAsync()).ShouldBe(0);
         dev.Output.TrimEnd().ShouldEndWith("all nodes have stopped, 1 of them killed");
-        nodes.ShouldAllBe(pid => DevRun.HasEnded(pid));
+        nodes.ShouldAllBe(pid => DevProcess.HasEnded(pid));
         first.HasExited.ShouldBeTrue();
     }
 
@@ -162,7 +162,7 @@ public sealed class DevCommandTests : IDisposable
 
         // Node 1 gets the folder of node 2 and refuses it. Node 2 has an empty folder and waits for
         // its promotion. Node 3 alone cannot lead.
-        RaftMqProcess again = _run.Start("dev", "--port", DevRun.Text(_run.Port), "--data", _run.Folder);
+        RaftMqProcess again = _run.Start("dev", "--port", DevProcess.Text(_run.Port), "--data", _run.Folder);
         await Eventually.TrueAsync(
             () => again.Output.Contains("not restarted: this needs your attention", StringComparison.Ordinal), () =>
                 again.Output);
@@ -177,13 +177,13 @@ public sealed class DevCommandTests : IDisposable
     {
         await _run.StartAsync();
 
-        RaftMqProcess sameFolder = _run.Start("dev", "--port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
+        RaftMqProcess sameFolder = _run.Start("dev", "--port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await sameFolder.ExitAsync()).ShouldBe(3);
         sameFolder.Output.Trim().ShouldBe(
             $"raftmq: another `raftmq dev` runs on the folder {_run.Folder}; stop that one, or name another folder with --data");
 
         string other = Directory.CreateTempSubdirectory("raftmq-dev-").FullName;
-        RaftMqProcess samePort = _run.Start("dev", "--port", DevRun.Text(_run.Port), "--data", other);
+        RaftMqProcess samePort = _run.Start("dev", "--port", DevProcess.Text(_run.Port), "--data", other);
         (await samePort.ExitAsync()).ShouldBe(4);
         samePort.Output.Trim().ShouldStartWith($"raftmq: port {_run.Port} is in use by another process");
         samePort.Output.Trim().ShouldNotContain('\n');
@@ -200,11 +200,11 @@ public sealed class DevCommandTests : IDisposable
         await dev.ExitAsync();
 
         RaftMqProcess five = _run.Start(
-            "dev", "--nodes", "5", "--port", DevRun.Text(FreePorts.TakeInARow(5)), "--data", _run.Folder);
+            "dev", "--nodes", "5", "--port", DevProcess.Text(FreePorts.TakeInARow(5)), "--data", _run.Folder);
 
         (await five.ExitAsync()).ShouldBe(2);
         five.Output.ShouldContain("has 3 nodes, not 5");
-        RaftMqProcess elsewhere = _run.Start("dev", "--port", DevRun.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
+        RaftMqProcess elsewhere = _run.Start("dev", "--port", DevProcess.Text(FreePorts.TakeInARow(3)), "--data", _run.Folder);
         (await elsewhere.ExitAsync()).ShouldBe(2);
         elsewhere.Output.ShouldContain($"has its clients from port {_run.Port} on");
     }

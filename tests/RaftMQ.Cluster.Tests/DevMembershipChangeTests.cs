@@ -9,7 +9,7 @@ namespace RaftMQ.Cluster.Tests;
 [Collection("cluster")]
 public sealed class DevMembershipChangeTests : IDisposable
 {
-    private readonly DevRun _run = new();
+    private readonly DevProcess _run = new();
 
     [Fact(Explicit = true)]
     public async Task An_added_node_has_all_messages_and_returns_after_a_kill_and_a_restart()
@@ -48,7 +48,7 @@ public sealed class DevMembershipChangeTests : IDisposable
         string removed = await SucceedAsync("remove", "1");
         removed.ShouldContain("done; members: 2, 3; ");
         removed.ShouldContain("node 1 has stopped, and its data is deleted");
-        DevRun.HasEnded(leader).ShouldBeTrue();
+        DevProcess.HasEnded(leader).ShouldBeTrue();
         Directory.Exists(_run.FolderOf(1)).ShouldBeFalse();
 
         // Without a number, the node with the highest number is removed.

@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <summary>A failed request, as its client sees it.</summary>
 /// <param name="Node">The node that received the request.</param>
 /// <param name="Reason">The reason in the answer, or the error of the connection.</param>
-/// <param name="IsUnknown">Whether the request may have been carried out.</param>
+/// <param name="IsUnknown">Whether the request may have been executed.</param>
 internal sealed record Failure(int Node, string Reason, bool IsUnknown);
 
 /// <summary>
@@ -25,22 +25,22 @@ internal sealed class Failures
     public int For(string reason) => _all.Count(failure => failure.Reason == reason);
 
     /// <summary>Sends a request to a node and records a failure.</summary>
-    public async Task<Answer> AskAsync(NodeClient node, Func<NodeClient, Task<Answer>> request)
+    public async Task<NodeResponse> AskAsync(NodeClient node, Func<NodeClient, Task<NodeResponse>> request)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _underWay[ended] = node;
         try
         {
-            Answer answer = await request(node);
-            if (!answer.IsServed)
+            NodeResponse response = await request(node);
+            if (!response.IsServed)
             {
                 _all.Enqueue(
                     new Failure(
-                        node.Id, answer.Reason ?? ((int)answer.Status).ToString(CultureInfo.InvariantCulture),
-                        answer.MayHaveHappened));
+                        node.Id, response.Reason ?? ((int)response.Status).ToString(CultureInfo.InvariantCulture),
+                        response.MayHaveHappened));
             }
 
-            return answer;
+            return response;
         }
         catch (Exception gone) when (
             gone is HttpRequestException { HttpRequestError: not HttpRequestError.ConnectionError } or OperationCanceledException
@@ -59,6 +59,6 @@ internal sealed class Failures
 
     /// <summary>Waits until all requests that are in progress now have ended.</summary>
     /// <param name="at">The node, or null for all.</param>
-    public Task UntilAnsweredAsync(NodeClient? at = null) =>
+    public Task UntilRespondedAsync(NodeClient? at = null) =>
         Task.WhenAll(_underWay.Where(request => at is null || request.Value == at).Select(request => request.Key.Task));
 }

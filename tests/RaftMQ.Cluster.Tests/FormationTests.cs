@@ -15,7 +15,7 @@ public sealed class FormationTests
         await Eventually.TrueAsync(
             () => new[] { 1, 2 }.All(id => cluster.Process(id).Output.Contains("waiting for node 3 (", StringComparison.Ordinal)),
             cluster.Outputs);
-        Answer refused = await cluster[2].CreateAsync("orders");
+        NodeResponse refused = await cluster[2].CreateAsync("orders");
         (refused.Status, refused.Reason).ShouldBe((HttpStatusCode.ServiceUnavailable, "no-leader"));
 
         cluster.Start(3);
@@ -92,7 +92,7 @@ public sealed class FormationTests
             () => cluster.Process(3).Output.Contains("waiting for the leader of that cluster", StringComparison.Ordinal),
             cluster.Outputs);
         await Eventually.TrueAsync(async () => await cluster[2].ReportAsync() is { Role: not "leader" }, cluster.Outputs);
-        Answer refused = await cluster[2].PopAsync("orders");
+        NodeResponse refused = await cluster[2].PopAsync("orders");
         refused.Reason.ShouldBe("no-leader");
         (await cluster[3].ReportAsync())!.Phase.ShouldNotBe("member");
 
@@ -101,7 +101,7 @@ public sealed class FormationTests
         (await cluster[3].ReportAsync())!.Incarnation.ShouldNotBe(old);
         cluster.Kill(1);
         await cluster.LeaderAsync();
-        Answer popped = await cluster[3].PopAsync("orders");
+        NodeResponse popped = await cluster[3].PopAsync("orders");
         popped.Message.ShouldBe("kept", $"{popped}\n{cluster.Outputs()}");
     }
 

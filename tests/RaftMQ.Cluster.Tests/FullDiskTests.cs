@@ -28,17 +28,17 @@ public sealed class FullDiskTests : IDisposable
         // filler there is no space for another segment.
         await File.WriteAllBytesAsync(Filler, new byte[FillerBytes], TestContext.Current.CancellationToken);
         string large = new('x', 900_000);
-        Answer answer;
+        NodeResponse response;
         int accepted = 0;
         do
         {
-            answer = await node.PublishAsync("orders", large);
-            accepted += answer.IsDone ? 1 : 0;
+            response = await node.PublishAsync("orders", large);
+            accepted += response.IsDone ? 1 : 0;
         }
-        while (answer.IsDone && accepted < 100);
+        while (response.IsDone && accepted < 100);
 
-        answer.Status.ShouldBe(HttpStatusCode.InsufficientStorage);
-        answer.Reason.ShouldBe("disk-full");
+        response.Status.ShouldBe(HttpStatusCode.InsufficientStorage);
+        response.Reason.ShouldBe("disk-full");
         accepted.ShouldBeInRange(10, 60);
         (await node.StatusAsync()).Body.ShouldContain("Leader");
         (await node.TopicsAsync()).Body.ShouldContain("orders");
@@ -69,35 +69,35 @@ public sealed class FullDiskTests : IDisposable
         await File.WriteAllBytesAsync(Filler, new byte[FillerBytes], TestContext.Current.CancellationToken);
         string large = new('x', 900_000);
 
-        var answers = new ConcurrentBag<(string Message, Answer Answer)>();
+        var responses = new ConcurrentBag<(string Message, NodeResponse Response)>();
         await Task.WhenAll(Enumerable.Range(0, Publishers).Select(publisher => PublishUntilRefusedAsync(publisher)));
 
-        answers.Where(answer => !answer.Answer.IsDone).Select(answer => answer.Answer.Reason).Distinct()
+        responses.Where(response => !response.Response.IsDone).Select(response => response.Response.Reason).Distinct()
             .ShouldBeSubsetOf(["disk-full", "outcome-unknown", "overloaded"]);
         cluster.Process(1).HasExited.ShouldBeFalse(cluster.Outputs());
         (await node.TopicsAsync()).Body.ShouldContain("orders");
         File.Delete(Filler);
         await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", "last")).IsDone, cluster.Outputs);
         var popped = new List<string>();
-        while (await node.PopAsync("orders") is { IsDone: true } answer)
+        while (await node.PopAsync("orders") is { IsDone: true } response)
         {
-            popped.Add(answer.Message!.TrimEnd('x'));
+            popped.Add(response.Message!.TrimEnd('x'));
         }
 
         popped.ShouldBeUnique();
-        answers.Where(answer => answer.Answer.IsDone).Select(answer => answer.Message).ShouldBeSubsetOf(popped);
+        responses.Where(response => response.Response.IsDone).Select(response => response.Message).ShouldBeSubsetOf(popped);
 
         async Task PublishUntilRefusedAsync(int publisher)
         {
-            Answer answer;
+            NodeResponse response;
             int sent = 0;
             do
             {
                 string message = $"{publisher}-{sent++}-";
-                answer = await node.PublishAsync("orders", message + large);
-                answers.Add((message, answer));
+                response = await node.PublishAsync("orders", message + large);
+                responses.Add((message, response));
             }
-            while (answer.IsDone && sent < 100);
+            while (response.IsDone && sent < 100);
         }
     }
 

@@ -23,7 +23,7 @@ public sealed class LargeMessageTests
         NodeClient follower = cluster.Nodes.First(node => node != leader);
         await Eventually.TrueAsync(async () => (await PublishAsync(leader, films[0], "first")).IsDone, cluster.Outputs);
         await Eventually.TrueAsync(async () => (await PublishAsync(follower, films[1], "second")).IsDone, cluster.Outputs);
-        Answer refused = await PublishAsync(follower, [.. films[0], 0], "third");
+        NodeResponse refused = await PublishAsync(follower, [.. films[0], 0], "third");
         (refused.Status, refused.Reason).ShouldBe((HttpStatusCode.RequestEntityTooLarge, "body-too-large"));
 
         cluster.Kill(leader.Id);
@@ -47,7 +47,7 @@ public sealed class LargeMessageTests
         return film;
     }
 
-    private static async Task<Answer> PublishAsync(NodeClient node, byte[] film, string key)
+    private static async Task<NodeResponse> PublishAsync(NodeClient node, byte[] film, string key)
     {
         using var content = new ByteArrayContent(film);
         content.Headers.ContentType = new("video/mp4");

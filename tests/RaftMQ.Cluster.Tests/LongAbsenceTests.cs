@@ -26,7 +26,7 @@ public sealed class LongAbsenceTests
         await leader.CreateAsync("orders");
         NodeClient away = cluster.Nodes.First(node => node != leader);
 
-        // A node that receives a snapshot does not answer. So the clients use only the other nodes.
+        // A node that receives a snapshot does not respond. So the clients use only the other nodes.
         var accounting = new Accounting(
             cluster, "orders", MessageBytes, keyedPops: false, [.. cluster.Nodes.Where(node => node != away)]);
         using var stop = new CancellationTokenSource();

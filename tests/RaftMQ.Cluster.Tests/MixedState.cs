@@ -54,16 +54,16 @@ internal static class MixedState
 
     private static async Task<string?> ReceiveAsync(NodeClient node, string queue)
     {
-        string answer = await SendAsync(node, HttpMethod.Post, $"queues/{queue}/receive?", new { visibilityTimeoutMs = HourMs });
-        return JsonElement.Parse(answer).GetProperty("messages")[0].GetProperty("receipt").GetString();
+        string response = await SendAsync(node, HttpMethod.Post, $"queues/{queue}/receive?", new { visibilityTimeoutMs = HourMs });
+        return JsonElement.Parse(response).GetProperty("messages")[0].GetProperty("receipt").GetString();
     }
 
     private static async Task<string> SendAsync(
         NodeClient node, HttpMethod method, string path, object? body = null, string? key = null)
     {
         using JsonContent? content = body is null ? null : JsonContent.Create(body);
-        Answer answer = await node.SendAsync(method, $"/v1/{path}vhost=mixed", content, key);
-        answer.IsDone.ShouldBeTrue($"{method} {path}: {answer.Body}");
-        return answer.Body;
+        NodeResponse response = await node.SendAsync(method, $"/v1/{path}vhost=mixed", content, key);
+        response.IsDone.ShouldBeTrue($"{method} {path}: {response.Body}");
+        return response.Body;
     }
 }

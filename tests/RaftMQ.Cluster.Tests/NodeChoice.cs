@@ -24,7 +24,7 @@ internal sealed class NodeChoice(
     private int _passed;
     private int _servedAway;
 
-    public async Task<Answer> AskAsync(Func<NodeClient, Task<Answer>> request)
+    public async Task<NodeResponse> AskAsync(Func<NodeClient, Task<NodeResponse>> request)
     {
         if (requestRate is null)
         {
@@ -35,9 +35,9 @@ internal sealed class NodeChoice(
         await requestRate.WaitForTurnAsync();
         try
         {
-            Answer answer = await failures.AskAsync(Next(_passed), request);
-            isServed = answer is { IsServed: true, IsLast: false };
-            return answer;
+            NodeResponse response = await failures.AskAsync(Next(_passed), request);
+            isServed = response is { IsServed: true, IsLast: false };
+            return response;
         }
         finally
         {

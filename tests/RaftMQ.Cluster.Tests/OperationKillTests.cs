@@ -67,7 +67,7 @@ public sealed class OperationKillTests
         var requests = new RepeatingClient(cluster, $"client-{client}", firstNumber: client);
         for (int turn = 0; !stop.IsCancellationRequested; turn++)
         {
-            // A request without an answer may be carried out later. Then this queue is gone.
+            // A request without a response may be executed later. Then this queue is gone.
             string own = $"own-{client}-{turn}";
             int number = (turn * Clients) + client;
             JsonElement published = await requests.PostAsync("exchanges/orders/messages", new { body = $"{number}" });
@@ -133,7 +133,7 @@ public sealed class OperationKillTests
         await requests.DeleteAsync($"vhosts/{own}");
     }
 
-    private static int CountIn(JsonElement answer) => answer.GetProperty("messages").GetInt32();
+    private static int CountIn(JsonElement response) => response.GetProperty("messages").GetInt32();
 
     /// <summary>
     /// Receives an order. Its number decides whether it is accepted, becomes a dead letter, or is
@@ -169,8 +169,8 @@ public sealed class OperationKillTests
 
     private static async Task<Received> ReceiveAsync(RepeatingClient requests, string queue)
     {
-        JsonElement answer = await requests.PostAsync($"queues/{queue}/receive", new { visibilityTimeoutMs = LeaseMs });
-        return answer.GetProperty("messages").EnumerateArray()
+        JsonElement response = await requests.PostAsync($"queues/{queue}/receive", new { visibilityTimeoutMs = LeaseMs });
+        return response.GetProperty("messages").EnumerateArray()
             .Select(message => message.Deserialize<Received>(JsonSerializerOptions.Web)!).SingleOrDefault(new Received("", ""));
     }
 
@@ -205,7 +205,7 @@ public sealed class OperationKillTests
 
     /// <summary>
     /// Repeats each request with its key, at another node each time, until one of them says that it
-    /// was carried out. Some answers count as lost, because a kill seldom hits the moment between a
+    /// was executed. Some answers count as lost, because a kill seldom hits the moment between a
     /// commit and its answer.
     /// </summary>
     private sealed class RepeatingClient(ServeCluster cluster, string name, int firstNumber = 0)
@@ -222,30 +222,30 @@ public sealed class OperationKillTests
         {
             string key = $"{name}-{++_requests}";
             int lost = _requests % 4 == 0 ? 1 : 0;
-            Answer? answer = null;
-            for (int attempt = 0; answer is null || lost-- > 0; attempt++)
+            NodeResponse? response = null;
+            for (int attempt = 0; response is null || lost-- > 0; attempt++)
             {
-                answer = await TryAsync(cluster.Nodes[(_requests + attempt) % cluster.Nodes.Count], method, path, body, key);
-                if (answer is null)
+                response = await TryAsync(cluster.Nodes[(_requests + attempt) % cluster.Nodes.Count], method, path, body, key);
+                if (response is null)
                 {
                     await Eventually.PauseAsync();
                 }
             }
 
             // The first attempt has settled the message, and its answer was lost.
-            bool isSettled = path.EndsWith("/settle", StringComparison.Ordinal) && answer.Reason == "stale-receipt";
-            (answer.IsDone || isSettled).ShouldBeTrue($"{method} {path}: {answer.Status} {answer.Body}\n{cluster.Outputs()}");
-            return JsonElement.Parse(answer.Body);
+            bool isSettled = path.EndsWith("/settle", StringComparison.Ordinal) && response.Reason == "stale-receipt";
+            (response.IsDone || isSettled).ShouldBeTrue($"{method} {path}: {response.Status} {response.Body}\n{cluster.Outputs()}");
+            return JsonElement.Parse(response.Body);
         }
 
         /// <summary>Returns null if the request may have to be repeated.</summary>
-        private static async Task<Answer?> TryAsync(NodeClient node, HttpMethod method, string path, object? body, string key)
+        private static async Task<NodeResponse?> TryAsync(NodeClient node, HttpMethod method, string path, object? body, string key)
         {
             try
             {
                 using JsonContent? content = body is null ? null : JsonContent.Create(body, body.GetType());
-                Answer answer = await node.SendAsync(method, "/v1/" + path, content, key);
-                return (int)answer.Status is 429 or 503 or 504 ? null : answer;
+                NodeResponse response = await node.SendAsync(method, "/v1/" + path, content, key);
+                return (int)response.Status is 429 or 503 or 504 ? null : response;
             }
             catch (Exception gone) when (gone is HttpRequestException or OperationCanceledException or IOException)
             {

@@ -16,21 +16,21 @@ public sealed class OperatorAdviceTests
 
         await Eventually.TrueAsync(
             () => Task.FromResult(
-                cluster.Outputs().Contains($"node {silent.Id} has not answered for ", StringComparison.Ordinal)),
+                cluster.Outputs().Contains($"node {silent.Id} has not responded for ", StringComparison.Ordinal)),
             cluster.Outputs);
         (await cluster.OperateAsync(leader.Id, "status")).Output.Split('\n')
-            .ShouldContain(line => line.StartsWith($"{silent.Id} ") && line.Contains("  has not answered for "));
+            .ShouldContain(line => line.StartsWith($"{silent.Id} ") && line.Contains("  has not responded for "));
         (await cluster.OperateAsync(leader.Id, "status", "--json")).Output
             .ShouldMatch($$""".*"node":{{silent.Id}},[^}]*"silentMs":[1-9][0-9]*00[,}].*""");
 
         Signals.Resume(cluster.Process(silent.Id).Process);
         await Eventually.TrueAsync(
             () => Task.FromResult(
-                cluster.Outputs().Contains($"node {silent.Id} answers again, after ", StringComparison.Ordinal)),
+                cluster.Outputs().Contains($"node {silent.Id} responds again, after ", StringComparison.Ordinal)),
             cluster.Outputs);
         await Eventually.TrueAsync(
             async () =>
-                !(await cluster.OperateAsync(leader.Id, "status")).Output.Contains("has not answered", StringComparison.Ordinal),
+                !(await cluster.OperateAsync(leader.Id, "status")).Output.Contains("has not responded", StringComparison.Ordinal),
             cluster.Outputs);
     }
 

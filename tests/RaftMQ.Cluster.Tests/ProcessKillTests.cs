@@ -95,9 +95,9 @@ public sealed class ProcessKillTests
 
         // These requests are in the sockets when the node resumes and still believes that it leads.
         // The other ones arrive while it learns of the new leader.
-        Task<Answer>[] waiting = [.. Enumerable.Range(0, 20).Select(_ => paused.TopicsAsync())];
+        Task<NodeResponse>[] waiting = [.. Enumerable.Range(0, 20).Select(_ => paused.TopicsAsync())];
         Signals.Resume(cluster.Process(paused.Id).Process);
-        foreach (Answer topics in await Task.WhenAll(waiting))
+        foreach (NodeResponse topics in await Task.WhenAll(waiting))
         {
             IsNotStale(topics);
         }
@@ -107,7 +107,7 @@ public sealed class ProcessKillTests
             IsNotStale(await paused.TopicsAsync());
         }
 
-        static void IsNotStale(Answer topics)
+        static void IsNotStale(NodeResponse topics)
         {
             if (topics.IsDone)
             {
@@ -128,24 +128,24 @@ public sealed class ProcessKillTests
         await Task.WhenAll(cluster.Nodes.Select(node => node.PublishAsync("orders", "first")));
         NodeClient leader = await cluster.LeaderAsync();
         NodeClient[] others = [.. cluster.Nodes.Where(node => node != leader)];
-        var answers = new ConcurrentQueue<Answer>();
+        var responses = new ConcurrentQueue<NodeResponse>();
         using var stop = new CancellationTokenSource();
         Task load = Task.WhenAll(Enumerable.Range(0, 8).Select(client => PublishUntilAsync(others[client % 2], stop.Token)));
-        await Eventually.TrueAsync(() => answers.Count > 50, () => "no load");
+        await Eventually.TrueAsync(() => responses.Count > 50, () => "no load");
         await cluster.StopAsync(leader.Id);
-        int after = answers.Count;
-        await Eventually.TrueAsync(() => answers.Count > after + 50, () => "no load after the restart\n" + cluster.Outputs());
+        int after = responses.Count;
+        await Eventually.TrueAsync(() => responses.Count > after + 50, () => "no load after the restart\n" + cluster.Outputs());
         await stop.CancelAsync();
         await load;
 
-        answers.Where(answer => !answer.IsDone).Select(answer => answer.Reason).ShouldBeEmpty();
+        responses.Where(response => !response.IsDone).Select(response => response.Reason).ShouldBeEmpty();
         cluster.Process(leader.Id).Output.ShouldContain("transferring leadership");
 
         async Task PublishUntilAsync(NodeClient client, CancellationToken stopped)
         {
             for (int i = 0; !stopped.IsCancellationRequested; i++)
             {
-                answers.Enqueue(await client.PublishAsync("orders", $"m{i}"));
+                responses.Enqueue(await client.PublishAsync("orders", $"m{i}"));
             }
         }
     }

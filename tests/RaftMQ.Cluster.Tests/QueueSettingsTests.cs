@@ -42,7 +42,7 @@ public sealed class QueueSettingsTests
         }
     }
 
-    private static async Task<Answer> SendAsync(NodeClient node, HttpMethod method, string json)
+    private static async Task<NodeResponse> SendAsync(NodeClient node, HttpMethod method, string json)
     {
         using var body = new StringContent(json, Encoding.UTF8, "application/json");
         return await node.SendAsync(method, "/v1/queues/clicks", body, null);

@@ -102,11 +102,11 @@ public sealed class RemoteConnectionTests
             .ShouldContain("no channel 9");
     }
 
-    private static async Task<Overview> UntilAsync(NodeClient[] nodes, Func<Overview, bool> fits)
+    private static async Task<Overview> UntilAsync(NodeClient[] nodes, Func<Overview, bool> matches)
     {
         string json = "";
         await Eventually.TrueAsync(
-            async () => fits(Parse(json = await RunAsync(["top", "--json", .. nodes.Select(node => $"--url={node.Url}")]))),
+            async () => matches(Parse(json = await RunAsync(["top", "--json", .. nodes.Select(node => $"--url={node.Url}")]))),
             () => json);
         return Parse(json);
 

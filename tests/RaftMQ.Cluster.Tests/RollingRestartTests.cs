@@ -77,9 +77,9 @@ public sealed class RollingRestartTests
         ulong last = 0;
         foreach (int[] some in Enumerable.Range(0, LargeMessages).Chunk(4))
         {
-            Answer[] answers = await Task.WhenAll(some.Select(_ => node.PublishAsync("large", text)));
-            answers.ShouldAllBe(answer => answer.IsDone);
-            last = answers.Max(answer => answer.Index);
+            NodeResponse[] responses = await Task.WhenAll(some.Select(_ => node.PublishAsync("large", text)));
+            responses.ShouldAllBe(response => response.IsDone);
+            last = responses.Max(response => response.Index);
         }
 
         return last;
@@ -102,22 +102,22 @@ public sealed class RollingRestartTests
     /// connection may be in the queue of the listener when the listener closes, and then the
     /// outcome of its request is unknown.
     /// </summary>
-    private async Task AskAsync(NodeClient[] nodes, int client, Func<NodeClient, int, Task<Answer>> ask, CancellationToken stop)
+    private async Task AskAsync(NodeClient[] nodes, int client, Func<NodeClient, int, Task<NodeResponse>> ask, CancellationToken stop)
     {
         for (int at = client, number = 0; !stop.IsCancellationRequested; number++)
         {
             NodeClient node = nodes[at % nodes.Length];
             try
             {
-                Answer answer = await ask(node, number);
-                if (answer.IsDone || answer.Reason == "empty")
+                NodeResponse response = await ask(node, number);
+                if (response.IsDone || response.Reason == "empty")
                 {
                     Interlocked.Increment(ref _done);
-                    at += answer.IsLast ? 1 : 0;
+                    at += response.IsLast ? 1 : 0;
                 }
                 else
                 {
-                    _failures.Enqueue($"node {node.Id}: {answer.Status} {answer.Reason}");
+                    _failures.Enqueue($"node {node.Id}: {response.Status} {response.Reason}");
                 }
             }
             catch (HttpRequestException refused) when (

@@ -40,9 +40,9 @@ public sealed class SecureClientTests
         async Task<JsonNode> SendAsync(HttpMethod method, string path, string body)
         {
             using var content = new StringContent(body, System.Text.Encoding.UTF8, "application/json");
-            Answer answer = await cluster[1].SendAsync(method, path, content, null);
-            answer.IsDone.ShouldBeTrue(answer.Body);
-            return JsonNode.Parse(answer.Body)!;
+            NodeResponse response = await cluster[1].SendAsync(method, path, content, null);
+            response.IsDone.ShouldBeTrue(response.Body);
+            return JsonNode.Parse(response.Body)!;
         }
 
         // Publishes a message and gets it again. Without a user, it logs in with EXTERNAL.

@@ -120,8 +120,8 @@ public sealed class SmallContainerTests
         byte[] request = RawRequest.Bytes("PUT /message", Encoding.ASCII.GetBytes(body), "Content-Type: application/json");
         using var client = new TcpClient();
         await client.ConnectAsync(node.Address);
-        using var answer = new StreamReader(client.GetStream());
-        Task<string?> status = answer.ReadLineAsync();
+        using var response = new StreamReader(client.GetStream());
+        Task<string?> status = response.ReadLineAsync();
         await SendAsync(request.AsMemory(..^1));
         together.Join();
         await Task.WhenAny(together.AllArrived, status);

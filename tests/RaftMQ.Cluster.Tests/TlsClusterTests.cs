@@ -29,7 +29,7 @@ public sealed class TlsClusterTests
         (await follower.CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await follower.PublishAsync("orders", large)).IsDone.ShouldBeTrue();
         (await leader.PopAsync("orders")).Message.ShouldBe(large);
-        Answer report = await leader.SendAsync(HttpMethod.Get, "/v1/node", null, null);
+        NodeResponse report = await leader.SendAsync(HttpMethod.Get, "/v1/node", null, null);
         ((int)JsonNode.Parse(report.Body)!["certificateDaysLeft"]!).ShouldBe(729);
         (await CurlAsync($"http://{cluster.MachineOf(1).PlainClient}/healthz/live")).ShouldBe("200");
         (await CurlAsync($"http://{cluster[1].Address}/healthz/live")).ShouldBe("400");
@@ -76,8 +76,8 @@ public sealed class TlsClusterTests
         int published = 0;
         for (; !stop.IsCancellationRequested; published++)
         {
-            Answer answer = await node.PublishAsync("orders", "m");
-            answer.Status.ShouldBe(HttpStatusCode.OK, answer.Body);
+            NodeResponse response = await node.PublishAsync("orders", "m");
+            response.Status.ShouldBe(HttpStatusCode.OK, response.Body);
         }
 
         return published;
@@ -138,9 +138,9 @@ public sealed class TlsClusterTests
         foreach (Stream stream in new Stream[] { without, with, plain.GetStream() })
         {
             await stream.WriteAsync(AmqpHeader);
-            byte[] answer = new byte[11];
-            await stream.ReadExactlyAsync(answer).AsTask().WaitAsync(Eventually.Patience);
-            answer[7..].ShouldBe([0, 10, 0, 10], "connection.start");
+            byte[] response = new byte[11];
+            await stream.ReadExactlyAsync(response).AsTask().WaitAsync(Eventually.Patience);
+            response[7..].ShouldBe([0, 10, 0, 10], "connection.start");
         }
     }
 

@@ -30,11 +30,11 @@ public sealed class EasyNetQTests
         await using ServiceProvider services = Connect(cluster);
         IBus bus = services.GetRequiredService<IBus>();
         await using IAsyncDisposable responder =
-            await bus.Rpc.RespondAsync<Greeting, Answer>(message => new Answer { Text = message.Text + "!" });
+            await bus.Rpc.RespondAsync<Greeting, Reply>(message => new Reply { Text = message.Text + "!" });
 
-        Answer answer = await bus.Rpc.RequestAsync<Greeting, Answer>(new Greeting { Text = "hello" });
+        Reply response = await bus.Rpc.RequestAsync<Greeting, Reply>(new Greeting { Text = "hello" });
 
-        answer.Text.ShouldBe("hello!");
+        response.Text.ShouldBe("hello!");
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class Greeting
     public string Text { get; set; } = "";
 }
 
-public sealed class Answer
+public sealed class Reply
 {
     public string Text { get; set; } = "";
 }

@@ -18,20 +18,20 @@ internal static class Ask
     public static QueueRequest Publish(string queue, ReadOnlyMemory<byte> body) =>
         QueueRequest.Of(new Publish(MessageContent.For(QueueName.Of(queue), body)) { MustRoute = true });
 
-    public static QueueRequest Take(string queue, string key = "") =>
-        QueueRequest.Of(new Take(QueueName.Of(queue), 1, LeaseMs), Encoding.UTF8.GetBytes(key));
+    public static QueueRequest Receive(string queue, string key = "") =>
+        QueueRequest.Of(new Receive(QueueName.Of(queue), 1, LeaseMs), Encoding.UTF8.GetBytes(key));
 
     /// <summary>Takes a message and accepts it.</summary>
     /// <returns>Its body.</returns>
     public static async Task<byte[]> ConsumeAsync(this RaftNode node, string queue)
     {
-        OperationResult taken = await node.SubmitAsync(Take(queue), CancellationToken.None);
-        taken.Outcome.ShouldBe(RequestOutcome.Replied);
-        TakenMessage message = taken.Messages.ShouldHaveSingleItem();
+        OperationResult received = await node.SubmitAsync(Receive(queue), CancellationToken.None);
+        received.Outcome.ShouldBe(RequestOutcome.Replied);
+        ReceivedMessage message = received.Messages.ShouldHaveSingleItem();
         await node.SubmitAsync(
             QueueRequest.Of(new Settle(message.Delivery.Queue, SettleOutcome.Accept, ReceiptList.Of(message.Receipt))),
             CancellationToken.None);
-        node.Release(taken);
+        node.Release(received);
         return message.Content.Body.ToArray();
     }
 }

@@ -15,7 +15,7 @@ public sealed class BatchBurstTests
     [Fact]
     public async Task A_batch_is_dropped_while_too_many_bytes_wait()
     {
-        // The replica does not look at its inbox before the disk has answered.
+        // The replica does not look at its inbox before the disk has responded.
         var disk = new HeldDisk(new SimulatedDisk(1));
         Member[] members = [new(new NodeId(1), 0, "peer1:1", "client1:1")];
         var options = new NodeOptions { Node = new NodeId(1), Members = members, MaxRequestBytes = 1_000 };

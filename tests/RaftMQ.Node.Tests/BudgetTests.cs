@@ -21,16 +21,16 @@ public sealed class BudgetTests
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("orders"), Never);
         QueueRequest publish = Ask.Publish("orders", new byte[50_000]);
-        int taken = 0;
+        int received = 0;
         OperationResult result;
         while ((result = await cluster[1].SubmitAsync(publish, Never)).Outcome == RequestOutcome.Replied)
         {
-            (++taken).ShouldBeLessThan(400);
+            (++received).ShouldBeLessThan(400);
             cluster[1].Status.Gauges.FolderBytes.ShouldBeLessThanOrEqualTo(DiskBudget);
         }
 
         (result.Outcome, result.Limit).ShouldBe((RequestOutcome.DiskFull, new LimitReached(NodeLimit.DiskBudget, DiskBudget)));
-        taken.ShouldBeInRange(20, 160);
+        received.ShouldBeInRange(20, 160);
         int small = 0;
         QueueRequest smallPublish = Ask.Publish("orders", new byte[500]);
         while ((await cluster[1].SubmitAsync(smallPublish, Never)).Outcome == RequestOutcome.Replied)
@@ -41,7 +41,7 @@ public sealed class BudgetTests
         await TestCluster.EventuallyAsync(() => !cluster[1].Status.AcceptsPublishes);
         cluster[1].Status.Gauges.FolderBytes.ShouldBeInRange(DiskBudget / 2, DiskBudget);
 
-        for (int i = 0; i < taken; i++)
+        for (int i = 0; i < received; i++)
         {
             (await cluster[1].ConsumeAsync("orders")).Length.ShouldBe(50_000);
         }
@@ -67,8 +67,8 @@ public sealed class BudgetTests
         await cluster[1].SubmitAsync(Ask.Declare("orders", "key one"), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[1_000]), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[500]), Never);
-        OperationResult taken = await cluster[1].SubmitAsync(Ask.Take("orders", "key two"), Never);
-        await TestCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= taken.Index);
+        OperationResult received = await cluster[1].SubmitAsync(Ask.Receive("orders", "key two"), Never);
+        await TestCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= received.Index);
         await TestCluster.EventuallyAsync(() => cluster[1].Status.Gauges.FolderBytes == cluster.Disk(1).UsedBytes);
 
         NodeGauges gauges = cluster[1].Status.Gauges;
@@ -105,12 +105,12 @@ public sealed class BudgetTests
         });
         RaftNode node = lonely.Start(1);
         using var gone = new CancellationTokenSource();
-        Task<OperationResult> first = node.SubmitAsync(Ask.Take("orders"), gone.Token).AsTask();
+        Task<OperationResult> first = node.SubmitAsync(Ask.Receive("orders"), gone.Token).AsTask();
         (await node.SubmitAsync(large, Never)).Limit.ShouldBe(new LimitReached(NodeLimit.RequestBytes, 1_000));
         Task<ReadResult<int>> second = node.ReadAsync(queues => queues.QueueCount, gone.Token).AsTask();
-        node.RequestsUnderWay.ShouldBe((2, Ask.Take("orders").Encoded.Length));
+        node.RequestsUnderWay.ShouldBe((2, Ask.Receive("orders").Encoded.Length));
 
-        (await node.SubmitAsync(Ask.Take("orders"), Never)).Limit.ShouldBe(new LimitReached(NodeLimit.Requests, 2));
+        (await node.SubmitAsync(Ask.Receive("orders"), Never)).Limit.ShouldBe(new LimitReached(NodeLimit.Requests, 2));
         (await node.ReadAsync(queues => queues.QueueCount, Never)).Limit.ShouldBe(new LimitReached(NodeLimit.Requests, 2));
         await gone.CancelAsync();
         (await first).Outcome.ShouldBe(RequestOutcome.Cancelled);
@@ -130,7 +130,7 @@ public sealed class BudgetTests
         using var gone = new CancellationTokenSource();
         Task<OperationResult> large = node.SubmitAsync(Ask.Publish("orders", new byte[2_000]), gone.Token).AsTask();
 
-        Task<OperationResult> other = node.SubmitAsync(Ask.Take("orders") with { Client = new(1, null) }, gone.Token).AsTask();
+        Task<OperationResult> other = node.SubmitAsync(Ask.Receive("orders") with { Client = new(1, null) }, gone.Token).AsTask();
 
         await gone.CancelAsync();
         ((await large).Outcome, (await other).Outcome).ShouldBe((RequestOutcome.Cancelled, RequestOutcome.Cancelled));
@@ -139,7 +139,7 @@ public sealed class BudgetTests
     [Fact]
     public async Task A_large_message_is_taken_only_if_it_fits_into_memory()
     {
-        await using var cluster = new TestCluster(1, options => options with { MaxPoppedBytes = 100_000 });
+        await using var cluster = new TestCluster(1, options => options with { MaxReceivedBytes = 100_000 });
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("large"), Never);
         await cluster[1].SubmitAsync(Ask.Declare("small"), Never);
@@ -149,12 +149,12 @@ public sealed class BudgetTests
             await cluster[1].SubmitAsync(Ask.Publish("small", new byte[500]), Never);
         }
 
-        QueueRequest take = Ask.Take("large");
-        OperationResult first = await cluster[1].SubmitAsync(take, Never);
-        await cluster[1].SubmitAsync(take, Never);
-        OperationResult refused = await cluster[1].SubmitAsync(take, Never);
+        QueueRequest receive = Ask.Receive("large");
+        OperationResult first = await cluster[1].SubmitAsync(receive, Never);
+        await cluster[1].SubmitAsync(receive, Never);
+        OperationResult refused = await cluster[1].SubmitAsync(receive, Never);
 
-        (refused.Outcome, refused.Limit).ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.PoppedBytes, 100_000)));
+        (refused.Outcome, refused.Limit).ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 100_000)));
         (await cluster[1].ConsumeAsync("small")).Length.ShouldBe(500);
         cluster[1].Release(first);
         (await cluster[1].ConsumeAsync("large")).Length.ShouldBe(50_000);

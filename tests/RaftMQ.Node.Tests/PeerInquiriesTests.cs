@@ -11,7 +11,7 @@ public sealed class PeerInquiriesTests
     {
         await using var cluster = new TestCluster(3);
         await cluster.StartAllAsync();
-        cluster[2].Inquiries.Answer = question => Task.FromResult<byte[]>([.. question.Span, 2]);
+        cluster[2].Inquiries.Responder = question => Task.FromResult<byte[]>([.. question.Span, 2]);
 
         (await AskAsync(cluster[1], 2, TestCluster.Patience)).ShouldBe([7, 2]);
         (await AskAsync(cluster[1], 3, TimeSpan.FromMilliseconds(10))).ShouldBeEmpty();
@@ -24,11 +24,11 @@ public sealed class PeerInquiriesTests
     {
         await using var cluster = new TestCluster(3);
         await cluster.StartAllAsync();
-        Task<byte[]?> unanswered = AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan);
+        Task<byte[]?> withoutResponse = AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan);
 
         await cluster.StopAsync(2, handOver: false);
 
-        (await unanswered.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken)).ShouldBeEmpty();
+        (await withoutResponse.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken)).ShouldBeEmpty();
     }
 
     [Fact]
@@ -37,8 +37,8 @@ public sealed class PeerInquiriesTests
         await using var cluster = new TestCluster(3);
         await cluster.StartAllAsync();
         Task<byte[]> never = new TaskCompletionSource<byte[]>().Task;
-        cluster[2].Inquiries.Answer = question => question.IsEmpty ? never : Task.FromResult(question.ToArray());
-        var foreign = new Inquiry(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsAnswer: false, default);
+        cluster[2].Inquiries.Responder = question => question.IsEmpty ? never : Task.FromResult(question.ToArray());
+        var foreign = new Inquiry(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsResponse: false, default);
 
         // If the node began to answer these, it would have no room for the last question.
         for (int i = 0; i < 1_000; i++)

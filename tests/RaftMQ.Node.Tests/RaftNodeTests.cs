@@ -19,10 +19,10 @@ public sealed class RaftNodeTests
 
         OperationResult created = await cluster[2].SubmitAsync(CreateOrders, Never);
         OperationResult publish = await cluster[3].SubmitAsync(Ask.Publish("orders", new byte[5]), Never);
-        byte[] taken = await cluster[1].ConsumeAsync("orders");
+        byte[] received = await cluster[1].ConsumeAsync("orders");
 
         (created.Reply.Refusal, publish.Reply.Refusal).ShouldBe((Refusal.None, Refusal.None));
-        taken.Length.ShouldBe(5);
+        received.Length.ShouldBe(5);
     }
 
     [Fact]

@@ -21,9 +21,9 @@ public sealed class RepairTests
         (uint id, ServerIdentity before) = await DamageAsync(cluster);
 
         RaftNode node = cluster.Start(id);
-        OperationResult taken = await node.SubmitAsync(Ask.Take("orders"), Never);
+        OperationResult received = await node.SubmitAsync(Ask.Receive("orders"), Never);
 
-        taken.Messages.Count.ShouldBe(1);
+        received.Messages.Count.ShouldBe(1);
         await TestCluster.EventuallyAsync(() => node.Status.Phase == NodePhase.Member);
         node.Status.Identity.Cluster.ShouldBe(before.Cluster);
         node.Status.Identity.Server.Incarnation.ShouldNotBe(before.Server.Incarnation);

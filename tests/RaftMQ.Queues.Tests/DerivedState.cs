@@ -10,7 +10,7 @@ internal static class DerivedState
         foreach (Queue queue in state.Queues.InOrder)
         {
             (QueueMessages messages, QueueConsumers consumers) = (queue.Messages, queue.Consumers);
-            yield return new { queue.Number, queue.Indexed, messages.Bytes, messages.WaitingBytes };
+            yield return new { queue.Id, queue.Indexed, messages.Bytes, messages.WaitingBytes };
             yield return new { messages.Ready, messages.Held, messages.Delayed, messages.Isolated, messages.Parked };
             yield return new
             {
@@ -31,7 +31,7 @@ internal static class DerivedState
         foreach (Resource resource in ResourceRow.OfEngine.Select(row => row.Resource))
         {
             IEnumerable<long> ofHosts =
-                state.VirtualHosts.All.Select(host => state.VirtualHosts.Find(host.Number)!.Used(resource));
+                state.VirtualHosts.All.Select(host => state.VirtualHosts.Find(host.Id)!.Used(resource));
             yield return new { resource, Used = state.VirtualHosts.Used(resource), OfHosts = string.Join(',', ofHosts) };
         }
     }

@@ -12,8 +12,8 @@ namespace RaftMQ.Queues.Tests;
 /// </summary>
 internal sealed class EngineInvariants
 {
-    /// <summary>The hand-outs of each message after the entry before.</summary>
-    private Dictionary<(uint Queue, ulong Position), int> _handOuts = [];
+    /// <summary>The deliveries of each message after the entry before.</summary>
+    private Dictionary<(uint Queue, ulong Position), int> _deliveryCounts = [];
 
     /// <summary>The snapshot after the entry before.</summary>
     private byte[][]? _before;
@@ -42,7 +42,7 @@ internal sealed class EngineInvariants
             CheckQueue(queue, engine.State);
         }
 
-        CheckHandOuts(engine, results);
+        CheckDeliveryCounts(engine, results);
         CheckDeliveries(engine, results);
         CheckBudget(engine, payload, results);
         CheckRuns(engine, results);
@@ -107,11 +107,11 @@ internal sealed class EngineInvariants
 
         foreach (
             IGrouping<ulong, StoredMessage> held in messages
-                .Where(message => !Holder.IsNobody(message.Holder) && !Holder.IsTake(message.Holder))
+                .Where(message => !Holder.IsNobody(message.Holder) && !Holder.IsReceive(message.Holder))
                 .GroupBy(message => message.Holder))
         {
             Consumer consumer = state.Consumers.Find(held.Key).ShouldNotBeNull("Q5: a consumer that holds a message exists");
-            consumer.Queue.ShouldBe(queue.Number);
+            consumer.Queue.ShouldBe(queue.Id);
             consumer.Held.ShouldBe(held.Count());
             held.Any(message => message.Message.IsAlone).ShouldBe(consumer.HoldsAlone);
             (consumer.HoldsAlone && consumer.Held > 1).ShouldBeFalse(
@@ -130,15 +130,15 @@ internal sealed class EngineInvariants
         queue.Indexed.DueMs.ShouldBeLessThanOrEqualTo(due, "Q10: the engine wakes up for the first deadline");
     }
 
-    private void CheckHandOuts(QueueEngine engine, EngineResults results)
+    private void CheckDeliveryCounts(QueueEngine engine, EngineResults results)
     {
         if (!results.Requests.Any(result => result.IsDuplicate))
         {
             foreach (Delivery delivery in results.Deliveries)
             {
-                int handOuts = _handOuts.GetValueOrDefault((delivery.Queue, delivery.Position));
-                delivery.Message.HandOuts.ShouldBe(handOuts + 1, "Q8: each hand-out has the next number");
-                _handOuts[(delivery.Queue, delivery.Position)] = handOuts + 1;
+                int deliveryCount = _deliveryCounts.GetValueOrDefault((delivery.Queue, delivery.Position));
+                delivery.Message.DeliveryCount.ShouldBe(deliveryCount + 1, "Q8: each delivery has the next number");
+                _deliveryCounts[(delivery.Queue, delivery.Position)] = deliveryCount + 1;
             }
         }
 
@@ -147,13 +147,13 @@ internal sealed class EngineInvariants
         {
             foreach (StoredMessage stored in queue.Messages.InOrder())
             {
-                int handOuts = _handOuts.GetValueOrDefault((queue.Number, stored.Position));
-                stored.Message.HandOuts.ShouldBeGreaterThanOrEqualTo(handOuts, "Q8: hand-out numbers never fall");
-                now.Add((queue.Number, stored.Position), stored.Message.HandOuts);
+                int deliveryCount = _deliveryCounts.GetValueOrDefault((queue.Id, stored.Position));
+                stored.Message.DeliveryCount.ShouldBeGreaterThanOrEqualTo(deliveryCount, "Q8: delivery numbers never fall");
+                now.Add((queue.Id, stored.Position), stored.Message.DeliveryCount);
             }
         }
 
-        _handOuts = now;
+        _deliveryCounts = now;
     }
 
     private static void CheckDeliveries(QueueEngine engine, EngineResults results)
@@ -164,7 +164,7 @@ internal sealed class EngineInvariants
             foreach (Delivery delivery in results.Deliveries)
             {
                 Consumer? consumer = engine.State.Consumers.Find(delivery.Holder);
-                (consumer is null || consumer.IsCancelled || consumer.IsMetered || consumer.Held <= consumer.Credit).ShouldBeTrue(
+                (consumer is null || consumer.IsCancelled || consumer.IsMetered || consumer.Held <= consumer.Prefetch).ShouldBeTrue(
                     "Q5: no consumer gets more than its credit");
             }
         }
@@ -184,7 +184,7 @@ internal sealed class EngineInvariants
                 Settle settle => limits.WorkPerRequest + (limits.WorkPerMessage * settle.Receipts.Count),
                 Transaction transaction => limits.WorkPerRequest
                     + (limits.WorkPerMessage * transaction.Settles.Sum(settle => settle.Receipts.Count)),
-                Take take => (2 * limits.WorkPerRequest) + take.MaxMessages,
+                Receive receive => (2 * limits.WorkPerRequest) + receive.MaxMessages,
                 ChangeLimits => int.MaxValue,
                 _ => limits.WorkPerRequest,
             };
@@ -218,7 +218,7 @@ internal sealed class EngineInvariants
         foreach (RunInfo before in _runsBefore)
         {
             RunInfo now = engine.LastRunOf(before.Node).ShouldNotBeNull();
-            if (now.Number == before.Number)
+            if (now.Id == before.Id)
             {
                 (now.LastBatch - before.LastBatch).ShouldBeLessThanOrEqualTo(
                     results.IsSkipped ? 0UL : results.IsCut ? 1UL + Batch.MaxInFlight : 1UL,

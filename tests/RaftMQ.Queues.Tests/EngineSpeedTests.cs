@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -37,11 +38,11 @@ public sealed class EngineSpeedTests(ITestOutputHelper output)
         Measure("publish", Messages, () => Send(Enumerable.Repeat(publish, RequestsPerBatch)));
         CheckMemory("a ready message", GC.GetTotalMemory(forceFullCollection: true) - before, Messages, goal: 64);
 
-        byte[] take = Request.Encode(new Take(Name, RequestsPerBatch, 60_000));
+        byte[] receive = Request.Encode(new Receive(Name, RequestsPerBatch, 60_000));
         var settles = new List<byte[]>(Messages / RequestsPerBatch);
         Measure("take", Messages, () =>
         {
-            Send([take]);
+            Send([receive]);
             settles.Add(AcceptAll());
         });
         long heldBytes = GC.GetTotalMemory(forceFullCollection: true) - before - settles.Sum(settle => settle.Length + 32L);
@@ -75,7 +76,7 @@ public sealed class EngineSpeedTests(ITestOutputHelper output)
 
         for (uint i = 0; i < Consumers; i++)
         {
-            Send([Request.Encode(new Subscribe(names[i % Queues], i + 1, 1 + (i / 10), Credit: 10))]);
+            Send([Request.Encode(new Subscribe(names[i % Queues], i + 1, 1 + (i / 10), Prefetch: 10))]);
         }
 
         byte[][] publishes = [.. names.Select(name => Request.Encode(new Publish(MessageContent.For(name, new byte[100]))))];

@@ -16,10 +16,10 @@ public sealed class PeekTests
             _engine.Publish("a", $"{i}");
         }
 
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Reject);
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Release, delayMs: 1_000);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Release, delayMs: 1_000);
         Fail(_engine, times: 2);
-        _engine.Take("a", max: 1).Single().Message.IsAlone.ShouldBeTrue();
+        _engine.Receive("a", max: 1).Single().Message.IsAlone.ShouldBeTrue();
         ulong hash = _engine.Engine.StateHash;
 
         Bodies(MessageState.Parked).ShouldBe(["0"]);
@@ -33,7 +33,7 @@ public sealed class PeekTests
     {
         for (int i = 0; i < times; i++)
         {
-            engine.Settle(engine.Take("a").Single(), SettleOutcome.Fail);
+            engine.Settle(engine.Receive("a").Single(), SettleOutcome.Fail);
         }
     }
 

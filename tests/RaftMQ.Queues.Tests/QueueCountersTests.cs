@@ -17,10 +17,10 @@ public sealed class QueueCountersTests
             _engine.Publish("a", "x");
         }
 
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Accept);
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Reject);
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Release, delayMs: 1_000);
-        _engine.Subscribe("b", consumer: 1, credit: 1);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Accept);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Release, delayMs: 1_000);
+        _engine.Subscribe("b", consumer: 1, prefetch: 1);
         _engine.Publish("b", "x");
 
         MessageCounts totals = _engine.Engine.Totals();
@@ -36,7 +36,7 @@ public sealed class QueueCountersTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "x");
-        _engine.Take("a");
+        _engine.Receive("a");
 
         _engine.Do(new DeleteQueue(QueueName.Of("a")));
 

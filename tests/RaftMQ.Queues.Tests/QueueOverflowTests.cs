@@ -1,5 +1,7 @@
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests;
 
@@ -19,7 +21,7 @@ public sealed class QueueOverflowTests
         _engine.Publish("a", "3").ShouldBe(
             RefusedByA(Refusal.QueueFull, QueueSetting.MaxMessages, 2));
 
-        _engine.Take("a");
+        _engine.Receive("a");
         _engine.Publish("a", "3").Refusal.ShouldBe(Refusal.None, "what somebody holds does not count");
     }
 
@@ -52,7 +54,7 @@ public sealed class QueueOverflowTests
     {
         _engine.Declare("a", new QueueSettings { MaxMessages = 1 });
         _engine.Publish("a", "1");
-        Delivery delivery = _engine.Take("a").Single();
+        Delivery delivery = _engine.Receive("a").Single();
         _engine.Publish("a", "2");
 
         _engine.Settle(delivery, SettleOutcome.Release).ShouldBe(SettleResult.Done);
@@ -71,7 +73,7 @@ public sealed class QueueOverflowTests
         }
 
         _engine.Queue("a").Counters.Dropped.ShouldBe(2);
-        _engine.Take("a", max: 5);
+        _engine.Receive("a", max: 5);
         _engine.Delivered().ShouldBe(["5", "1", "1"]);
     }
 
@@ -79,7 +81,7 @@ public sealed class QueueOverflowTests
     public void Free_consumers_get_messages_before_any_is_dropped()
     {
         _engine.Declare("a", new QueueSettings { MaxMessages = 0, Overflow = QueueOverflow.DropOldest });
-        _engine.Subscribe("a", consumer: 1, credit: 1);
+        _engine.Subscribe("a", consumer: 1, prefetch: 1);
 
         _engine.Publish("a", "1");
         _engine.Delivered().ShouldBe(["1"]);
@@ -104,7 +106,7 @@ public sealed class QueueOverflowTests
         _engine.Engine.NextAdvanceMs.ShouldBe(0);
         _engine.Wait(0);
 
-        _engine.Take("a", max: 100);
+        _engine.Receive("a", max: 100);
         _engine.Delivered().ShouldBe(["95", "96", "97", "98", "99"]);
     }
 
@@ -116,9 +118,9 @@ public sealed class QueueOverflowTests
         _engine.Declare("a");
         _engine.Declare("b", new QueueSettings { MaxMessages = 1, Overflow = QueueOverflow.DropOldest });
         _engine.Publish("a", "1");
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Reject);
         _engine.Publish("a", "2");
-        _engine.Take("a");
+        _engine.Receive("a");
         _engine.Publish("b", "3");
         (_engine.Engine.MessageCount, _engine.Engine.MessageBytes).ShouldBe((3, 3 * length));
 

@@ -23,8 +23,8 @@ internal sealed class RequestInvariants
             foreach (StoredMessage stored in queue.Messages.InOrder().Where(stored => stored.Message.Failures > 0))
             {
                 stored.Message.Failures.ShouldBeGreaterThanOrEqualTo(
-                    _failures.GetValueOrDefault((queue.Number, stored.Position)), "Q8: failures fall only to 0");
-                failures.Add((queue.Number, stored.Position), stored.Message.Failures);
+                    _failures.GetValueOrDefault((queue.Id, stored.Position)), "Q8: failures fall only to 0");
+                failures.Add((queue.Id, stored.Position), stored.Message.Failures);
             }
         }
 
@@ -35,15 +35,15 @@ internal sealed class RequestInvariants
     {
         if (!queue.Settings.SingleActiveConsumer)
         {
-            _severalActive.Add(queue.Number);
+            _severalActive.Add(queue.Id);
         }
         else if (queue.Consumers.All().Count(id => state.Consumers.Find(id) is { IsSubscribed: true, Held: > 0 }) <= 1)
         {
-            _severalActive.Remove(queue.Number);
+            _severalActive.Remove(queue.Id);
         }
         else
         {
-            _severalActive.ShouldContain(queue.Number, "Q7: only one consumer is active");
+            _severalActive.ShouldContain(queue.Id, "Q7: only one consumer is active");
         }
     }
 }

@@ -1,7 +1,9 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Tests;
@@ -76,7 +78,7 @@ public sealed class TenantTests
         RequestResult Consume(string user)
         {
             _engine.Publish("q", "m");
-            return takes ? _engine.Do(new Take(Name(0, "q"), 1, 0) { Consumer = ++_lastConsumer, User = User.TagOf(user) })
+            return takes ? _engine.Do(new Receive(Name(0, "q"), 1, 0) { Consumer = ++_lastConsumer, User = User.TagOf(user) })
                 : _engine.Do(new Subscribe(Name(0, "q"), ++_lastConsumer, 1, 0) { User = User.TagOf(user) });
         }
 
@@ -96,11 +98,11 @@ public sealed class TenantTests
         _engine.Do(publish);
         (_engine.Engine.MessageCount, _engine.Engine.MessageBytes).ShouldBe((3, publish.Content.EncodedBytes));
 
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Accept);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Accept);
         _engine.Do(new PurgeQueue(Name(0, "b")));
         _engine.Engine.MessageBytes.ShouldBe(publish.Content.EncodedBytes);
 
-        _engine.Settle(_engine.Take("c").Single(), SettleOutcome.Accept);
+        _engine.Settle(_engine.Receive("c").Single(), SettleOutcome.Accept);
         _engine.Engine.MessageBytes.ShouldBe(0);
     }
 
@@ -129,7 +131,7 @@ public sealed class TenantTests
         _engine.Publish("work", "m");
         _engine.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 0).With(Resource.Bytes, 0)));
 
-        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
 
         _engine.Queue("dead").Ready.ShouldBe(1);
     }

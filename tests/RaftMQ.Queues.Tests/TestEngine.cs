@@ -103,9 +103,9 @@ internal sealed class TestEngine
         new(MessageContent.For(QueueName.Of(queue), Encoding.UTF8.GetBytes(body)));
 
     /// <summary>Takes messages, and returns their deliveries.</summary>
-    public Delivery[] Take(string queue, int max = 1, long leaseMs = 30_000, string key = "")
+    public Delivery[] Receive(string queue, int max = 1, long leaseMs = 30_000, string key = "")
     {
-        RequestResult result = Do(new Take(QueueName.Of(queue), max, leaseMs), key);
+        RequestResult result = Do(new Receive(QueueName.Of(queue), max, leaseMs), key);
         result.Refusal.ShouldBe(Refusal.None);
         return [.. Results.Deliveries.Take(result.Received.Deliveries)];
     }
@@ -117,12 +117,12 @@ internal sealed class TestEngine
         return Results.Settled.ShouldHaveSingleItem();
     }
 
-    public static Receipt ReceiptOf(in Delivery delivery) => new(delivery.Position, delivery.Message.HandOuts);
+    public static Receipt ReceiptOf(in Delivery delivery) => new(delivery.Position, delivery.Message.DeliveryCount);
 
     /// <summary>Subscribes a consumer of session 1, and returns its id.</summary>
-    public ulong Subscribe(string queue, uint consumer, int credit, uint session = 1, long priority = 0)
+    public ulong Subscribe(string queue, uint consumer, int prefetch, uint session = 1, long priority = 0)
     {
-        Do(new Subscribe(QueueName.Of(queue), consumer, session, credit) { Priority = priority }).Refusal.ShouldBe(Refusal.None);
+        Do(new Subscribe(QueueName.Of(queue), consumer, session, prefetch) { Priority = priority }).Refusal.ShouldBe(Refusal.None);
         return Holder.Of(Run, consumer);
     }
 

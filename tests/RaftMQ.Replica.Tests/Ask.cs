@@ -18,13 +18,13 @@ internal static class Ask
             new Publish(MessageContent.For(QueueName.Of(queue), body.ToArray())) { MustRoute = true }, Bytes(key));
 
     public static QueueRequest Pop(string queue, string key = "") =>
-        QueueRequest.Of(new Take(QueueName.Of(queue), 1, 60_000) { RemoveAtDeadline = true }, Bytes(key));
+        QueueRequest.Of(new Receive(QueueName.Of(queue), 1, 60_000) { RemoveAtDeadline = true }, Bytes(key));
 
     /// <summary>Removes messages for good, as the course API does after a pop.</summary>
     public static QueueRequest Accept(IReadOnlyList<Delivery> popped) => QueueRequest.Of(new Settle(
         popped[0].Queue,
         SettleOutcome.Accept,
-        ReceiptList.Of([.. popped.Select(delivery => new Receipt(delivery.Position, delivery.Message.HandOuts))])));
+        ReceiptList.Of([.. popped.Select(delivery => new Receipt(delivery.Position, delivery.Message.DeliveryCount))])));
 
     /// <summary>Reads the names of all queues.</summary>
     public static PendingRead<string[]> Queues() => new(queues => [.. queues.Queues().Select(queue => queue.Name.ToString())]);

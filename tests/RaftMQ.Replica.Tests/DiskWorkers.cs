@@ -36,11 +36,11 @@ internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int s
     /// <returns>Whether there is more to do.</returns>
     public bool WorkInBackground(bool isTick, List<ReplicaInput> told)
     {
-        var answers = new List<DiskAnswer>();
-        bool more = _log.WorkInBackground(isTick, answers);
-        Deliver(answers, _diskWork, told);
-        more |= _disk.WorkInBackground(isTick, answers);
-        Deliver(answers, _logWork, told);
+        var results = new List<DiskResult>();
+        bool more = _log.WorkInBackground(isTick, results);
+        Deliver(results, _diskWork, told);
+        more |= _disk.WorkInBackground(isTick, results);
+        Deliver(results, _logWork, told);
         Do([], told);
         return more;
     }
@@ -51,15 +51,15 @@ internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int s
     {
         DiskWork[] taken = [.. work];
         work.Clear();
-        var answers = new List<DiskAnswer>();
-        worker.Do(taken, answers);
-        Deliver(answers, workOfOther, told);
+        var results = new List<DiskResult>();
+        worker.Do(taken, results);
+        Deliver(results, workOfOther, told);
     }
 
-    private static void Deliver(List<DiskAnswer> answers, List<DiskWork> workOfOther, List<ReplicaInput> told)
+    private static void Deliver(List<DiskResult> results, List<DiskWork> workOfOther, List<ReplicaInput> told)
     {
-        told.AddRange(answers.Select(answer => answer.Input).OfType<ReplicaInput>());
-        workOfOther.AddRange(answers.Select(answer => answer.Message).OfType<DiskWork>());
-        answers.Clear();
+        told.AddRange(results.Select(result => result.Input).OfType<ReplicaInput>());
+        workOfOther.AddRange(results.Select(result => result.Message).OfType<DiskWork>());
+        results.Clear();
     }
 }

@@ -8,7 +8,7 @@ namespace RaftMQ.Replica.Tests;
 internal static class OperationResultExtensions
 {
     /// <summary>
-    /// Whether the request was carried out. The empty result of a request that has not ended has no
+    /// Whether the request was executed. The empty result of a request that has not ended has no
     /// index.
     /// </summary>
     public static bool IsDone(this OperationResult result) =>

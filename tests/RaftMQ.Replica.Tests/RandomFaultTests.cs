@@ -16,7 +16,7 @@ public sealed class RandomFaultTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Nothing_acknowledged_is_lost_and_nothing_is_handed_out_twice(int seed)
+    public void Nothing_acknowledged_is_lost_and_nothing_is_delivered_twice(int seed)
     {
         var cluster = new TestCluster(seed, nodes: seed % 3 == 0 ? 5 : 3);
         cluster.StartAndElect();
@@ -27,7 +27,7 @@ public sealed class RandomFaultTests
         {
             storm.Blow();
             cluster.Pass();
-            storm.CollectAnswers();
+            storm.CollectResults();
             storm.CheckStates();
         }
 
@@ -83,7 +83,7 @@ public sealed class RandomFaultTests
             }
         }
 
-        public void CollectAnswers()
+        public void CollectResults()
         {
             _open.RemoveAll(Collected);
             foreach (TestNode node in cluster.Nodes.Where(node => !node.IsRunning))
@@ -119,7 +119,7 @@ public sealed class RandomFaultTests
             cluster.Settle();
             cluster.Until(() => cluster.Leader is { Replica.Core.HasCommittedInOwnTerm: true });
             cluster.Until(() => _open.TrueForAll(open => open.Request.HasEnded));
-            CollectAnswers();
+            CollectResults();
             while (true)
             {
                 OperationResult popped = cluster.Do(1, Ask.Pop("orders"));

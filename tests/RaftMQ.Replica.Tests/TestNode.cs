@@ -20,7 +20,7 @@ namespace RaftMQ.Replica.Tests;
 internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions options) : IReplicaPorts
 {
     private readonly HashSet<uint> _links = [];
-    private readonly Queue<IReadOnlyList<TakenMessage>> _popped = new();
+    private readonly Queue<IReadOnlyList<ReceivedMessage>> _popped = new();
     private readonly Queue<ReplicaInput> _waiting = new();
     private WriteAheadLog? _log;
     private DiskWorkers? _disk;
@@ -220,7 +220,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         {
             _dirty = false;
             _replica.EndTurn();
-            while (_popped.TryDequeue(out IReadOnlyList<TakenMessage>? messages))
+            while (_popped.TryDequeue(out IReadOnlyList<ReceivedMessage>? messages))
             {
                 Submit(Ask.Accept([.. messages.Select(message => message.Delivery)]));
             }

@@ -3,8 +3,8 @@ using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Consumers;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Amqp.Channels;
 

@@ -108,7 +108,7 @@ internal sealed class AmqpConsumer : IConsumer
 
     /// <summary>Gives a message the next delivery tag of the channel.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        Channel.Unsettled.Add(delivery.Queue, new(delivery.Position, delivery.Message.HandOuts), isRemembered: !NeedsNoAck);
+        Channel.Unsettled.Add(delivery.Queue, new(delivery.Position, delivery.Message.DeliveryCount), isRemembered: !NeedsNoAck);
 }
 
 /// <summary>

@@ -2,7 +2,6 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Amqp.Channels;
 

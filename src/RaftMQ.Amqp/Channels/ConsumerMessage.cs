@@ -4,7 +4,6 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
@@ -55,7 +54,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
 
     private MessageContent Content => _loaded?.Value ?? MessageContent.Of(_kept);
 
-    private Receipt Receipt => new(_delivery.Position, _delivery.Message.HandOuts);
+    private Receipt Receipt => new(_delivery.Position, _delivery.Message.DeliveryCount);
 
     /// <summary>The memory that <see cref="Keep"/> uses.</summary>
     public static int BytesToKeep(ReadOnlyMemory<byte> payload) =>

@@ -3,7 +3,6 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 
@@ -224,7 +223,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
     }
 
-    private void SendGetOk(TakenMessage message, uint ready, bool needsNoAck)
+    private void SendGetOk(ReceivedMessage message, uint ready, bool needsNoAck)
     {
         if (channel.Session.IsCutOff)
         {

@@ -19,7 +19,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
 
     private BrokerSession Session => channel.Session;
 
-    private uint Host => Session.VirtualHost.Number;
+    private uint Host => Session.VirtualHost.Id;
 
     /// <exception cref="AmqpException">The name is that of the default exchange.</exception>
     public static Utf8Text NotDefault(Utf8Text name) =>

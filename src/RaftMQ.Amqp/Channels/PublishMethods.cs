@@ -122,7 +122,7 @@ internal sealed class PublishMethods : IPublishListener
             // Only a client that may publish this message may keep memory for its parts.
             return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask
                 : _channel.Session.CheckPublishAsync(
-                    new NewMessage(new(_exchange, _routingKey, default)) { VirtualHost = _channel.Session.VirtualHost.Number });
+                    new NewMessage(new(_exchange, _routingKey, default)) { VirtualHost = _channel.Session.VirtualHost.Id });
         }
 
         _next = FrameType.Method;
@@ -342,7 +342,7 @@ internal sealed class PublishMethods : IPublishListener
             Properties = _channel.Replies.Address(_properties, flags),
         })
         {
-            VirtualHost = _channel.Session.VirtualHost.Number,
+            VirtualHost = _channel.Session.VirtualHost.Id,
             MustRoute = _isMandatory,
             MayBePartial = true,
         };

@@ -4,8 +4,8 @@ using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Amqp.Channels;
 
@@ -38,7 +38,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
 
     /// <summary>The queue with a name. An empty name stands for the queue that was declared last.</summary>
     public QueueName Named(ReadOnlyMemory<byte> name) =>
-        !name.IsEmpty ? new QueueName(name.ToArray(), Session.VirtualHost.Number)
+        !name.IsEmpty ? new QueueName(name.ToArray(), Session.VirtualHost.Id)
             : !_last.Utf8.IsEmpty ? _last
             : throw new AmqpException(ReplyCode.NotFound, "no previously declared queue");
 
@@ -109,7 +109,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
 
     private QueueName NewName() => new(
         (byte[])[.. "amq.gen-"u8, .. Base64Url.EncodeToUtf8(RandomNumberGenerator.GetBytes(RandomBytes))],
-        Session.VirtualHost.Number);
+        Session.VirtualHost.Id);
 
     private async ValueTask BindAsync(ReadOnlyMemory<byte> payload, bool removes)
     {
@@ -122,7 +122,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         bool noWait = !removes && reader.Octet() != 0;
         FieldTable arguments = reader.Table();
         await exchanges.ChangeBindingAsync(
-            new Binding(Session.VirtualHost.Number, ExchangeMethods.NotDefault(exchange), queue, key) { Arguments = arguments },
+            new Binding(Session.VirtualHost.Id, ExchangeMethods.NotDefault(exchange), queue, key) { Arguments = arguments },
             removes);
         if (!noWait)
         {

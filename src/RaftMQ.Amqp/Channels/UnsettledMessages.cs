@@ -1,5 +1,5 @@
 using RaftMQ.Amqp.Wire;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Channels;
 

@@ -59,7 +59,7 @@ internal sealed class ClientLimits
     public void Remove(BrokerSession session, Resource resource, int count = 1) => _counts.Add(KeyOf(session, resource), -count);
 
     private static ClientKey KeyOf(BrokerSession session, Resource resource) =>
-        new(resource, session.VirtualHost.Number, session.Caller.Login.User);
+        new(resource, session.VirtualHost.Id, session.Caller.Login.User);
 
     private string? RefusalOnNode(BrokerSession session, Resource resource, ClientUse here)
     {

@@ -139,7 +139,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
                 Count(-1);
                 if (_host is { } host && host.Accounts.Remove(this) && host.Accounts.Count == 0)
                 {
-                    memory._hosts.Remove(host.Number);
+                    memory._hosts.Remove(host.Id);
                 }
 
                 _host = null;
@@ -332,9 +332,9 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         }
     }
 
-    private sealed class Host(uint number)
+    private sealed class Host(uint id)
     {
-        public uint Number => number;
+        public uint Id => id;
 
         public Use Use { get; } = new();
 

@@ -60,7 +60,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
         // Large frames count for a virtual host, so they are allowed only after connection.open.
-        connection.Memory.Open(connection.Session.VirtualHost.Number);
+        connection.Memory.Open(connection.Session.VirtualHost.Id);
         connection.MaxFrameBytes = maxFrameBytes;
     }
 

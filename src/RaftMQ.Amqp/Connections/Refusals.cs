@@ -53,7 +53,7 @@ internal static class Refusals
         {
             _ when IsNoLeader(problem) => NoLeader,
             var reason when reason == Reason.Stopping => Stopping,
-            var reason when reason == Reason.OutcomeUnknown => "no result in time; the last method may have been carried out",
+            var reason when reason == Reason.OutcomeUnknown => "no result in time; the last method may have been executed",
             var reason when reason == Reason.Overloaded => "the node is overloaded; try again",
             var reason when reason == Reason.DiskFull || reason == Reason.NodesFull =>
                 "a disk is full; consume messages, or free space on it",

@@ -33,13 +33,13 @@ internal static class ChangeRefusalText
         VersionNotSupported r =>
             $"node {r.Node} understands {r.Understands}, and the cluster is at version {r.Version}: "
             + "run a raftmq on it that supports this version",
-        MajorityUnreachable r => $"of the {r.Voters} future voters, fewer than a majority answer at the moment",
+        MajorityUnreachable r => $"of the {r.Voters} future voters, fewer than a majority respond at the moment",
         NoOtherVoter => "there is no other voter; add a node first: raftmq cluster add",
         TransferTargetNotReady { Node: { } node } =>
-            $"node {node} does not answer at the moment, or is far behind; "
+            $"node {node} does not respond at the moment, or is far behind; "
             + "see raftmq cluster status; ask again when it has caught up",
         TransferTargetNotReady =>
-            "no other voter answers at the moment, or all are far behind; "
+            "no other voter responds at the moment, or all are far behind; "
             + "see raftmq cluster status; ask again when one has caught up",
         TransferTimedOut =>
             "no node took over within an election timeout, and this node still leads; ask again, or name another node",

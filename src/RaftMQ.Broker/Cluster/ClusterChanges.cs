@@ -28,7 +28,7 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
     {
         // The leader replies within its own request timeout.
         var timeout = TimeSpan.FromMilliseconds(options.Replica.RequestTimeoutMilliseconds + 1_000);
-        PeerAnswer reply = await peers.AskAsync(leader.Value, new PeerQuestion { Change = ForwardedChange.Of(change) }, timeout);
+        PeerResponse reply = await peers.AskAsync(leader.Value, new PeerQuestion { Change = ForwardedChange.Of(change) }, timeout);
         return reply.Change ?? new ChangeVerdict(reply.WasNotSent ? ChangeOutcome.NotLeader : ChangeOutcome.OutcomeUnknown, null);
     }
 

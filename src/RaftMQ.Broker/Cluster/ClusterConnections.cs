@@ -27,7 +27,7 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
         try
         {
             var question = new PeerQuestion { Connections = new ConnectionSearch(search, offset + limit) };
-            (uint Node, PeerAnswer Reply)[] replies = await peers.AskAllAsync(question, _timeout);
+            (uint Node, PeerResponse Reply)[] replies = await peers.AskAllAsync(question, _timeout);
             ConnectionPage[] pages = [.. replies.Select(each => each.Reply.Connections).OfType<ConnectionPage>()];
             return new ConnectionList(
                 [.. pages.SelectMany(page => page.Connections).Skip(offset).Take(limit)], pages.Sum(page => page.Total),
@@ -46,7 +46,7 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
         Problem? problem = isClosed switch
         {
             true => null,
-            null => Problem.Of(Reason.OutcomeUnknown, $"node {node} does not answer", "see that it runs, and send it again"),
+            null => Problem.Of(Reason.OutcomeUnknown, $"node {node} does not respond", "see that it runs, and send it again"),
             false when close.Channel is null => new Problem(Reason.NoSuchConnection),
             false => Problem.Of(
                 Reason.NoSuchConnection, $"the connection does not exist, or has no channel {close.Channel}",
@@ -113,7 +113,7 @@ internal sealed class NodeConnections(IQueueService queues, ClientDirectory clie
 
     private (int Consumers, int Held) UseOf(IListedClient client, QueueEngine engine)
     {
-        ConsumerInfo[] consumers = [.. engine.ConsumersOfSession(Holder.Of(engine.LastRunOf(node)?.Number ?? 0, client.Session))];
+        ConsumerInfo[] consumers = [.. engine.ConsumersOfSession(Holder.Of(engine.LastRunOf(node)?.Id ?? 0, client.Session))];
         return (consumers.Count(consumer => consumer.IsSubscribed), consumers.Sum(consumer => consumer.Held));
     }
 

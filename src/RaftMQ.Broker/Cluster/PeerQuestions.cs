@@ -35,14 +35,14 @@ public sealed class PeerQuestions
     public void Connect(Ask ask) => (_ask, _clients.Counts.AskOtherNodes) = (ask, CountOnOthersAsync);
 
     /// <summary>Replies to another node. A question that is invalid or unknown gets an empty reply.</summary>
-    public async Task<byte[]> AnswerAsync(ReadOnlyMemory<byte> question)
+    public async Task<byte[]> RespondAsync(ReadOnlyMemory<byte> question)
     {
-        PeerAnswer reply = Parse(question, PeerJson.Default.PeerQuestion) is { } known ? await ReplyAsync(known) : new();
-        return JsonSerializer.SerializeToUtf8Bytes(reply, PeerJson.Default.PeerAnswer);
+        PeerResponse reply = Parse(question, PeerJson.Default.PeerQuestion) is { } known ? await ReplyAsync(known) : new();
+        return JsonSerializer.SerializeToUtf8Bytes(reply, PeerJson.Default.PeerResponse);
     }
 
     /// <summary>Asks one node, which may be this node.</summary>
-    internal async Task<PeerAnswer> AskAsync(uint node, PeerQuestion question, TimeSpan timeout)
+    internal async Task<PeerResponse> AskAsync(uint node, PeerQuestion question, TimeSpan timeout)
     {
         if (node == _monitor.Node)
         {
@@ -51,12 +51,12 @@ public sealed class PeerQuestions
 
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(question, PeerJson.Default.PeerQuestion);
         return await _ask(new NodeId(node), json, timeout) is { } reply
-            ? Parse(reply, PeerJson.Default.PeerAnswer) ?? new()
-            : new PeerAnswer { WasNotSent = true };
+            ? Parse(reply, PeerJson.Default.PeerResponse) ?? new()
+            : new PeerResponse { WasNotSent = true };
     }
 
     /// <summary>Asks this node and all members in parallel. The replies are ordered by node id.</summary>
-    internal Task<(uint Node, PeerAnswer Reply)[]> AskAllAsync(PeerQuestion question, TimeSpan timeout) => Task.WhenAll(
+    internal Task<(uint Node, PeerResponse Reply)[]> AskAllAsync(PeerQuestion question, TimeSpan timeout) => Task.WhenAll(
         (_queues.Status.Membership?.Members ?? []).Select(member => member.Node.Value).Append(_monitor.Node).Distinct().Order()
             .Select(async node => (node, await AskAsync(node, question, timeout))));
 
@@ -64,7 +64,7 @@ public sealed class PeerQuestions
         (await AskAllAsync(new PeerQuestion { Count = key }, _countTimeout)).Where(each => each.Node != _monitor.Node)
             .Aggregate(default(ClientUse), (sum, each) => sum.Plus(each.Reply.Count ?? default));
 
-    private async Task<PeerAnswer> ReplyAsync(PeerQuestion question) => question switch
+    private async Task<PeerResponse> ReplyAsync(PeerQuestion question) => question switch
     {
         { Facts: true } => new() { Facts = _monitor.Facts() },
         { Connections: { } search } => new() { Connections = await _connections.FindAsync(search) },
@@ -106,7 +106,7 @@ internal sealed record PeerQuestion
 }
 
 /// <summary>The reply to a question. All properties are null if the node has not replied, or cannot read the question.</summary>
-internal sealed record PeerAnswer
+internal sealed record PeerResponse
 {
     public NodeFacts? Facts { get; init; }
 
@@ -126,7 +126,7 @@ internal sealed record PeerAnswer
 
 /// <summary>A new field in a question or a reply needs a default value, because older nodes do not send the field.</summary>
 [JsonSerializable(typeof(PeerQuestion))]
-[JsonSerializable(typeof(PeerAnswer))]
+[JsonSerializable(typeof(PeerResponse))]
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     RespectNullableAnnotations = true,

@@ -47,6 +47,6 @@ internal sealed class LeavingDeadLetters(IQueueService node)
         }
 
         bool AreLeaving(QueueEngine state) => queues.Any(state.IsSendingDeadLetters)
-            || (deleted is { } name && state.FindQueue(name) is { } queue && state.IsSendingDeadLetters(queue.Number));
+            || (deleted is { } name && state.FindQueue(name) is { } queue && state.IsSendingDeadLetters(queue.Id));
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.ObjectPool;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Broker.Consumers;

@@ -30,7 +30,7 @@ public sealed class Subscription
     {
         while (true)
         {
-            var subscribe = new Subscribe(queue, _target.Number, _session.Id, prefetch.Messages)
+            var subscribe = new Subscribe(queue, _target.Id, _session.Id, prefetch.Messages)
             {
                 Mode = prefetch.Mode,
                 User = _session.UserTag,
@@ -44,7 +44,7 @@ public sealed class Subscription
             }
             catch (ProblemException refused)
             {
-                _session.ReleaseId(_target.Number);
+                _session.ReleaseId(_target.Id);
                 if (refused.Problem.Refusal != Refusal.ConsumerExists)
                 {
                     throw;
@@ -58,35 +58,35 @@ public sealed class Subscription
     /// <summary>Changes the prefetch. Does nothing if the queue was deleted.</summary>
     /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
     public ValueTask SetPrefetchAsync(Prefetch prefetch) =>
-        ExecuteIfSubscribedAsync(new Credit(_target.Number, prefetch.Messages) { Mode = prefetch.Mode }, null);
+        ExecuteIfSubscribedAsync(new SetPrefetch(_target.Id, prefetch.Messages) { Mode = prefetch.Mode }, null);
 
     /// <summary>Allows more deliveries under a metered prefetch. Retried in the background. Thread-safe.</summary>
     public void Grant(int messages) =>
-        _ = _session.ExecuteWithRetryAsync(new Credit(_target.Number, messages) { Mode = CreditMode.More });
+        _ = _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, messages) { Mode = PrefetchMode.More });
 
     /// <summary>
     /// Sets the prefetch to 0 before the consumer returns its messages; otherwise it would receive them again. The consumer stays
     /// subscribed, so that the next single active consumer begins only when all messages are back in order. Idempotent.
     /// </summary>
-    public Task StopDeliveriesAsync() => _stopping ??= _session.ExecuteWithRetryAsync(new Credit(_target.Number, 0));
+    public Task StopDeliveriesAsync() => _stopping ??= _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, 0));
 
     /// <summary>Ends the subscription. The client may still settle the messages that it has.</summary>
     /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
     public async ValueTask CancelAsync()
     {
-        await ExecuteIfSubscribedAsync(new Cancel(_target.Number, ReturnHeld: false), _target);
+        await ExecuteIfSubscribedAsync(new Cancel(_target.Id, ReturnHeld: false), _target);
         Release();
     }
 
     /// <summary>Ends the subscription, and returns its unsettled messages to the queue. Retried in the background.</summary>
     public async Task EndAsync()
     {
-        await _session.ExecuteWithRetryAsync(new Cancel(_target.Number, ReturnHeld: true), _target);
+        await _session.ExecuteWithRetryAsync(new Cancel(_target.Id, ReturnHeld: true), _target);
         Release();
     }
 
     /// <summary>Frees the id of a subscription after <see cref="IConsumer.OnEnded"/>.</summary>
-    public void Release() => _session.ReleaseId(_target.Number);
+    public void Release() => _session.ReleaseId(_target.Id);
 
     private async ValueTask ExecuteIfSubscribedAsync<T>(T operation, Target? target)
         where T : IOperation
@@ -104,7 +104,7 @@ public sealed class Subscription
     /// <summary>The replica's view of the consumer. Nested, so that a protocol needs no reference to the replica.</summary>
     private sealed class Target(BrokerSession session, IConsumer consumer) : IDeliveryTarget
     {
-        public uint Number { get; } = session.ReserveId();
+        public uint Id { get; } = session.ReserveId();
 
         public uint Session => session.Id;
 
@@ -130,7 +130,7 @@ public sealed class Subscription
 /// <see cref="Subscription.Grant"/>; a quorum queue still limits the unsettled messages.</param>
 public readonly record struct Prefetch(int Messages, bool IsMetered)
 {
-    internal CreditMode Mode => IsMetered ? CreditMode.Metered : CreditMode.Held;
+    internal PrefetchMode Mode => IsMetered ? PrefetchMode.Metered : PrefetchMode.Held;
 }
 
 /// <summary>Receives the messages of a <see cref="Subscription"/>. Runs on the replica's thread, so it must not block.</summary>

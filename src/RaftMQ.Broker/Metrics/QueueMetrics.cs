@@ -64,7 +64,7 @@ internal static class QueueMetrics
             return new State(all, [.. engine.VirtualHosts()]);
         }) ?? throw new ProblemException(new Problem(Reason.NotReady));
         Dictionary<uint, string> hosts = state.Hosts.Where(host => selection.HasHost(host.Name.ToString()))
-            .ToDictionary(host => host.Number, host => PrometheusText.Escaped(host.Name.ToString()));
+            .ToDictionary(host => host.Id, host => PrometheusText.Escaped(host.Name.ToString()));
         return
         [
             .. state.Queues.Where(queue => hosts.ContainsKey(queue.Name.VirtualHost) && selection.HasQueue(queue.Name))

@@ -51,7 +51,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         ]);
         Peers("raftmq.peer.lag", Entry, "On the leader: entries that another member does not have on its disk yet",
             (status, peer) => Math.Max(0, (long)status.LastLog.Index.Value - (long)peer.MatchIndex.Value));
-        Peers("raftmq.peer.up", null, "On the leader: 1 if another member has answered within the election timeout",
+        Peers("raftmq.peer.up", null, "On the leader: 1 if another member has responded within the election timeout",
             (_, peer) => peer.SilentMs is null ? 1 : 0);
     }
 

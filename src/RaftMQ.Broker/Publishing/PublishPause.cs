@@ -38,7 +38,7 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     public bool HasOverflowed { get; private set; }
 
     /// <summary>Whether the next publish must wait in the socket.</summary>
-    public bool IsBufferFull => Volatile.Read(ref _bytes) >= MaxBytes || budget.IsPauseBufferFull(session.VirtualHost.Number);
+    public bool IsBufferFull => Volatile.Read(ref _bytes) >= MaxBytes || budget.IsPauseBufferFull(session.VirtualHost.Id);
 
     /// <summary>What the broker lacks, if the publisher must pause for it; otherwise null.</summary>
     public static string? ShortageOf(RequestOutcome outcome, in RequestResult reply) => outcome switch
@@ -57,7 +57,7 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     public void Count(long bytes)
     {
         long before = Interlocked.Add(ref _bytes, bytes) - bytes;
-        if (!budget.AddPaused(session.VirtualHost.Number, bytes, before) && bytes > 0)
+        if (!budget.AddPaused(session.VirtualHost.Id, bytes, before) && bytes > 0)
         {
             HasOverflowed = true;
             session.Client.Close(SessionEnd.PauseBufferOverflow);
@@ -105,15 +105,15 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     /// <summary>Whether an attempt is worth its place in the log. The state of this node decides.</summary>
     public async ValueTask<bool> MayHaveSpaceAsync(long bytes)
     {
-        uint host = session.VirtualHost.Number;
-        bool HasSpace(QueueEngine state) => !state.VirtualHosts().Any(each => each.Number == host && !each.IsDeleted)
+        uint host = session.VirtualHost.Id;
+        bool HasSpace(QueueEngine state) => !state.VirtualHosts().Any(each => each.Id == host && !each.IsDeleted)
             || (!session.Node.Status.IsClusterFull && session.Node.Status.DiskShare.Allows(state, host, bytes)
                 && state.Check(host, Resource.Messages, 1).Refusal == Refusal.None
                 && state.Check(host, Resource.Bytes, bytes).Refusal == Refusal.None
                 && state.Check(host, Resource.MemoryBytes, MemoryMarginBytes).Refusal == Refusal.None);
 
         ReadResult<(bool HasSpace, uint Epoch)> read = await session.Node.ReadLocalAsync(
-            state => (HasSpace(state), state.VirtualHosts().FirstOrDefault(each => each.Number == host).Epoch),
+            state => (HasSpace(state), state.VirtualHosts().FirstOrDefault(each => each.Id == host).Epoch),
             CancellationToken.None);
         Epoch = read.Value.HasSpace ? read.Value.Epoch : Epoch;
         return read.Value.HasSpace || read.Outcome == RequestOutcome.Stopping;

@@ -97,7 +97,7 @@ public sealed class Caller
     /// <exception cref="ProblemException">It is refused.</exception>
     internal async ValueTask RequireAsync(IOperation operation, CancellationToken cancellation)
     {
-        Func<uint, QueueName?> queues = await _access.QueueNumbers.FindAsync(operation, cancellation);
+        Func<uint, QueueName?> queues = await _access.QueueIds.FindAsync(operation, cancellation);
         await RequireAsync(
             (operation, queues),
             static (rights, wanted) => wanted.operation.MissingPermission(rights with { SettledQueues = wanted.queues }),

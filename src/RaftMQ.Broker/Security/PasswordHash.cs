@@ -35,7 +35,7 @@ public static class PasswordHash
     public static bool IsValid(string hash) => Parse(hash) is not null;
 
     /// <summary>Whether a password fits a hash. That takes as long as <see cref="Of"/>.</summary>
-    public static bool Fits(string password, string hash) =>
+    public static bool Matches(string password, string hash) =>
         Parse(hash) is var (iterations, salt, expected)
         && CryptographicOperations.FixedTimeEquals(Derive(password, salt, iterations), expected);
 

@@ -50,13 +50,13 @@ internal sealed class Passwords(int iterations)
         }
 
         string hash = user is { PasswordHash.Length: > 0 } ? user.PasswordHash : _nothing;
-        bool fits = await RunAsync(() => PasswordHash.Fits(password, hash));
-        if (fits)
+        bool matches = await RunAsync(() => PasswordHash.Matches(password, hash));
+        if (matches)
         {
             _verified.AddOrUpdate(hash, FastHashOf(password));
         }
 
-        return fits;
+        return matches;
     }
 
     /// <summary>Hashes a new password.</summary>

@@ -21,7 +21,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>An entry goes when its pattern leaves the state.</summary>
     private static readonly ConditionalWeakTable<string, Regex> _compiled = [];
 
-    /// <summary>The names of the queues that the checked operation settles; see <see cref="QueueNumbers"/>.</summary>
+    /// <summary>The names of the queues that the checked operation settles; see <see cref="QueueIds"/>.</summary>
     public Func<uint, QueueName?>? SettledQueues { get; init; }
 
     public bool MayPublishWithQueuePermission => Accounts.FindUser(User)?.Tags is null;
@@ -57,10 +57,10 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
             Access.Write => ("write", permission.Write),
             _ => ("read", permission.Read),
         };
-        return Fits(pattern, name) ? null : $"\"{User}\" has no {verb} permission for the {kind} \"{name}\"";
+        return Matches(pattern, name) ? null : $"\"{User}\" has no {verb} permission for the {kind} \"{name}\"";
     }
 
-    private static bool Fits(string pattern, string name)
+    private static bool Matches(string pattern, string name)
     {
         try
         {

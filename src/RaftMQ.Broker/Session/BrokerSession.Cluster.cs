@@ -3,6 +3,7 @@ using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;

@@ -48,7 +48,7 @@ public sealed partial class BrokerSession
         Caller = Caller.ForConnection();
         VirtualHost = await ReadAsync(state => state.FindVirtualHost(virtualHost)) is { IsDeleted: false } host ? host
             : throw new ProblemException(Outcomes.NoSuchVirtualHost($"{virtualHost}"));
-        await Caller.RequireVirtualHostAsync(host.Number, Aborted);
+        await Caller.RequireVirtualHostAsync(host.Id, Aborted);
         (Id, _consumerIds, _deadLetters) = (_broker.SessionIds.Reserve(), [], new LeavingDeadLetters(Node));
         _pause = new PublishPause(this, budget) { Epoch = host.Epoch };
         _loginWatch = new Timer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
@@ -141,10 +141,10 @@ public sealed partial class BrokerSession
 
     private void CheckLogin()
     {
-        uint id = VirtualHost.Number;
-        VirtualHostInfo host = Node.Status.VirtualHosts.FirstOrDefault(each => each.Number == id);
-        Pause.Epoch = host.Number == id ? host.Epoch : Pause.Epoch;
-        if (id != 0 && (host.Number != id || host.IsDeleted))
+        uint id = VirtualHost.Id;
+        VirtualHostInfo host = Node.Status.VirtualHosts.FirstOrDefault(each => each.Id == id);
+        Pause.Epoch = host.Id == id ? host.Epoch : Pause.Epoch;
+        if (id != 0 && (host.Id != id || host.IsDeleted))
         {
             _ = CloseIfVirtualHostIsDeletedAsync();
         }
@@ -159,7 +159,7 @@ public sealed partial class BrokerSession
     {
         VirtualHostInfo host = VirtualHost;
         ReadResult<bool> isDeleted = await Node.ReadLocalAsync(
-            state => state.FindVirtualHost(host.Name) is not { IsDeleted: false } found || found.Number != host.Number, default);
+            state => state.FindVirtualHost(host.Name) is not { IsDeleted: false } found || found.Id != host.Id, default);
         if (isDeleted.Value)
         {
             Client.Close(SessionEnd.VirtualHostDeleted);

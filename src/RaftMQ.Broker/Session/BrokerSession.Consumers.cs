@@ -36,7 +36,7 @@ public sealed partial class BrokerSession
     /// <param name="autoAck">Whether the protocol settles the message at once.</param>
     /// <param name="send">Gets the message, and how many messages are still ready. It must copy what it keeps.</param>
     /// <returns>False if the queue has no ready message.</returns>
-    public async Task<bool> GetAsync(QueueName queue, bool autoAck, Action<TakenMessage, uint> send)
+    public async Task<bool> GetAsync(QueueName queue, bool autoAck, Action<ReceivedMessage, uint> send)
     {
         OperationResult received = await ReceiveOneAsync(queue, autoAck ? null : new SessionWatch(this));
         if (received.Messages.Count == 0)
@@ -62,14 +62,14 @@ public sealed partial class BrokerSession
     {
         Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
 
-        ReadResult<IReadOnlyList<TakenMessage>> read;
+        ReadResult<IReadOnlyList<ReceivedMessage>> read;
         while ((read = await Node.ReadMessagesAsync(Find, isLocal: true, Aborted)).Outcome != RequestOutcome.Replied
             && !Client.HasEnded)
         {
             await Task.Delay(_retryInterval);
         }
 
-        IReadOnlyList<TakenMessage> found = read.Value ?? [];
+        IReadOnlyList<ReceivedMessage> found = read.Value ?? [];
         int next = 0;
         return Array.ConvertAll(
             deliveries,
@@ -136,7 +136,7 @@ public sealed partial class BrokerSession
         where T : IOperation => ExecuteAsync(operation, Usual(queue), consumer: consumer);
 
     /// <summary>The nodes count a routing key like a user, so that they can ask each other for it.</summary>
-    private ClientKey ReplyCountOf(string routingKey) => new(Resource.None, VirtualHost.Number, routingKey);
+    private ClientKey ReplyCountOf(string routingKey) => new(Resource.None, VirtualHost.Id, routingKey);
 
     private async ValueTask<OperationResult> ReceiveOneAsync(QueueName queue, SessionWatch? watch)
     {
@@ -144,8 +144,8 @@ public sealed partial class BrokerSession
         {
             try
             {
-                var take = new Take(queue, 1, 0) { Consumer = NextId(), Session = Id, User = UserTag };
-                return await ExecuteForConsumerAsync(take, $"{queue}", watch);
+                var receive = new Receive(queue, 1, 0) { Consumer = NextId(), Session = Id, User = UserTag };
+                return await ExecuteForConsumerAsync(receive, $"{queue}", watch);
             }
             catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.ConsumerExists)
             {
@@ -160,7 +160,7 @@ public sealed partial class BrokerSession
     /// </summary>
     private sealed class SessionWatch(BrokerSession session) : IDeliveryTarget
     {
-        public uint Number => session.Id;
+        public uint Id => session.Id;
 
         public uint Session => session.Id;
 

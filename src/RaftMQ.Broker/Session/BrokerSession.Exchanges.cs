@@ -74,7 +74,7 @@ public sealed partial class BrokerSession
         byte[] storedKey = key is null ? [] : SHA256.HashData(combined);
         (BindingInfo? found, bool isRetry, bool isReused) = await ScanAsync(
             state => (
-                state.Bindings().FirstOrDefault(binding => binding.Number == id && binding.VirtualHost == virtualHost),
+                state.Bindings().FirstOrDefault(binding => binding.Id == id && binding.VirtualHost == virtualHost),
                 state.HasRequestKey(storedKey),
                 state.HasRequestKey(clientKey)),
             isLarge: false);

@@ -15,7 +15,7 @@ namespace RaftMQ.Broker;
 public sealed partial class BrokerSession
 {
     /// <summary>The most messages of one receive.</summary>
-    public const int MaxReceivedMessages = Take.HighestMaxMessages;
+    public const int MaxReceivedMessages = Receive.HighestMaxMessages;
 
     /// <summary>The most settlements, and the most messages, of one <see cref="CommitAsync"/>.</summary>
     public const int MaxTransactionParts = Transaction.MaxOperations;
@@ -67,16 +67,16 @@ public sealed partial class BrokerSession
     /// </summary>
     /// <param name="send">Sends the messages to the client. It must not keep them.</param>
     public async Task ReceiveAsync(
-        QueueName queue, ReceiveOptions options, Func<IReadOnlyList<TakenMessage>, Task> send, string? key = null)
+        QueueName queue, ReceiveOptions options, Func<IReadOnlyList<ReceivedMessage>, Task> send, string? key = null)
     {
         // The lease 0 lasts as long as the cluster remembers the key.
         bool autoAccept = options.LeaseMs is null;
-        var take = new Take(queue, options.MaxMessages, options.LeaseMs ?? (key is null ? OwnLeaseMs : 0))
+        var receive = new Receive(queue, options.MaxMessages, options.LeaseMs ?? (key is null ? OwnLeaseMs : 0))
         {
             MaxBytes = MaxReceivedBytes,
             RemoveAtDeadline = autoAccept,
         };
-        OperationResult received = Accept(await LongPollAsync(queue, Encode(take, StoredKeyOf(key)), options), Usual($"{queue}"));
+        OperationResult received = Accept(await LongPollAsync(queue, Encode(receive, StoredKeyOf(key)), options), Usual($"{queue}"));
         bool isSent = false;
         try
         {
@@ -103,12 +103,12 @@ public sealed partial class BrokerSession
 
     /// <summary>Receives messages and settles them at once, as the <c>get</c> of RabbitMQ's management API does.</summary>
     /// <returns>The messages, and how many other messages were ready meanwhile.</returns>
-    public async Task<(IReadOnlyList<TakenMessage> Messages, long Ready)> ReceiveAndSettleAsync(
+    public async Task<(IReadOnlyList<ReceivedMessage> Messages, long Ready)> ReceiveAndSettleAsync(
         QueueName queue, int maxMessages, SettleOutcome outcome)
     {
         await _connection.ReserveResponseAsync();
-        var take = new Take(queue, maxMessages, ReceiveOptions.DefaultLeaseMs) { MaxBytes = MaxReceivedBytes };
-        OperationResult received = await ExecuteAsync(take, $"{queue}");
+        var receive = new Receive(queue, maxMessages, ReceiveOptions.DefaultLeaseMs) { MaxBytes = MaxReceivedBytes };
+        OperationResult received = await ExecuteAsync(receive, $"{queue}");
         long ready;
         try
         {
@@ -185,12 +185,12 @@ public sealed partial class BrokerSession
 
     /// <summary>Reads the first messages in a state, and leaves them where they are. It needs the read permission.</summary>
     /// <param name="maxBytes">The most bytes of all messages together. A single message may be larger.</param>
-    public async Task<(TakenMessage Message, StoredMessage Stored)[]> PeekAsync(
+    public async Task<(ReceivedMessage Message, StoredMessage Stored)[]> PeekAsync(
         QueueName queue, MessageState state, int maxMessages, int maxBytes)
     {
         await Caller.RequireReadAsync(queue, Aborted);
         StoredMessage[]? found = null;
-        IReadOnlyList<TakenMessage> messages =
+        IReadOnlyList<ReceivedMessage> messages =
             await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
         return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}")) : [.. messages.Zip(found)];
 
@@ -207,7 +207,7 @@ public sealed partial class BrokerSession
                 .. engine.Messages(queue, state).Take(maxMessages)
                     .TakeWhile((stored, place) => (bytes += stored.Message.Length) <= maxBytes || place == 0),
             ];
-            return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Number, stored.Position, stored.Message)
+            return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Id, stored.Position, stored.Message)
             {
                 Origin = engine.OriginOf(queue, stored),
             });
@@ -294,11 +294,11 @@ public sealed partial class BrokerSession
         $"other queues may have the message, but {Outcomes.ProblemOf(reply with { Refusal = Refusal.QueueFull }, full)!.Text}");
 
     /// <summary>Submits a receive that may wait. The wait ends early if the client loses its permission.</summary>
-    private async ValueTask<OperationResult> LongPollAsync(QueueName queue, QueueRequest take, ReceiveOptions options)
+    private async ValueTask<OperationResult> LongPollAsync(QueueName queue, QueueRequest receive, ReceiveOptions options)
     {
         if (options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested)
         {
-            return await SubmitAsync(take, Aborted);
+            return await SubmitAsync(receive, Aborted);
         }
 
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Aborted, options.StopWaiting);
@@ -309,7 +309,7 @@ public sealed partial class BrokerSession
                 end.Cancel();
             }
         });
-        OperationResult result = await SubmitAsync(take with { WaitMs = options.WaitMs }, end.Token);
+        OperationResult result = await SubmitAsync(receive with { WaitMs = options.WaitMs }, end.Token);
         if (result.Outcome == RequestOutcome.OutcomeUnknown)
         {
             // A refusal would claim that nothing was received.

@@ -36,7 +36,7 @@ public sealed partial class BrokerSession
     public ValueTask CheckPublishAsync(in NewMessage message)
     {
         // The caches hold for one virtual host.
-        ArgumentOutOfRangeException.ThrowIfNotEqual(message.VirtualHost, VirtualHost.Number);
+        ArgumentOutOfRangeException.ThrowIfNotEqual(message.VirtualHost, VirtualHost.Id);
         if (Caller.RightsVersion is var version && version != _rightsVersion)
         {
             (_rightsVersion, _isAdmin) = (version, Caller.Role == UserRole.Admin);
@@ -89,7 +89,7 @@ public sealed partial class BrokerSession
 
     private async ValueTask LookUpExchangeAsync(Utf8Text name)
     {
-        uint host = VirtualHost.Number;
+        uint host = VirtualHost.Id;
         bool? IsInternal(QueueEngine state) => state.FindExchange(host, name)?.Settings.IsInternal;
 
         // Only a refusal must be linearizable.

@@ -3,6 +3,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
@@ -33,7 +34,7 @@ public sealed partial class BrokerSession
         VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete, bool exclusive = false,
         bool isServerNamed = false)
     {
-        var queue = new QueueName(name.Bytes, host.Number);
+        var queue = new QueueName(name.Bytes, host.Id);
         DeclareQueue declare = QueueArguments.Read(
             queue, arguments, (durable, autoDelete, exclusive ? Id : 0), host.DefaultQueueType, out string? fault);
         if (isServerNamed && declare.Declaration.Type == QueueType.Quorum)
@@ -81,7 +82,7 @@ public sealed partial class BrokerSession
     public Task<long> PurgeAsync(QueueName queue, bool includeParked, string? key = null) => ExecuteInStepsAsync(
         queue, key, last => new PurgeQueue(queue, Id)
         {
-            Number = last.QueueId,
+            QueueId = last.QueueId,
             Below = last.ContinueBelow,
             IncludesParked = includeParked,
         });
@@ -93,7 +94,7 @@ public sealed partial class BrokerSession
         queue, key, last => new RedriveQueue(queue, Id)
         {
             ToSource = toSource,
-            Number = last.QueueId,
+            QueueId = last.QueueId,
             Below = last.ContinueBelow,
             From = last.ContinueFrom,
         });

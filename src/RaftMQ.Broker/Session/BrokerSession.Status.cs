@@ -43,12 +43,12 @@ public sealed partial class BrokerSession
     /// <summary>The sums over the virtual hosts that the client may see. Clients are counted on this node only.</summary>
     public async Task<BrokerTotals> GetTotalsAsync()
     {
-        HashSet<uint> hosts = [.. (await ListVirtualHostsAsync()).Select(listed => listed.Host.Number)];
+        HashSet<uint> hosts = [.. (await ListVirtualHostsAsync()).Select(listed => listed.Host.Id)];
         (MessageCounts messages, int exchanges) = await ScanAsync(state => (
             state.Counts().Where(queue => hosts.Contains(queue.Name.VirtualHost))
                 .Aggregate(default(MessageCounts), (sum, queue) => sum.Plus(queue.Counts)),
             state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
-        IListedClient[] clients = [.. _broker.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Number))];
+        IListedClient[] clients = [.. _broker.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Id))];
         return new BrokerTotals(messages, exchanges, clients.Length, clients.Sum(client => client.Channels.Count));
     }
 

@@ -23,7 +23,7 @@ public sealed partial class BrokerSession
     {
         await GetAccountsAsync();
         return await ScanAsync(
-            state => (state.Accounts, state.VirtualHosts().ToDictionary(host => host.Number, host => $"{host.Name}")),
+            state => (state.Accounts, state.VirtualHosts().ToDictionary(host => host.Id, host => $"{host.Name}")),
             isLarge: false);
     }
 

@@ -32,8 +32,8 @@ public sealed partial class BrokerSession
     /// <summary>The virtual hosts that the client may see, each with the number of its queues.</summary>
     public Task<(VirtualHostInfo Host, long Queues)[]> ListVirtualHostsAsync() => ListAsync(
         null,
-        state => state.VirtualHosts().Select(host => (Host: host, Queues: state.Used(host.Number, Resource.Queues))),
-        listed => listed.Host.Number);
+        state => state.VirtualHosts().Select(host => (Host: host, Queues: state.Used(host.Id, Resource.Queues))),
+        listed => listed.Host.Id);
 
     /// <summary>Creates a virtual host with its predefined exchanges, unless it exists.</summary>
     /// <param name="defaultQueueType">Classic or quorum also changes an existing virtual host; null keeps its type.</param>
@@ -51,7 +51,7 @@ public sealed partial class BrokerSession
     {
         var delete = new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = ifEmpty };
         OperationResult result = await ExecuteAsync(delete, OfVirtualHost(name), key);
-        while (await ReadAsync(state => state.VirtualHosts().Any(host => host.Number == result.Reply.VirtualHostDeleted.Id)))
+        while (await ReadAsync(state => state.VirtualHosts().Any(host => host.Id == result.Reply.VirtualHostDeleted.Id)))
         {
             await Task.Delay(RemovalPollMs, Aborted);
         }
@@ -67,15 +67,15 @@ public sealed partial class BrokerSession
     /// <summary>Each limit of a virtual host, with its usage in the whole cluster.</summary>
     public async Task<LimitUsage[]> GetLimitUsageAsync(VirtualHostInfo host)
     {
-        await RequireVisibleAsync(host.Number);
+        await RequireVisibleAsync(host.Id);
         LimitUsage[] ofEngine = await ReadAsync<LimitUsage[]>(state =>
         [
             .. from row in ResourceRow.OfEngine
-               let used = state.Used(host.Number, row.Resource)
+               let used = state.Used(host.Id, row.Resource)
                let share = SharedLimit.ShareOf(state.Limits[row.ClusterLimit], state.Used(row.Resource) - used)
                select new LimitUsage(row.LimitName, used, host.Limits[row.Resource], share),
         ]);
-        ClientUse clients = await _broker.Clients.Counts.InClusterAsync(new ClientKey(Resource.Connections, host.Number, ""));
+        ClientUse clients = await _broker.Clients.Counts.InClusterAsync(new ClientKey(Resource.Connections, host.Id, ""));
         string name = ResourceRow.Of(Resource.Connections).LimitName;
         return [.. ofEngine, new LimitUsage(name, clients.OfVirtualHost, host.Limits[Resource.Connections], null)];
     }
@@ -108,8 +108,8 @@ public sealed partial class BrokerSession
             [.. state.Exchanges()], [.. state.Bindings()]));
         VirtualHostInfo[] hosts = Array.FindAll(
             all.VirtualHosts,
-            host => !host.IsDeleted && host.Number == (virtualHost ?? host.Number) && Caller.MaySee(host.Number));
-        HashSet<uint> ids = [.. hosts.Select(host => host.Number)];
+            host => !host.IsDeleted && host.Id == (virtualHost ?? host.Id) && Caller.MaySee(host.Id));
+        HashSet<uint> ids = [.. hosts.Select(host => host.Id)];
         return new Definitions(
             hosts,
             Array.FindAll(all.Policies, policy => ids.Contains(policy.VirtualHost)),

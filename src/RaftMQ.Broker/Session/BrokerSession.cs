@@ -154,7 +154,7 @@ public sealed partial class BrokerSession
     private QueueRequest FromConnection(in QueueRequest request) => request with
     {
         Client = new RequestClient(
-            request.Client.VirtualHost is not 0 and var named ? named : VirtualHost.Number, _connection.Id),
+            request.Client.VirtualHost is not 0 and var named ? named : VirtualHost.Id, _connection.Id),
     };
 
     private byte[] StoredKeyOf(string? key) => key is null ? [] : Caller.KeyOf(System.Text.Encoding.ASCII.GetBytes(key));

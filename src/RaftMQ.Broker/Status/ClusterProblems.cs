@@ -61,7 +61,7 @@ public static class ClusterProblems
 
     /// <summary>Describes a member that has a link, but does not reply to the leader.</summary>
     public static string Silence(long silentMs) =>
-        string.Create(CultureInfo.InvariantCulture, $"has not answered for {silentMs / 1_000.0:0.0} s");
+        string.Create(CultureInfo.InvariantCulture, $"has not responded for {silentMs / 1_000.0:0.0} s");
 
     /// <summary>What a member that catches up has received so far, and whether its disk is full.</summary>
     public static IReadOnlyList<string> Progress(ClusterMember member, ClusterReport report)
@@ -149,7 +149,7 @@ public static class ClusterProblems
         if ((facts is null && !hasLeader) || !IsLinked(member, all.Report) || member.SilentMs > 0)
         {
             return (
-                "member-down", $"does not answer node {all.Own.Cluster.Node}",
+                "member-down", $"does not respond node {all.Own.Cluster.Node}",
                 $"see that it runs, and that peers reach it at {member.Peer}; if it is lost: raftmq cluster replace");
         }
 

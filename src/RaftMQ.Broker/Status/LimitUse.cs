@@ -59,7 +59,7 @@ internal sealed record LimitUse(
                where host.DiskBytes >= most * Nearly
                let messages = host.Counts.Ready + host.Counts.Held + host.Counts.Delayed + host.Counts.Parked
                let isReached = host.DiskBytes + NeededSpace(host.DiskBytes, messages, most) > most
-               select new LimitUse(Resource.Bytes, host.Host.Number, host.DiskBytes, limit, IsOwn: false, isReached, node);
+               select new LimitUse(Resource.Bytes, host.Host.Id, host.DiskBytes, limit, IsOwn: false, isReached, node);
     }
 
     /// <summary>The virtual hosts that use the most of each limit.</summary>
@@ -94,7 +94,7 @@ internal sealed record LimitUse(
 
     private static LimitUse? Of(QueueEngine queues, VirtualHostInfo host, ResourceRow row, Lazy<ILookup<ulong, string>> users)
     {
-        long used = queues.Used(host.Number, row.Resource);
+        long used = queues.Used(host.Id, row.Resource);
         long limit = queues.Limits[row.ClusterLimit];
         long share = SharedLimit.ShareOf(limit, queues.Used(row.Resource) - used);
         long most = Math.Min(share, host.Limits[row.Resource] ?? long.MaxValue);
@@ -104,11 +104,11 @@ internal sealed record LimitUse(
             return null;
         }
 
-        long needed = row.Resource == Resource.Bytes ? NeededSpace(used, queues.Used(host.Number, Resource.Messages), most)
+        long needed = row.Resource == Resource.Bytes ? NeededSpace(used, queues.Used(host.Id, Resource.Messages), most)
             : row.IsSpace ? Math.Max(1, most / SmallestFreePart)
             : 1;
-        bool isReached = queues.Check(host.Number, row.Resource, needed).Refusal != Refusal.None;
-        var use = new LimitUse(row.Resource, host.Number, used, isOwn ? most : limit, isOwn, isReached);
+        bool isReached = queues.Check(host.Id, row.Resource, needed).Refusal != Refusal.None;
+        var use = new LimitUse(row.Resource, host.Id, used, isOwn ? most : limit, isOwn, isReached);
         return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share, users.Value) : use;
     }
 

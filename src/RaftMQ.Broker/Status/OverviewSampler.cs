@@ -60,7 +60,7 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
         long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         long? logTimeMs = queues.Status.LogTimeOffsetMs + Environment.TickCount64;
         Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs));
-        (uint Node, PeerAnswer Reply)[] replies = await peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
+        (uint Node, PeerResponse Reply)[] replies = await peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
         ReadResult<QueueSurvey>? read = await reading;
         var cluster = new ClusterSurvey(
             monitor.Node,

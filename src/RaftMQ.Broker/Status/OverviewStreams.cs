@@ -50,7 +50,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
     private async Task<QueueName> FindAsync(Caller caller, string queue, string hostName, CancellationToken cancellation)
     {
         uint host = hostName == "/" ? 0
-            : queues.Status.VirtualHosts.Where(each => each.Name.ToString() == hostName).Select(each => (uint?)each.Number)
+            : queues.Status.VirtualHosts.Where(each => each.Name.ToString() == hostName).Select(each => (uint?)each.Id)
                 .FirstOrDefault() ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(hostName));
         if (!caller.MaySee(host))
         {

@@ -82,7 +82,7 @@ public static partial class QueueProblems
     private static OverviewProblem Describe(Kind kind, VirtualHostInfo host, string queue, long messages)
     {
         string hostName = host.Name.ToString();
-        (string place, string option) = host.Number == 0 ? ("", "") : ($" in {hostName}", $" --vhost {Quoted(hostName)}");
+        (string place, string option) = host.Id == 0 ? ("", "") : ($" in {hostName}", $" --vhost {Quoted(hostName)}");
         return new OverviewProblem(
             Warning, kind.Code, $"{queue}{place} {kind.Text(messages)}", kind.Advice(Quoted(queue) + option),
             Vhost: hostName, Queue: queue);

@@ -18,7 +18,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCo
     {
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
         var hosts = queues.VirtualHosts().ToDictionary(
-            host => host.Number, host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Number)));
+            host => host.Id, host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id)));
         foreach ((QueueName name, MessageCounts counts) in queues.Counts())
         {
             HostSurvey host = hosts[name.VirtualHost];
@@ -38,7 +38,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCo
     /// <summary>The virtual hosts that a client may see.</summary>
     /// <param name="maySee">Null if the client may see all virtual hosts.</param>
     public IEnumerable<HostSurvey> Visible(Func<uint, bool>? maySee) =>
-        Hosts.Values.Where(host => maySee?.Invoke(host.Host.Number) ?? true);
+        Hosts.Values.Where(host => maySee?.Invoke(host.Host.Id) ?? true);
 
     /// <summary>The sums over the virtual hosts that a client may see.</summary>
     /// <inheritdoc cref="Visible"/>

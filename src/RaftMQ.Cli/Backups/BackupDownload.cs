@@ -14,10 +14,10 @@ namespace RaftMQ.Cli.Backups;
 internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : IDisposable
 {
     private const int PieceBytes = 256 * 1024;
-    private const int MaxAnswerCharacters = 500;
+    private const int MaxResponseCharacters = 500;
 
     /// <summary>The timeout of the first request, to which a healthy node responds at once.</summary>
-    private static readonly TimeSpan FirstAnswerTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstResponseTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// The maximum pause before a piece, for example while the node takes a snapshot. The node itself gives up earlier and then
@@ -36,17 +36,17 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     public async Task<long> ToAsync(Stream file, CancellationToken cancellation)
     {
         // This request detects a node that hangs. The backup itself may take longer.
-        (await WithTimeoutAsync(FirstAnswerTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
-        using HttpResponseMessage answer = await WithTimeoutAsync(
+        (await WithTimeoutAsync(FirstResponseTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
+        using HttpResponseMessage response = await WithTimeoutAsync(
             ChunkTimeout, token => GetAsync("/v1/backup", token), cancellation);
-        if (answer.StatusCode != HttpStatusCode.OK)
+        if (response.StatusCode != HttpStatusCode.OK)
         {
-            string text = await WithTimeoutAsync(ChunkTimeout, answer.Content.ReadAsStringAsync, cancellation);
+            string text = await WithTimeoutAsync(ChunkTimeout, response.Content.ReadAsStringAsync, cancellation);
             throw Refused(
-                $"answered {(int)answer.StatusCode}: {EntryText.Printable(text[..Math.Min(text.Length, MaxAnswerCharacters)])}");
+                $"responded {(int)response.StatusCode}: {EntryText.Printable(text[..Math.Min(text.Length, MaxResponseCharacters)])}");
         }
 
-        await using Stream body = await answer.Content.ReadAsStreamAsync(cancellation);
+        await using Stream body = await response.Content.ReadAsStreamAsync(cancellation);
         try
         {
             return await CopyAsync(

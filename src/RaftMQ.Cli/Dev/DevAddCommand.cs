@@ -29,12 +29,12 @@ internal static class DevAddCommand
         using ClusterCall cluster = plan.Connect();
         ClusterReport report = await cluster.Api.GetClusterAsync(deadline, cancellation);
         DevNode node = StartedBefore(plan, report) ?? Choose(folder, plan, report);
-        var addresses = new ChangeFields { Client = plan.ClientAddress(node.Number), Peer = node.PeerAddress };
-        await cluster.Api.AddMemberAsync((uint)node.Number, addresses, deadline, cancellation);
+        var addresses = new ChangeFields { Client = plan.ClientAddress(node.Id), Peer = node.PeerAddress };
+        await cluster.Api.AddMemberAsync((uint)node.Id, addresses, deadline, cancellation);
         folder.Save(plan.With(node));
         await cluster.UntilAsync(
-            next => ClusterText.Arrival(next, (uint)node.Number, "`raftmq dev` starts it"), deadline, cancellation);
-        await Console.Out.WriteLineAsync($"node {node.Number} accepts requests at http://{plan.ClientAddress(node.Number)}");
+            next => ClusterText.Arrival(next, (uint)node.Id, "`raftmq dev` starts it"), deadline, cancellation);
+        await Console.Out.WriteLineAsync($"node {node.Id} accepts requests at http://{plan.ClientAddress(node.Id)}");
         return ExitCode.Ok.Value;
     }
 
@@ -52,9 +52,9 @@ internal static class DevAddCommand
     private static DevNode Choose(DevFolder folder, DevPlan plan, ClusterReport report)
     {
         // Never use a folder that exists already.
-        int? number = plan.FreeNumber(
+        int? id = plan.FreeId(
             taken => report.Members.Any(member => member.Node == taken) || Directory.Exists(folder.FolderOf(taken)));
-        return number is { } free
+        return id is { } free
             ? plan.WithRabbitPorts(new DevNode(free, plan.ChoosePeerPort(free), Joins: true))
             : throw new CommandFailedException(
                 ExitCode.AddressUnavailable,

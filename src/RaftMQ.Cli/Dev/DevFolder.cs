@@ -131,9 +131,9 @@ internal sealed class DevFolder : IDisposable
         {
             foreach (DevNode node in plan.Nodes)
             {
-                Directory.CreateDirectory(FolderOf(node.Number));
+                Directory.CreateDirectory(FolderOf(node.Id));
                 DevPlanFile.WriteConfiguration(
-                    ConfigurationOf(node.Number), System.IO.Path.Combine(FolderOf(node.Number), "data"), node, plan);
+                    ConfigurationOf(node.Id), System.IO.Path.Combine(FolderOf(node.Id), "data"), node, plan);
             }
 
             DevPlanFile.Write(PlanPath, plan);

@@ -25,18 +25,18 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     public const int UsualManagementPort = 15_672;
 
     /// <summary>The highest id for a new node; far above the maximum number of members.</summary>
-    private const int LargestNumber = 100;
+    private const int LargestId = 100;
 
     /// <summary>Creates the plan for a new cluster of the nodes 1 to <paramref name="nodes"/>.</summary>
     /// <exception cref="CommandFailedException">A client port is in use.</exception>
     public static DevPlan Create(int firstClientPort, int nodes)
     {
         var plan = new DevPlan(
-            firstClientPort, [.. Enumerable.Range(1, nodes).Select(number => new DevNode(number, 0, Joins: false))]);
+            firstClientPort, [.. Enumerable.Range(1, nodes).Select(id => new DevNode(id, 0, Joins: false))]);
         plan.RequireFreePorts($"choose others with --port (it needs {nodes} in a row), or stop that one");
         foreach (DevNode node in plan.Nodes)
         {
-            plan = plan.With(node with { PeerPort = plan.ChoosePeerPort(node.Number) });
+            plan = plan.With(node with { PeerPort = plan.ChoosePeerPort(node.Id) });
         }
 
         return plan;
@@ -49,7 +49,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     {
         foreach (DevNode node in Nodes)
         {
-            foreach (int port in new[] { ClientPort(node.Number), node.PeerPort }.Where(port => port != 0 && !IsFree(port)))
+            foreach (int port in new[] { ClientPort(node.Id), node.PeerPort }.Where(port => port != 0 && !IsFree(port)))
             {
                 throw new CommandFailedException(
                     ExitCode.AddressUnavailable, $"port {port} is in use by another process; {advice}");
@@ -59,15 +59,15 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 
     /// <summary>The lowest free id for a new node, or null if there is none.</summary>
     /// <param name="isTaken">Whether an id is in use.</param>
-    public int? FreeNumber(Func<int, bool> isTaken)
+    public int? FreeId(Func<int, bool> isTaken)
     {
-        for (int number = 1; number <= LargestNumber && ClientPort(number) <= LargestPort; number++)
+        for (int id = 1; id <= LargestId && ClientPort(id) <= LargestPort; id++)
         {
-            bool isFree = Find(number) is null && !isTaken(number) && !IsPeerPort(ClientPort(number))
-                && IsFree(ClientPort(number));
+            bool isFree = Find(id) is null && !isTaken(id) && !IsPeerPort(ClientPort(id))
+                && IsFree(ClientPort(id));
             if (isFree)
             {
-                return number;
+                return id;
             }
         }
 
@@ -75,9 +75,9 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     }
 
     /// <summary>Returns a free peer port for a node.</summary>
-    public int ChoosePeerPort(int number)
+    public int ChoosePeerPort(int id)
     {
-        int usual = ClientPort(number) + ToPeerPort;
+        int usual = ClientPort(id) + ToPeerPort;
         int port = usual <= LargestPort && IsFree(usual) ? usual : ChosenBySystem();
         while (IsInPlan(port))
         {
@@ -96,7 +96,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         DevPlan plan = this with { Nodes = [.. Nodes.Select(node => node with { AmqpPort = 0, ManagementPort = 0 })] };
         foreach (DevNode node in Nodes)
         {
-            plan = plan.With(plan.WithRabbitPorts(plan.Find(node.Number)!, firstAmqp, firstManagement));
+            plan = plan.With(plan.WithRabbitPorts(plan.Find(node.Id)!, firstAmqp, firstManagement));
         }
 
         return plan;
@@ -107,14 +107,14 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     /// <param name="firstManagement">The usual management port of node 1.</param>
     public DevNode WithRabbitPorts(DevNode node, int firstAmqp = UsualAmqpPort, int firstManagement = UsualManagementPort)
     {
-        int amqp = ChoosePort(node.Number, firstAmqp);
+        int amqp = ChoosePort(node.Id, firstAmqp);
         DevNode chosen = node with { AmqpPort = amqp };
-        return chosen with { ManagementPort = With(chosen).ChoosePort(node.Number, firstManagement) };
+        return chosen with { ManagementPort = With(chosen).ChoosePort(node.Id, firstManagement) };
     }
 
-    private int ChoosePort(int number, int first)
+    private int ChoosePort(int id, int first)
     {
-        int port = first + number - 1;
+        int port = first + id - 1;
         while (port > LargestPort || !IsFree(port) || IsInPlan(port))
         {
             port = ChosenBySystem();
@@ -123,29 +123,29 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         return port;
     }
 
-    public DevNode? Find(int number) => Nodes.FirstOrDefault(node => node.Number == number);
+    public DevNode? Find(int id) => Nodes.FirstOrDefault(node => node.Id == id);
 
     /// <summary>Returns the plan with a node, which replaces a node with the same id.</summary>
     public DevPlan With(DevNode node) => this with
     {
-        Nodes = [.. Without(node.Number).Nodes.Append(node).OrderBy(other => other.Number)],
+        Nodes = [.. Without(node.Id).Nodes.Append(node).OrderBy(other => other.Id)],
     };
 
-    public DevPlan Without(int number) => this with { Nodes = [.. Nodes.Where(node => node.Number != number)] };
+    public DevPlan Without(int id) => this with { Nodes = [.. Nodes.Where(node => node.Id != id)] };
 
-    public string ClientAddress(int number) => $"127.0.0.1:{ClientPort(number)}";
+    public string ClientAddress(int id) => $"127.0.0.1:{ClientPort(id)}";
 
-    public Uri ClientUrl(int number) => new($"http://{ClientAddress(number)}");
+    public Uri ClientUrl(int id) => new($"http://{ClientAddress(id)}");
 
     /// <summary>A client for the running cluster. The client works while any node runs.</summary>
     public ClusterCall Connect() =>
-        new([.. Nodes.Select(node => ClientUrl(node.Number))], "see what `raftmq dev` says, and try again");
+        new([.. Nodes.Select(node => ClientUrl(node.Id))], "see what `raftmq dev` says, and try again");
 
-    private int ClientPort(int number) => FirstClientPort + number - 1;
+    private int ClientPort(int id) => FirstClientPort + id - 1;
 
     private bool IsInPlan(int port) =>
         Nodes.Any(node => node.PeerPort == port || node.AmqpPort == port || node.ManagementPort == port
-            || ClientPort(node.Number) == port);
+            || ClientPort(node.Id) == port);
 
     private bool IsPeerPort(int port) => Nodes.Any(node => node.PeerPort == port);
 
@@ -175,11 +175,11 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 }
 
 /// <summary>A node of a <c>dev</c> cluster.</summary>
-/// <param name="Number">The id of the node, 1 or more.</param>
+/// <param name="Id">The id of the node, 1 or more.</param>
 /// <param name="PeerPort">0 if the port is not chosen yet.</param>
 /// <param name="Joins">Whether the node joined an existing cluster.</param>
 internal sealed record DevNode(
-    [property: JsonPropertyName("node")] int Number, int PeerPort, [property: JsonPropertyOrder(1)] bool Joins)
+    [property: JsonPropertyName("node")] int Id, int PeerPort, [property: JsonPropertyOrder(1)] bool Joins)
 {
     /// <summary>0 if the port is not chosen yet.</summary>
     public int AmqpPort { get; init; }

@@ -41,15 +41,15 @@ internal static class DevPlanFile
     {
         DevNode? contact = self.Joins ? plan.Nodes.FirstOrDefault(node => node != self) : null;
         var configuration = new NodeFile(
-            self.Number, dataFolder, self.AmqpAddress, self.ManagementAddress,
-            contact is null ? null : plan.ClientUrl(contact.Number).ToString(),
-            [.. plan.Nodes.Select(node => new NodeFileMember(node.Number, plan.ClientAddress(node.Number), node.PeerAddress))]);
+            self.Id, dataFolder, self.AmqpAddress, self.ManagementAddress,
+            contact is null ? null : plan.ClientUrl(contact.Id).ToString(),
+            [.. plan.Nodes.Select(node => new NodeFileMember(node.Id, plan.ClientAddress(node.Id), node.PeerAddress))]);
         Replace(path, configuration, DevJson.Default.NodeFile);
     }
 
     private static string? Validate(DevPlan plan)
     {
-        int[] numbers = [.. plan.Nodes.Select(node => node?.Number ?? 0)];
+        int[] numbers = [.. plan.Nodes.Select(node => node?.Id ?? 0)];
         bool areNumbers = numbers.Length >= 1 && numbers[0] >= 1
             && numbers.Zip(numbers.Skip(1)).All(pair => pair.First < pair.Second);
         bool arePorts = plan.FirstClientPort >= 1 && areNumbers && plan.FirstClientPort <= DevPlan.LargestPort - numbers[^1] + 1

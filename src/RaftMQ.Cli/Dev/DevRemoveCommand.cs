@@ -40,16 +40,16 @@ internal static class DevRemoveCommand
     {
         using DevFolder folder = DevFolder.OpenRunning(data);
         DevPlan plan = folder.ReadRunningPlan();
-        uint node = asked ?? (uint)plan.Nodes[^1].Number;
+        uint node = asked ?? (uint)plan.Nodes[^1].Id;
         using ClusterCall cluster = plan.Connect();
         ClusterReport before = await cluster.Api.GetClusterAsync(deadline, cancellation);
-        bool isSupervised = plan.Nodes.Any(known => known.Number == node);
+        bool isSupervised = plan.Nodes.Any(known => known.Id == node);
         if (!isSupervised && before.Members.Any(member => member.Node == node))
         {
             throw new CommandFailedException(
                 ExitCode.Configuration,
                 $"`raftmq dev` runs no node {node} in {folder.Path}, but the nodes "
-                + $"{string.Join(", ", plan.Nodes.Select(known => known.Number))}; "
+                + $"{string.Join(", ", plan.Nodes.Select(known => known.Id))}; "
                 + $"`raftmq cluster remove {node}` removes nodes that run elsewhere");
         }
 

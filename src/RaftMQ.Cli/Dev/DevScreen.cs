@@ -23,7 +23,7 @@ internal sealed class DevScreen
     /// <summary>Shows the cluster and some commands to try.</summary>
     public void Table(DevPlan plan, IReadOnlyList<NodeView> nodes, string folder)
     {
-        string url = $"http://{plan.ClientAddress(plan.Nodes[0].Number)}";
+        string url = $"http://{plan.ClientAddress(plan.Nodes[0].Id)}";
         var text = new StringBuilder().AppendLine();
         text.AppendLine($"  {Bold("node  role       HTTP                    AMQP")}");
         foreach (NodeView node in nodes)
@@ -34,7 +34,7 @@ internal sealed class DevScreen
             text.AppendLine($"  {node.Node,-4}  {(node.Role == "Leader" ? Green(role) : role)}  {http}  {amqp}");
         }
 
-        text.AppendLine().AppendLine("  Any node takes any request. Try:").AppendLine();
+        text.AppendLine().AppendLine("  Any node accepts any request. Try:").AppendLine();
         text.AppendLine($"  curl -X PUT {url}/v1/queues/orders");
         text.AppendLine($"  curl --json '{{\"body\": \"hello\"}}' {url}/v1/queues/orders/messages");
         text.AppendLine($"  curl -X POST {url}/v1/queues/orders/receive").AppendLine();
@@ -55,7 +55,7 @@ internal sealed class DevScreen
     {
         if (port != usual)
         {
-            Line($"port {usual} is in use: node {node.Number} listens for {purpose} on port {port}");
+            Line($"port {usual} is in use: node {node.Id} listens for {purpose} on port {port}");
         }
     }
 

@@ -22,10 +22,10 @@ internal static class PlaygroundPage
 
     /// <summary>As the other overload, with the files of any archive, or of none.</summary>
     public static void Use(IApplicationBuilder app, Func<Stream?> openArchive) => app.Use((context, next) =>
-        context.Request.Path.StartsWithSegments(Path, out PathString file) ? AnswerAsync(context, file, openArchive())
+        context.Request.Path.StartsWithSegments(Path, out PathString file) ? RespondAsync(context, file, openArchive())
             : next(context));
 
-    private static async Task AnswerAsync(HttpContext context, PathString file, Stream? stream)
+    private static async Task RespondAsync(HttpContext context, PathString file, Stream? stream)
     {
         HttpResponse response = context.Response;
         using ZipArchive? archive = stream is null ? null : new ZipArchive(stream);

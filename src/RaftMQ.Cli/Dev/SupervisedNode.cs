@@ -14,16 +14,16 @@ internal sealed class SupervisedNode
 
     /// <summary>Starts a node.</summary>
     /// <param name="showsWarnings">Whether warnings are shown now, and not only errors.</param>
-    public SupervisedNode(int number, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
+    public SupervisedNode(int id, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
     {
-        Number = number;
+        Id = id;
         _folder = folder;
         _screen = screen;
         _showsWarnings = showsWarnings;
         Ended = KeepAsync();
     }
 
-    public int Number { get; }
+    public int Id { get; }
 
     /// <summary>The last exit code, once the node is no longer restarted.</summary>
     public Task<int> Ended { get; }
@@ -53,7 +53,7 @@ internal sealed class SupervisedNode
 
     private async Task<int> KeepAsync()
     {
-        using var log = new BoundedLog(_folder.LogOf(Number));
+        using var log = new BoundedLog(_folder.LogOf(Id));
         var policy = new RestartPolicy();
         for (bool again = false; ; again = true)
         {
@@ -65,7 +65,7 @@ internal sealed class SupervisedNode
 
             if (again)
             {
-                _screen.Started(Number, child.Pid);
+                _screen.Started(Id, child.Pid);
             }
 
             int exitCode = await child.WaitAsync();
@@ -80,7 +80,7 @@ internal sealed class SupervisedNode
             }
 
             TimeSpan? wait = policy.After(exitCode, child.RanFor);
-            _screen.Ended(Number, exitCode, ExitCode.Find(exitCode) is { } code ? $" ({code.Meaning})" : "", wait);
+            _screen.Ended(Id, exitCode, ExitCode.Find(exitCode) is { } code ? $" ({code.Meaning})" : "", wait);
             if (wait is null)
             {
                 return exitCode;
@@ -99,8 +99,8 @@ internal sealed class SupervisedNode
                 return null;
             }
 
-            _running = ChildProcess.Start(_folder.ConfigurationOf(Number), line => Hear(line, log));
-            _folder.WritePid(Number, _running.Pid);
+            _running = ChildProcess.Start(_folder.ConfigurationOf(Id), line => Hear(line, log));
+            _folder.WritePid(Id, _running.Pid);
             return _running;
         }
     }
@@ -110,14 +110,14 @@ internal sealed class SupervisedNode
         log.Write(line);
         if (LogLine.IsProgress(line))
         {
-            _screen.Progress(Number, LogLine.MessageOf(line));
+            _screen.Progress(Id, LogLine.MessageOf(line));
             return;
         }
 
         bool isFailure = line.StartsWith("raftmq: ", StringComparison.Ordinal);
         if (isFailure || (_showsWarnings() && !_stop.IsCancellationRequested && LogLine.IsNoteworthy(line)))
         {
-            _screen.Said(Number, LogLine.WithoutTime(line));
+            _screen.Said(Id, LogLine.WithoutTime(line));
         }
     }
 }

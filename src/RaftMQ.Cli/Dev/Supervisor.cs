@@ -86,9 +86,9 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
             }
         }
 
-        foreach (SupervisedNode node in _nodes.Values.Where(node => _plan.Find(node.Number) is null).ToArray())
+        foreach (SupervisedNode node in _nodes.Values.Where(node => _plan.Find(node.Id) is null).ToArray())
         {
-            _nodes.Remove(node.Number);
+            _nodes.Remove(node.Id);
             _removals.Add(RemoveAsync(node, killRequested));
         }
 
@@ -97,12 +97,12 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
 
     private void StartMissing()
     {
-        foreach (DevNode node in _plan.Nodes.Where(node => !_nodes.ContainsKey(node.Number)))
+        foreach (DevNode node in _plan.Nodes.Where(node => !_nodes.ContainsKey(node.Id)))
         {
-            _nodes.Add(node.Number, new SupervisedNode(node.Number, folder, screen, () => _tableIsShown));
+            _nodes.Add(node.Id, new SupervisedNode(node.Id, folder, screen, () => _tableIsShown));
             if (_tableIsShown)
             {
-                screen.Added(node.Number, _plan.ClientAddress(node.Number));
+                screen.Added(node.Id, _plan.ClientAddress(node.Id));
             }
         }
     }
@@ -110,7 +110,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private async Task RemoveAsync(SupervisedNode node, CancellationToken killRequested)
     {
         await StopAsync(node, killRequested);
-        screen.Removed(node.Number, folder.RemoveFolderOf(node.Number));
+        screen.Removed(node.Id, folder.RemoveFolderOf(node.Id));
     }
 
     private async Task StopAsync(SupervisedNode node, CancellationToken killRequested)
@@ -150,5 +150,5 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         }
     }
 
-    private Task<NodeView> AskAsync(DevNode node) => NodeView.AskAsync(node.Number, _plan.ClientUrl(node.Number));
+    private Task<NodeView> AskAsync(DevNode node) => NodeView.AskAsync(node.Id, _plan.ClientUrl(node.Id));
 }

@@ -44,8 +44,8 @@ internal static class FieldTable
         Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
         Field.Text("contentType", "Its media type.", "TYPE"),
         Field.Text("messageId", "An id for the consumer.", "ID"),
-        Field.Text("correlationId", "The id of the request that it answers.", "ID"),
-        Field.Text("replyTo", "The queue for an answer.", "QUEUE"),
+        Field.Text("correlationId", "The id of the request that it replies to.", "ID"),
+        Field.Text("replyTo", "The queue for a reply.", "QUEUE"),
         Field.Text("type", "Its kind, for the consumer.", "NAME"),
     ];
 

@@ -34,7 +34,7 @@ internal static class ConnectionCommand
                 call.Print(reply, table, "no connections");
                 foreach (JsonElement node in reply.Items("unreachable"))
                 {
-                    await Console.Error.WriteLineAsync($"node {node} does not answer, so its connections are missing");
+                    await Console.Error.WriteLineAsync($"node {node} does not respond, so its connections are missing");
                 }
 
                 if (reply.Json.GetProperty("total").GetInt32() is > MaxListed and var total)

@@ -105,5 +105,5 @@ internal static class ClusterEndpoints
 
     private static uint IdOf(string node) =>
         uint.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) && id >= 1 ? id
-            : throw new ProblemException(new Problem(Reason.BadMember, $"{node} is not a node number"));
+            : throw new ProblemException(new Problem(Reason.BadMember, $"{node} is not a node id"));
 }

@@ -75,9 +75,9 @@ public sealed class ClientConnections(HttpOptions options)
         {
             // Closing with unread bytes resets the connection, and the response may be lost. So read first.
             ReadResult read = await _silent.ReadAsync(connection, patience.Token);
-            byte[] answer = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
+            byte[] response = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
-            connection.Transport.Output.Write(answer);
+            connection.Transport.Output.Write(response);
             await connection.Transport.Output.FlushAsync(patience.Token);
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException or ConnectionAbortedException)
@@ -105,7 +105,7 @@ public sealed class ClientConnections(HttpOptions options)
             Limit = options.MaxConnections,
             Setting = "http.maxConnections",
         };
-        (ReadOnlyMemory<byte> body, string mediaType) = ProblemAnswer.Encode(problem, isOfTheCourse);
+        (ReadOnlyMemory<byte> body, string mediaType) = ProblemWriter.Encode(problem, isOfTheCourse);
         string head = string.Create(CultureInfo.InvariantCulture, $"""
             HTTP/1.1 {problem.Reason.Status} Too Many Requests
             {HeaderNames.Reason}: {problem.Reason.Token}

@@ -49,12 +49,12 @@ internal static class CourseEndpoints
     {
         (QueueName topic, _) = await ReadAsync(context.Request, service, hasMessage: false);
         await session.DeclareQueueAsync(topic, QueueDeclaration.Of(QueueSettings.Default), mustBeNew: true, key.Text);
-        CourseAnswer.Done(context.Response, StatusCodes.Status201Created);
+        CourseResponse.Done(context.Response, StatusCodes.Status201Created);
     }
 
     /// <summary>List the topics in order of creation.</summary>
     internal static async Task ListTopicsAsync(HttpContext context, BrokerSession session) =>
-        await CourseAnswer.TopicsAsync(context, await session.ListQueueNamesAsync(0));
+        await CourseResponse.TopicsAsync(context, await session.ListQueueNamesAsync(0));
 
     /// <summary>Publish a message.</summary>
     internal static async Task PutMessageAsync(
@@ -67,7 +67,7 @@ internal static class CourseEndpoints
             throw new ProblemException(problem);
         }
 
-        CourseAnswer.Done(context.Response, StatusCodes.Status200OK);
+        CourseResponse.Done(context.Response, StatusCodes.Status200OK);
     }
 
     /// <summary>Receive the oldest message and remove it.</summary>
@@ -78,8 +78,8 @@ internal static class CourseEndpoints
         OtherSites.RequireKnownSender(context.Request.Headers);
         return session.ReceiveAsync(
             QueueName.Of(RoutePaths.NewName(topic)), new ReceiveOptions(MaxMessages: 1, LeaseMs: null),
-            messages => messages is [var message] ? CourseAnswer.MessageAsync(context, message.Content.Body)
-                : CourseAnswer.EmptyAsync(context),
+            messages => messages is [var message] ? CourseResponse.MessageAsync(context, message.Content.Body)
+                : CourseResponse.EmptyAsync(context),
             key.Text);
     }
 
@@ -87,7 +87,7 @@ internal static class CourseEndpoints
     internal static void GetStatus(HttpResponse response, HttpService service)
     {
         (string role, ulong term) = service.Monitor.RoleAndTerm;
-        JsonAnswer.WriteRecord(response, StatusCodes.Status200OK, new CourseStatusResponse(role, term));
+        JsonResponse.WriteRecord(response, StatusCodes.Status200OK, new CourseStatusResponse(role, term));
     }
 
     private static async ValueTask<(QueueName Topic, byte[] Message)> ReadAsync(

@@ -32,9 +32,9 @@ internal static class BindingEndpoints
     {
         ReadOnlyMemory<byte> part = Utf8Text.Of(search ?? "").Bytes;
         BindingInfo[] found = await session.ListBindingsAsync(
-            session.VirtualHost.Number,
+            session.VirtualHost.Id,
             binding => HasPart(binding.Exchange) || HasPart(binding.Target) || HasPart(binding.RoutingKey));
-        BindingInfo[] page = [.. found.OrderBy(binding => binding.Number).Skip(offset).Take(limit)];
+        BindingInfo[] page = [.. found.OrderBy(binding => binding.Id).Skip(offset).Take(limit)];
         return TypedResults.Ok(new BindingListResponse(page.Select(ResponseOf), found.Length));
 
         bool HasPart(Utf8Text text) => text.Bytes.Span.IndexOf(part.Span) >= 0;
@@ -54,7 +54,7 @@ internal static class BindingEndpoints
     /// <summary>List the bindings of an exchange.</summary>
     internal static async Task<Ok<BindingListResponse>> ListBindingsOfExchangeAsync(BrokerSession session, string exchange)
     {
-        (uint host, Utf8Text name) = (session.VirtualHost.Number, RoutePaths.ExistingName(exchange));
+        (uint host, Utf8Text name) = (session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
         BindingInfo[] found = await session.ListBindingsAsync(host, binding => binding.Exchange == name);
         return found.Length == 0 && await session.FindExchangeAsync(host, name) is null
             ? throw new ProblemException(Outcomes.NoSuchExchange(exchange))
@@ -67,7 +67,7 @@ internal static class BindingEndpoints
     internal static async Task<Results<Created<CreateBindingResponse>, Ok<CreateBindingResponse>>> BindAsync(
         BrokerSession session, string exchange, JsonBody<CreateBindingRequest> body, IdempotencyKey key)
     {
-        Binding binding = BindingOf(session.VirtualHost.Number, RoutePaths.ExistingName(exchange), body.Value);
+        Binding binding = BindingOf(session.VirtualHost.Id, RoutePaths.ExistingName(exchange), body.Value);
         BindResult bound = await session.BindAsync(binding, key.Text);
         var response = new CreateBindingResponse(bound.Id, bound.IsNew);
         return bound.IsNew ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
@@ -78,8 +78,8 @@ internal static class BindingEndpoints
     internal static async Task<Ok<EmptyResponse>> UnbindAsync(BrokerSession session, string binding, IdempotencyKey key)
     {
         // No binding has the id 0.
-        uint id = uint.TryParse(binding, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) ? number : 0;
-        await session.UnbindAsync(session.VirtualHost.Number, id, key.Text);
+        uint id = uint.TryParse(binding, NumberStyles.None, CultureInfo.InvariantCulture, out uint parsed) ? parsed : 0;
+        await session.UnbindAsync(session.VirtualHost.Id, id, key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 
@@ -123,7 +123,7 @@ internal static class BindingEndpoints
     {
         var response = new BindingResponse
         {
-            Id = binding.Number,
+            Id = binding.Id,
             Exchange = $"{binding.Exchange}",
             Queue = binding.ToExchange ? null : $"{binding.Target}",
             ToExchange = binding.ToExchange ? $"{binding.Target}" : null,

@@ -26,7 +26,7 @@ internal static class ExchangeEndpoints
         BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null)
     {
         var query = new PageQuery(limit) { Search = Utf8Text.Of(search ?? "").Bytes, After = Utf8Text.Of(after ?? "").Bytes };
-        ListPage<ExchangeInfo> page = await session.ListExchangesAsync(session.VirtualHost.Number, query);
+        ListPage<ExchangeInfo> page = await session.ListExchangesAsync(session.VirtualHost.Id, query);
         return TypedResults.Ok(new ExchangeListResponse([.. page.Items.Select(ResponseOf)], page.Next));
     }
 
@@ -49,7 +49,7 @@ internal static class ExchangeEndpoints
             IsInternal = request.Internal,
             Alternate = Utf8Text.Of(request.AlternateExchange ?? ""),
         };
-        bool isNew = await session.DeclareExchangeAsync(session.VirtualHost.Number, name, settings, key.Text);
+        bool isNew = await session.DeclareExchangeAsync(session.VirtualHost.Id, name, settings, key.Text);
         var response = new CreateExchangeResponse(exchange, isNew);
         return isNew ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
@@ -57,7 +57,7 @@ internal static class ExchangeEndpoints
     /// <summary>Show the settings of an exchange.</summary>
     internal static async Task<Ok<ExchangeResponse>> GetExchangeAsync(BrokerSession session, string exchange)
     {
-        ExchangeInfo? found = await session.FindExchangeAsync(session.VirtualHost.Number, RoutePaths.ExistingName(exchange));
+        ExchangeInfo? found = await session.FindExchangeAsync(session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
         return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchExchange(exchange))));
     }
 
@@ -67,7 +67,7 @@ internal static class ExchangeEndpoints
         BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false)
     {
         Utf8Text name = RoutePaths.ExistingName(exchange);
-        long bindings = await session.DeleteExchangeAsync(session.VirtualHost.Number, name, ifUnused, key.Text);
+        long bindings = await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text);
         return TypedResults.Ok(new DeleteExchangeResponse(bindings));
     }
 

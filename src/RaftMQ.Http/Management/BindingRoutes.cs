@@ -53,7 +53,7 @@ internal sealed class BindingRoutes(HttpService service)
     {
         IEnumerable<(BindingInfo Item, string Host)> found = await context.ListByHostAsync(
             host => context.Session().ListBindingsAsync(host, isWanted, includeImplicit: true), binding => binding.VirtualHost);
-        await ManagementAnswer.SendAsync(
+        await ManagementResponse.SendAsync(
             context, found, each => $"{each.Item.Target}", each => QueueJson.Of(each.Item, each.Host));
     }
 
@@ -63,7 +63,7 @@ internal sealed class BindingRoutes(HttpService service)
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         string key = fields.Text("routing_key") ?? "";
         string target = context.RouteText("target");
-        var bind = new Binding(host.Number, ExchangeRoutes.NameOf(context, "source"), Utf8Text.Of(target), Utf8Text.Of(key))
+        var bind = new Binding(host.Id, ExchangeRoutes.NameOf(context, "source"), Utf8Text.Of(target), Utf8Text.Of(key))
         {
             ToExchange = IsToExchange(context),
             Arguments = fields.Table("arguments"),
@@ -75,7 +75,7 @@ internal sealed class BindingRoutes(HttpService service)
 
         // As in RabbitMQ, the key is encoded once more.
         context.Response.Headers.Location = $"{Uri.EscapeDataString(target)}/{Uri.EscapeDataString(QueueJson.KeyOf(added))}";
-        ManagementAnswer.Done(context, isNew: true);
+        ManagementResponse.Done(context, isNew: true);
     }
 
     private async Task GetAsync(HttpContext context)
@@ -84,14 +84,14 @@ internal sealed class BindingRoutes(HttpService service)
 
         // The arguments may have 100 KB as JSON.
         await service.Lists.EnterAsync(context);
-        await JsonAnswer.SendJsonAsync(
-            context, ManagementAnswer.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
+        await JsonResponse.SendJsonAsync(
+            context, ManagementResponse.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
         await context.Session().UnbindAsync(Binding.Of(await FindByKeyAsync(context)));
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
     }
 
     /// <summary>Clients encode the key once or twice.</summary>
@@ -104,7 +104,7 @@ internal sealed class BindingRoutes(HttpService service)
 
     private async Task<BindingInfo> FindAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
-        uint host = (await context.HostAsync()).Number;
+        uint host = (await context.HostAsync()).Id;
         Func<BindingInfo, bool> isBetween = FilterOf(context);
         return await context.Session().FindBindingAsync(host, binding => isBetween(binding) && isWanted(binding))
             ?? throw ManagementPaths.NotFound("no such binding");

@@ -14,11 +14,11 @@ internal sealed class ConnectionRoutes(HttpService service)
         reads.MapRead("/connections", async context => await ListAsync(context, await AllAsync(context)));
         reads.MapRead("/vhosts/{vhost}/connections", async context =>
         {
-            uint host = (await context.HostAsync()).Number;
-            await ListAsync(context, (await AllAsync(context)).Where(client => client.VirtualHost.Number == host));
+            uint host = (await context.HostAsync()).Id;
+            await ListAsync(context, (await AllAsync(context)).Where(client => client.VirtualHost.Id == host));
         });
         reads.MapRead(
-            "/connections/{connection}", async context => ManagementAnswer.Write(context, Describe(await FindAsync(context))));
+            "/connections/{connection}", async context => ManagementResponse.Write(context, Describe(await FindAsync(context))));
         reads.MapRead("/channels", async context => await ListChannelsAsync(context, await AllAsync(context)));
         reads.MapRead(
             "/connections/{connection}/channels", async context => await ListChannelsAsync(context, [await FindAsync(context)]));
@@ -39,16 +39,16 @@ internal sealed class ConnectionRoutes(HttpService service)
             throw NotFound(context);
         }
 
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
     }
 
     private static ProblemException NotFound(HttpContext context) =>
         ManagementPaths.NotFound($"no connection '{context.RouteText("connection")}' on this node");
 
     private Task ListAsync(HttpContext context, IEnumerable<IListedClient> clients) =>
-        ManagementAnswer.SendAsync(context, clients, client => client.Name, Describe);
+        ManagementResponse.SendAsync(context, clients, client => client.Name, Describe);
 
-    private Task ListChannelsAsync(HttpContext context, IEnumerable<IListedClient> clients) => ManagementAnswer.SendAsync(
+    private Task ListChannelsAsync(HttpContext context, IEnumerable<IListedClient> clients) => ManagementResponse.SendAsync(
         context,
         clients.SelectMany(client => client.Channels.Select(number => (client, number))),
         channel => $"{channel.client.Name} ({channel.number})",

@@ -35,9 +35,9 @@ internal sealed class DefinitionRoutes(HttpService service)
     {
         bool isWhole = !context.HasHost();
         (VirtualHostInfo[] visible, Policy[] policies, QueueInfo[] all, ExchangeInfo[] exchanges, BindingInfo[] bindings) =
-            await context.Session().ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Number);
-        var hosts = visible.ToDictionary(host => host.Number, host => host.Name.ToString());
-        await using Utf8JsonWriter writer = ManagementAnswer.Begin(context);
+            await context.Session().ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Id);
+        var hosts = visible.ToDictionary(host => host.Id, host => host.Name.ToString());
+        await using Utf8JsonWriter writer = ManagementResponse.Begin(context);
         writer.WriteStartObject();
         writer.WriteString("rabbit_version", NodeRoutes.RabbitMqVersion);
         writer.WriteString("rabbitmq_version", NodeRoutes.RabbitMqVersion);
@@ -51,7 +51,7 @@ internal sealed class DefinitionRoutes(HttpService service)
         }
 
         await WriteAsync("parameters", [
-            .. Describe(visible.Where(host => host.Limits.Resources.Any()), host => host.Number, LimitRoutes.ParameterOf),
+            .. Describe(visible.Where(host => host.Limits.Resources.Any()), host => host.Id, LimitRoutes.ParameterOf),
             .. Describe(policies.Where(policy => policy.IsOperator), policy => policy.VirtualHost, PolicyRoutes.ParameterOf)]);
 
         ILookup<bool, Policy> byEmpty = policies.Where(each => !each.IsOperator).ToLookup(each => each.Definition.IsEmpty);
@@ -69,7 +69,7 @@ internal sealed class DefinitionRoutes(HttpService service)
         Task WriteAsync(string name, IEnumerable<JsonObject> items)
         {
             writer.WritePropertyName(name);
-            return ManagementAnswer.WriteListAsync(context, writer, items);
+            return ManagementResponse.WriteListAsync(context, writer, items);
         }
 
         IEnumerable<JsonObject> Describe<T>(IEnumerable<T> items, Func<T, uint> hostOf, Func<T, string, JsonObject> describe)
@@ -163,9 +163,9 @@ internal sealed class DefinitionRoutes(HttpService service)
             ToExchange = binding.Text("destination_type") == "exchange",
             Arguments = binding.Table("arguments"),
         })));
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
 
-        uint HostOf(ManagementFields item) => InfoOf(item).Number;
+        uint HostOf(ManagementFields item) => InfoOf(item).Id;
 
         VirtualHostInfo InfoOf(ManagementFields item)
         {
@@ -191,7 +191,7 @@ internal sealed class DefinitionRoutes(HttpService service)
         ];
         if (skipped.Length > 0)
         {
-            ManagementAnswer.Warn(context, $"not imported: {string.Join(", ", skipped)}");
+            ManagementResponse.Warn(context, $"not imported: {string.Join(", ", skipped)}");
         }
     }
 

@@ -41,10 +41,10 @@ internal sealed class ExchangeRoutes(HttpService service)
 
     private async Task ListAsync(HttpContext context)
     {
-        var hosts = (await context.HostsAsync()).ToDictionary(host => host.Number, host => host.Name.ToString());
+        var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => host.Name.ToString());
         ExchangeInfo[] found = await context.Session().ListExchangesAsync(context.HasHost() ? hosts.Keys.Single() : null);
         IEnumerable<ExchangeInfo> all = found.Where(exchange => hosts.ContainsKey(exchange.VirtualHost));
-        await ManagementAnswer.SendAsync(
+        await ManagementResponse.SendAsync(
             context,
             all.Concat(hosts.Keys.Select(Default)).OrderBy(exchange => hosts[exchange.VirtualHost], StringComparer.Ordinal)
                 .ThenBy(exchange => exchange.Name.ToString(), StringComparer.Ordinal),
@@ -56,25 +56,25 @@ internal sealed class ExchangeRoutes(HttpService service)
     {
         VirtualHostInfo host = await context.HostAsync();
         Utf8Text name = NameOf(context);
-        ExchangeInfo info = name.IsEmpty ? Default(host.Number)
-            : await context.Session().FindExchangeAsync(host.Number, name)
+        ExchangeInfo info = name.IsEmpty ? Default(host.Id)
+            : await context.Session().FindExchangeAsync(host.Id, name)
                 ?? throw ManagementPaths.NotFound($"no exchange '{name}'");
-        ManagementAnswer.Write(context, ListQuery.Read(context.Request).Select(QueueJson.Of(info, host.Name.ToString())));
+        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(QueueJson.Of(info, host.Name.ToString())));
     }
 
     private async Task PutAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        ManagementAnswer.Done(
-            context, await DeclareAsync(context, host.Number, NameOf(context), fields, isImport: false));
+        ManagementResponse.Done(
+            context, await DeclareAsync(context, host.Id, NameOf(context), fields, isImport: false));
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         bool ifUnused = context.Request.Query["if-unused"] == "true";
-        await context.Session().DeleteExchangeAsync(host.Number, NameOf(context), ifUnused);
-        ManagementAnswer.Done(context);
+        await context.Session().DeleteExchangeAsync(host.Id, NameOf(context), ifUnused);
+        ManagementResponse.Done(context);
     }
 }

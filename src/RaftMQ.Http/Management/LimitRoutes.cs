@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Management;
 
@@ -98,7 +98,7 @@ internal sealed class LimitRoutes(HttpService service)
     private async Task ListHostsAsync(HttpContext context, Func<VirtualHostInfo, string, JsonObject> describe)
     {
         IEnumerable<VirtualHostInfo> limited = (await context.HostsAsync()).Where(host => host.Limits.Resources.Any());
-        ManagementAnswer.Write(context, new JsonArray([.. limited.Select(host => describe(host, host.Name.ToString()))]));
+        ManagementResponse.Write(context, new JsonArray([.. limited.Select(host => describe(host, host.Name.ToString()))]));
     }
 
     /// <summary>A user without a role sees only its own limits.</summary>
@@ -106,7 +106,7 @@ internal sealed class LimitRoutes(HttpService service)
     {
         string? only = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
         (string User, ResourceLimits Limits)[] users = await context.Session().ListUserLimitsAsync(only);
-        ManagementAnswer.Write(context, new JsonArray(
+        ManagementResponse.Write(context, new JsonArray(
         [
             .. users.Where(each => each.Limits.Resources.Any())
                 .Select(each => new JsonObject { ["user"] = each.User, ["value"] = Describe(each.Limits) }),
@@ -117,8 +117,8 @@ internal sealed class LimitRoutes(HttpService service)
     {
         VirtualHostInfo host = await context.HostAsync();
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfVirtualHost, removes);
-        await context.Session().ChangeVirtualHostLimitsAsync(host.Number, changes);
-        ManagementAnswer.Done(context);
+        await context.Session().ChangeVirtualHostLimitsAsync(host.Id, changes);
+        ManagementResponse.Done(context);
     }
 
     private async Task ChangeUserAsync(HttpContext context, bool removes)
@@ -126,7 +126,7 @@ internal sealed class LimitRoutes(HttpService service)
         string name = RoutePaths.UserName(context.RouteText("user"));
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfUser, removes);
         await context.Session().SetUserAsync(name, new UserChanges { Limits = changes }, UserCondition.IfExists);
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
     }
 
     /// <summary>As in RabbitMQ, removing a limit that does not exist succeeds.</summary>

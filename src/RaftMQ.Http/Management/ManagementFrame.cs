@@ -20,7 +20,7 @@ internal static class ManagementFrame
     }
 
     /// <summary>Answers a request for an unknown path.</summary>
-    public static Task AnswerNotFound(HttpContext context) =>
+    public static Task RespondNotFound(HttpContext context) =>
         throw new ProblemException(Problem.Of(
             Reason.NotFound, $"{context.Request.Method} {context.Request.Path} is not a request that we know"));
 
@@ -38,13 +38,13 @@ internal static class ManagementFrame
             < StatusCodes.Status413PayloadTooLarge => (StatusCodes.Status400BadRequest, "bad_request"),
             _ => (status, problem.Reason.Token.Replace('-', '_')),
         };
-        ProblemAnswer.SetReason(context.Response, problem);
+        ProblemWriter.SetReason(context.Response, problem);
         Refuse(context, known, error, problem.Text);
     }
 
     private static void Refuse(HttpContext context, int status, string error, string reason)
     {
-        var answer = new System.Text.Json.Nodes.JsonObject { ["error"] = error, ["reason"] = reason };
-        ManagementAnswer.Write(context, answer, status);
+        var response = new System.Text.Json.Nodes.JsonObject { ["error"] = error, ["reason"] = reason };
+        ManagementResponse.Write(context, response, status);
     }
 }

@@ -26,7 +26,7 @@ internal static class ManagementPaths
     public static async Task<IEnumerable<(T Item, string Host)>> ListByHostAsync<T>(
         this HttpContext context, Func<uint?, Task<T[]>> list, Func<T, uint> hostOf)
     {
-        var hosts = (await context.HostsAsync()).ToDictionary(host => host.Number, host => host.Name.ToString());
+        var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => host.Name.ToString());
         T[] items = await list(context.HasHost() ? hosts.Keys.Single() : null);
         return items.Where(item => hosts.ContainsKey(hostOf(item))).Select(item => (item, hosts[hostOf(item)]));
     }
@@ -34,5 +34,5 @@ internal static class ManagementPaths
     public static bool HasHost(this HttpContext context) => context.Request.RouteValues.ContainsKey("vhost");
 
     public static async Task<QueueName> QueueAsync(this HttpContext context) =>
-        QueueName.Of(context.RouteText("queue"), (await context.HostAsync()).Number);
+        QueueName.Of(context.RouteText("queue"), (await context.HostAsync()).Id);
 }

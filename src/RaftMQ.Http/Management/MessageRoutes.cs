@@ -7,7 +7,6 @@ using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 
@@ -39,14 +38,14 @@ internal sealed class MessageRoutes(HttpService service)
         {
             Properties = properties.Encode(),
         };
-        var message = new NewMessage(content) { VirtualHost = host.Number, MayBePartial = true };
+        var message = new NewMessage(content) { VirtualHost = host.Id, MayBePartial = true };
         PublishResult result = (await context.Session().PublishAsync([PropertyRules.Apply(message, properties)]))[0];
         if (result.Problem is { } problem)
         {
             throw new ProblemException(problem);
         }
 
-        ManagementAnswer.Write(context, new JsonObject { ["routed"] = result.Queues > 0 });
+        ManagementResponse.Write(context, new JsonObject { ["routed"] = result.Queues > 0 });
     }
 
     private async Task GetAsync(HttpContext context)
@@ -66,7 +65,7 @@ internal sealed class MessageRoutes(HttpService service)
         int count = await CountAsync(context, name, fields.Number("count") ?? 1);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Text("encoding") == "base64";
-        (IReadOnlyList<TakenMessage> messages, long left) = await context.Session().ReceiveAndSettleAsync(name, count, outcome);
+        (IReadOnlyList<ReceivedMessage> messages, long left) = await context.Session().ReceiveAndSettleAsync(name, count, outcome);
         context.Response.ContentType = MediaType.Json;
         context.Response.Headers.CacheControl = "no-store";
         PipeWriter output = context.Response.BodyWriter;
@@ -92,19 +91,19 @@ internal sealed class MessageRoutes(HttpService service)
     }
 
     /// <summary>Sends a message as fast as the client reads it. Its payload may need six times its size in JSON.</summary>
-    private static async Task SendAsync(HttpContext context, TakenMessage message, long left, bool isBase64, int truncate)
+    private static async Task SendAsync(HttpContext context, ReceivedMessage message, long left, bool isBase64, int truncate)
     {
         ReadOnlyMemory<byte> shown = message.Content.Body[..Math.Min(message.Content.Body.Length, truncate)];
         bool isText = !isBase64 && Utf8.IsValid(shown.Span);
         PipeWriter output = context.Response.BodyWriter;
-        output.Write(ManagementAnswer.Encode(Describe(message, left))[..^"}".Length]);
+        output.Write(ManagementResponse.Encode(Describe(message, left))[..^"}".Length]);
         output.Write(",\"payload\":\""u8);
-        await (isText ? JsonAnswer.WriteTextAsync(context, shown) : JsonAnswer.WriteBase64Async(context, shown));
+        await (isText ? JsonResponse.WriteTextAsync(context, shown) : JsonResponse.WriteBase64Async(context, shown));
         output.Write(isText ? "\",\"payload_encoding\":\"string\"}"u8 : "\",\"payload_encoding\":\"base64\"}"u8);
         await output.FlushAsync(context.RequestAborted);
     }
 
-    private static JsonObject Describe(TakenMessage message, long left)
+    private static JsonObject Describe(ReceivedMessage message, long left)
     {
         Origin? origin = message.Delivery.Origin;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);

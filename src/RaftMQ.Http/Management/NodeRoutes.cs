@@ -34,13 +34,13 @@ internal sealed class NodeRoutes(HttpService service)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/overview", OverviewAsync).Requires(Requirement.User);
-        routes.MapRead("/cluster-name", context => Answer(context, new JsonObject { ["name"] = ClusterName() }))
+        routes.MapRead("/cluster-name", context => Respond(context, new JsonObject { ["name"] = ClusterName() }))
             .Requires(Requirement.User);
         routes.MapRead("/nodes", async context =>
-            await ManagementAnswer.SendAsync(context, await NodesAsync(context), node => (string)node["name"]!, node => node))
+            await ManagementResponse.SendAsync(context, await NodesAsync(context), node => (string)node["name"]!, node => node))
             .Requires(Requirement.Monitor with { NeedsNoLeader = true });
         routes.MapRead("/nodes/{node}", GetNodeAsync).Requires(Requirement.Monitor with { NeedsNoLeader = true });
-        routes.MapRead("/feature-flags", context => Answer(context, new JsonArray(
+        routes.MapRead("/feature-flags", context => Respond(context, new JsonArray(
             [.. _features.Select(name => new JsonObject { ["name"] = name, ["state"] = "enabled", ["stability"] = "stable" })])))
             .Requires(Requirement.User);
         routes.MapRead("/aliveness-test/{vhost}", async context =>
@@ -59,21 +59,21 @@ internal sealed class NodeRoutes(HttpService service)
 
         foreach (string path in _empty)
         {
-            routes.MapRead("/" + path, context => Answer(context, new JsonArray())).Requires(Requirement.User);
+            routes.MapRead("/" + path, context => Respond(context, new JsonArray())).Requires(Requirement.User);
         }
     }
 
-    private static Task Answer(HttpContext context, JsonNode answer, int status = StatusCodes.Status200OK)
+    private static Task Respond(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK)
     {
-        ManagementAnswer.Write(context, answer, status);
+        ManagementResponse.Write(context, response, status);
         return Task.CompletedTask;
     }
 
     private Task CheckHealth(HttpContext context)
     {
         Problem? problem = service.Monitor.WhyNotReady();
-        return problem is null ? Answer(context, new JsonObject { ["status"] = "ok" })
-            : Answer(
+        return problem is null ? Respond(context, new JsonObject { ["status"] = "ok" })
+            : Respond(
                 context,
                 new JsonObject { ["status"] = "failed", ["reason"] = problem.Text },
                 StatusCodes.Status503ServiceUnavailable);
@@ -83,7 +83,7 @@ internal sealed class NodeRoutes(HttpService service)
     private async Task CheckAlarmsAsync(HttpContext context)
     {
         IReadOnlyList<LimitAlarm> alarms = await context.Session().GetAlarmsAsync();
-        await (alarms.Count == 0 ? CheckHealth(context) : Answer(
+        await (alarms.Count == 0 ? CheckHealth(context) : Respond(
             context,
             new JsonObject
             {
@@ -119,11 +119,11 @@ internal sealed class NodeRoutes(HttpService service)
         }
 
         return service.Monitor.CertificateDaysLeft() < count * unitDays
-            ? Answer(
+            ? Respond(
                 context,
                 new JsonObject { ["status"] = "failed", ["reason"] = "a certificate expires within this time" },
                 StatusCodes.Status503ServiceUnavailable)
-            : Answer(context, new JsonObject { ["status"] = "ok" });
+            : Respond(context, new JsonObject { ["status"] = "ok" });
     }
 
     private string ClusterName() => service.Monitor.ClusterId ?? "";
@@ -131,7 +131,7 @@ internal sealed class NodeRoutes(HttpService service)
     private async Task OverviewAsync(HttpContext context)
     {
         (MessageCounts counts, int exchanges, int connections, int channels) = await context.Session().GetTotalsAsync();
-        ManagementAnswer.Write(context, new JsonObject
+        ManagementResponse.Write(context, new JsonObject
         {
             ["management_version"] = RabbitMqVersion,
             ["rabbitmq_version"] = RabbitMqVersion,
@@ -175,7 +175,7 @@ internal sealed class NodeRoutes(HttpService service)
     private async Task GetNodeAsync(HttpContext context)
     {
         string name = context.RouteText("node");
-        ManagementAnswer.Write(context, (await NodesAsync(context)).FirstOrDefault(node => (string)node["name"]! == name)
+        ManagementResponse.Write(context, (await NodesAsync(context)).FirstOrDefault(node => (string)node["name"]! == name)
             ?? throw ManagementPaths.NotFound($"no node '{name}'; GET /api/nodes lists them"));
     }
 

@@ -16,11 +16,11 @@ internal sealed class PermissionRoutes(HttpService service)
         foreach (string path in new[] { "/permissions", "/users/{user}/permissions", "/vhosts/{vhost}/permissions" })
         {
             routes.MapRead(path, async context =>
-                await ManagementAnswer.SendAsync(context, await FindAsync(context), each => (string)each["user"]!, each => each))
+                await ManagementResponse.SendAsync(context, await FindAsync(context), each => (string)each["user"]!, each => each))
                 .Requires(Requirement.Admin);
         }
 
-        routes.MapRead(OfOneUser, async context => ManagementAnswer.Write(
+        routes.MapRead(OfOneUser, async context => ManagementResponse.Write(
             context, (await FindAsync(context)).FirstOrDefault() ?? throw ManagementPaths.NotFound("no such permission")))
             .Requires(Requirement.Admin);
         routes.MapPut(OfOneUser, PutAsync).Requires(Requirement.Admin);
@@ -32,7 +32,7 @@ internal sealed class PermissionRoutes(HttpService service)
     /// </summary>
     private async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
-        HashSet<uint> wanted = [.. (await context.HostsAsync()).Select(host => host.Number)];
+        HashSet<uint> wanted = [.. (await context.HostsAsync()).Select(host => host.Id)];
         (Accounts accounts, Dictionary<uint, string> hosts) = await context.Session().GetAccountsWithHostsAsync();
         string? user = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
         if (user is not null && accounts.FindUser(user) is null && !IsGuest(context, user))
@@ -56,7 +56,7 @@ internal sealed class PermissionRoutes(HttpService service)
 
     private async Task PutAsync(HttpContext context)
     {
-        uint host = (await context.HostAsync()).Number;
+        uint host = (await context.HostAsync()).Id;
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         var permission = new Permission(
             context.RouteText("user"), host, fields.Required("configure"), fields.Required("write"),
@@ -64,19 +64,19 @@ internal sealed class PermissionRoutes(HttpService service)
         if (IsGuest(context, permission.User) && permission is { Configure: AllNames, Write: AllNames, Read: AllNames })
         {
             // The guest may do everything already.
-            ManagementAnswer.Done(context);
+            ManagementResponse.Done(context);
             return;
         }
 
         UserRules.RequireName(permission.User);
-        ManagementAnswer.Done(context, isNew: await context.Session().SetPermissionAsync(permission));
+        ManagementResponse.Done(context, isNew: await context.Session().SetPermissionAsync(permission));
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
-        await context.Session().DeletePermissionAsync(name, (await context.HostAsync()).Number);
-        ManagementAnswer.Done(context);
+        await context.Session().DeletePermissionAsync(name, (await context.HostAsync()).Id);
+        ManagementResponse.Done(context);
     }
 
     private static bool IsGuest(HttpContext context, string user) => context.Session().IsGuestEnabled && user == Login.Guest.User;

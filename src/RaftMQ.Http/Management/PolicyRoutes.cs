@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Management;
 
@@ -74,14 +74,14 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         await context.Session().SetPolicyAsync(policy);
         if (idle.Length > 0)
         {
-            ManagementAnswer.Warn(context, $"policy '{name}': no effect: {string.Join(", ", idle.Select(key => key.Name))}");
+            ManagementResponse.Warn(context, $"policy '{name}': no effect: {string.Join(", ", idle.Select(key => key.Name))}");
         }
 
         foreach (QueueType type in (QueueType[])[QueueType.Classic, QueueType.Quorum])
         {
             if ((Policy.TargetsOf(scope) & ~policy.Targets).HasFlag(type == QueueType.Classic ? Targets.Classic : Targets.Quorum))
             {
-                ManagementAnswer.Warn(
+                ManagementResponse.Warn(
                     context, $"policy '{name}': does not apply to {QueueArguments.NameOf(type)} queues, which lack a key");
             }
         }
@@ -96,7 +96,7 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
     {
         IEnumerable<(Policy Item, string Host)> all =
             await context.ListByHostAsync(context.Session().ListPoliciesAsync, policy => policy.VirtualHost);
-        await ManagementAnswer.SendAsync(
+        await ManagementResponse.SendAsync(
             context, all.Where(each => each.Item.IsOperator == isOperator), each => $"{each.Item.Name}",
             each => Describe(each.Item, each.Host));
     }
@@ -106,7 +106,7 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         VirtualHostInfo host = await context.HostAsync();
         string name = context.RouteText("policy");
         Policy policy = await FindAsync(context, host, name) ?? throw ManagementPaths.NotFound($"no policy '{name}'");
-        ManagementAnswer.Write(context, Describe(policy, host.Name.ToString()));
+        ManagementResponse.Write(context, Describe(policy, host.Name.ToString()));
     }
 
     private async Task PutAsync(HttpContext context)
@@ -115,18 +115,18 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         string name = context.RouteText("policy");
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         bool isNew = await FindAsync(context, host, name) is null;
-        await SetAsync(context, host.Number, name, fields, isImport: false);
-        ManagementAnswer.Done(context, isNew);
+        await SetAsync(context, host.Id, name, fields, isImport: false);
+        ManagementResponse.Done(context, isNew);
     }
 
     private async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         string name = context.RouteText("policy");
-        await context.Session().DeletePolicyAsync(host.Number, name, isOperator);
-        ManagementAnswer.Done(context);
+        await context.Session().DeletePolicyAsync(host.Id, name, isOperator);
+        ManagementResponse.Done(context);
     }
 
     private Task<Policy?> FindAsync(HttpContext context, VirtualHostInfo host, string name) =>
-        context.Session().FindPolicyAsync(host.Number, name, isOperator);
+        context.Session().FindPolicyAsync(host.Id, name, isOperator);
 }

@@ -81,6 +81,6 @@ internal static class QueueJson
     public static string KeyOf(BindingInfo binding)
     {
         string key = Uri.EscapeDataString(binding.RoutingKey.ToString());
-        return binding.Arguments.IsEmpty ? (key.Length == 0 ? "~" : key) : $"{key}~{binding.Number}";
+        return binding.Arguments.IsEmpty ? (key.Length == 0 ? "~" : key) : $"{key}~{binding.Id}";
     }
 }

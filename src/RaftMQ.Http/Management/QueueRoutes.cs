@@ -33,7 +33,7 @@ internal sealed class QueueRoutes(HttpService service)
         if (isImport && fields.NativeObject<QueueSettingValues>(DefinitionRoutes.NativeField) is { } settings)
         {
             return await context.Session().DeclareQueueAsync(
-                QueueName.Of(queue, host.Number), QueueDeclaration.Of(SettingValues.ToChanges(settings)));
+                QueueName.Of(queue, host.Id), QueueDeclaration.Of(SettingValues.ToChanges(settings)));
         }
 
         FieldTable arguments = fields.Table("arguments");
@@ -42,7 +42,7 @@ internal sealed class QueueRoutes(HttpService service)
         List<Field> written = [.. arguments];
         if (written.Select(field => $"{new Utf8Text(field.Name)}").Except(_argumentsWithEffect).ToArray() is [_, ..] idle)
         {
-            ManagementAnswer.Warn(context, $"queue '{queue}': no effect: {string.Join(", ", idle)}");
+            ManagementResponse.Warn(context, $"queue '{queue}': no effect: {string.Join(", ", idle)}");
         }
 
         return isNew;
@@ -51,14 +51,14 @@ internal sealed class QueueRoutes(HttpService service)
     private static async Task PurgeAsync(HttpContext context)
     {
         await context.Session().PurgeAsync(await context.QueueAsync(), includeParked: true);
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
     }
 
     private async Task ListAsync(HttpContext context)
     {
         IEnumerable<(QueueWithPolicies Item, string Host)> all =
             await context.ListByHostAsync(context.Session().ListQueuesAsync, each => each.Queue.Name.VirtualHost);
-        await ManagementAnswer.SendAsync(
+        await ManagementResponse.SendAsync(
             context,
             all.OrderBy(each => each.Host, StringComparer.Ordinal)
                 .ThenBy(each => $"{each.Item.Queue.Name}", StringComparer.Ordinal),
@@ -72,7 +72,7 @@ internal sealed class QueueRoutes(HttpService service)
         QueueWithPolicies queue =
             await context.Session().FindQueueWithPoliciesAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'");
         JsonObject described = Describe(queue, context.RouteText("vhost"));
-        ManagementAnswer.Write(context, ListQuery.Read(context.Request).Select(described));
+        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
     private JsonObject Describe(QueueWithPolicies queue, string host) =>
@@ -88,7 +88,7 @@ internal sealed class QueueRoutes(HttpService service)
         }
 
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        ManagementAnswer.Done(context, await DeclareAsync(context, host, name, fields, isImport: false));
+        ManagementResponse.Done(context, await DeclareAsync(context, host, name, fields, isImport: false));
     }
 
     private static async Task DeleteAsync(HttpContext context)
@@ -96,6 +96,6 @@ internal sealed class QueueRoutes(HttpService service)
         IQueryCollection query = context.Request.Query;
         var options = new DeleteQueueOptions(query["if-empty"] == "true", query["if-unused"] == "true", IgnoresDelivered: true);
         await context.Session().DeleteQueueAsync(await context.QueueAsync(), options);
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
     }
 }

@@ -18,11 +18,11 @@ internal sealed class UserRoutes(HttpService service)
         routes.MapRead("/whoami", context =>
         {
             Caller caller = context.Caller();
-            ManagementAnswer.Write(context, Describe(caller.Login.User, caller.Role ?? UserRole.None, caller.Tags));
+            ManagementResponse.Write(context, Describe(caller.Login.User, caller.Role ?? UserRole.None, caller.Tags));
             return Task.CompletedTask;
         }).Requires(Requirement.User);
         routes.MapRead("/users", async context =>
-            await ManagementAnswer.SendAsync(context, await AllAsync(context), user => user.Name, Describe))
+            await ManagementResponse.SendAsync(context, await AllAsync(context), user => user.Name, Describe))
             .Requires(Requirement.Admin);
         routes.MapRead("/users/{user}", GetAsync).Requires(Requirement.Admin);
         routes.MapPut("/users/{user}", PutAsync).Requires(Requirement.Admin);
@@ -41,7 +41,7 @@ internal sealed class UserRoutes(HttpService service)
     {
         string name = context.RouteText("user");
         User? user = (await AllAsync(context)).FirstOrDefault(each => each.Name == name);
-        ManagementAnswer.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
+        ManagementResponse.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
     }
 
     private async Task PutAsync(HttpContext context)
@@ -59,15 +59,15 @@ internal sealed class UserRoutes(HttpService service)
             Password = password,
             AllowsShortPassword = true,
         };
-        ManagementAnswer.Done(context, isNew: await context.Session().SetUserAsync(name, changes));
+        ManagementResponse.Done(context, isNew: await context.Session().SetUserAsync(name, changes));
         if (password?.Length is > 0 and < UserRules.MinPasswordLength)
         {
-            ManagementAnswer.Warn(context, $"the password has fewer than {UserRules.MinPasswordLength} characters");
+            ManagementResponse.Warn(context, $"the password has fewer than {UserRules.MinPasswordLength} characters");
         }
 
         if (tags?.Except([.. _tags, UserRules.Impersonator]).ToArray() is [_, ..] idle)
         {
-            ManagementAnswer.Warn(context, $"these tags have no effect: {string.Join(", ", idle)}");
+            ManagementResponse.Warn(context, $"these tags have no effect: {string.Join(", ", idle)}");
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class UserRoutes(HttpService service)
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
         await context.Session().DeleteUserAsync(name);
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
     }
 
     /// <summary>Other tags, such as policymaker, give no role.</summary>

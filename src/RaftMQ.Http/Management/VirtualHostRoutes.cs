@@ -35,30 +35,30 @@ internal sealed class VirtualHostRoutes(HttpService service)
     };
 
     private async Task ListAsync(HttpContext context) =>
-        await ManagementAnswer.SendAsync(context, await context.HostsAsync(), host => host.Name.ToString(), Describe);
+        await ManagementResponse.SendAsync(context, await context.HostsAsync(), host => host.Name.ToString(), Describe);
 
     private async Task GetAsync(HttpContext context) =>
-        ManagementAnswer.Write(context, Describe(await context.HostAsync()));
+        ManagementResponse.Write(context, Describe(await context.HostAsync()));
 
     private async Task PutAsync(HttpContext context)
     {
         string name = context.RouteText("vhost");
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         bool isNew = await context.Session().CreateVirtualHostAsync(name, ReadQueueType(fields));
-        ManagementAnswer.Done(context, isNew);
+        ManagementResponse.Done(context, isNew);
     }
 
     /// <summary>Deletes a virtual host with its queues, as RabbitMQ does.</summary>
     private async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        if (host.Number == 0)
+        if (host.Id == 0)
         {
             throw new ProblemException(Problem.Of(
                 Contracts.Reason.BadValue, "the vhost / cannot be deleted", "delete its queues and exchanges one by one"));
         }
 
         await context.Session().DeleteVirtualHostAsync($"{host.Name}", ifEmpty: false);
-        ManagementAnswer.Done(context);
+        ManagementResponse.Done(context);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class MessageJson
 
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    private readonly TakenMessage _message;
+    private readonly ReceivedMessage _message;
     private readonly Action<Utf8JsonWriter> _writeFirst;
     private readonly byte[]? _head;
     private readonly ReadOnlyMemory<byte> _body;
@@ -28,7 +28,7 @@ internal sealed class MessageJson
 
     /// <param name="body">The payload, or the part of the payload that is sent.</param>
     /// <param name="writeFirst">Writes the first fields.</param>
-    public MessageJson(in TakenMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter> writeFirst)
+    public MessageJson(in ReceivedMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter> writeFirst)
     {
         (_message, _writeFirst, _body, _isText) = (message, writeFirst, body, Utf8.IsValid(body.Span));
         ReadOnlySpan<byte> head = EncodeHead();
@@ -48,7 +48,7 @@ internal sealed class MessageJson
     public async ValueTask WriteAsync(HttpContext context)
     {
         context.Response.BodyWriter.Write(_head ?? EncodeHead());
-        await (_isText ? JsonAnswer.WriteTextAsync(context, _body) : JsonAnswer.WriteBase64Async(context, _body));
+        await (_isText ? JsonResponse.WriteTextAsync(context, _body) : JsonResponse.WriteBase64Async(context, _body));
         context.Response.BodyWriter.Write(End);
     }
 
@@ -66,7 +66,7 @@ internal sealed class MessageJson
         return head.WrittenSpan;
     }
 
-    private static void WriteFields(Utf8JsonWriter writer, in TakenMessage message)
+    private static void WriteFields(Utf8JsonWriter writer, in ReceivedMessage message)
     {
         Message stored = message.Delivery.Message;
         writer.WriteString("id", $"{stored.Entry}-{stored.Offset}");

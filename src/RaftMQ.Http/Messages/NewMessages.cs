@@ -91,7 +91,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
                 "headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
         }
 
-        QueueName queue = isExchange ? default : new QueueName(name.Bytes, session.VirtualHost.Number);
+        QueueName queue = isExchange ? default : new QueueName(name.Bytes, session.VirtualHost.Id);
         if (payload.Length > session.Limits.MaxMessageBytes)
         {
             throw new ProblemException(Outcomes.MessageTooLarge(session.Limits.MaxMessageBytes, queue));
@@ -103,7 +103,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             routed is null ? content
                 : content with { Exchange = name.Bytes, RoutingKey = Utf8Text.Of(routed.RoutingKey ?? "").Bytes })
         {
-            VirtualHost = session.VirtualHost.Number,
+            VirtualHost = session.VirtualHost.Id,
             Priority = (byte)(message.Priority ?? 0),
             DelayMs = message.DelayMs ?? 0,
             TimeToLiveMs = message.TimeToLiveMs,

@@ -90,7 +90,7 @@ internal static class PublishEndpoints
         if (confirm == "none")
         {
             await session.PublishUnconfirmedAsync(messages, key.Text);
-            JsonAnswer.Write(context.Response, StatusCodes.Status202Accepted, "{}"u8);
+            JsonResponse.Write(context.Response, StatusCodes.Status202Accepted, "{}"u8);
             return;
         }
 
@@ -102,15 +102,15 @@ internal static class PublishEndpoints
 
         bool isExchange = !messages[0].Content.Exchange.IsEmpty;
         PublishedMessageResponse[] each = Array.ConvertAll(results, result => result.Problem is { } problem
-            ? new PublishedMessageResponse(Error: ProblemAnswer.BodyOf(context, problem))
+            ? new PublishedMessageResponse(Error: ProblemWriter.BodyOf(context, problem))
             : new PublishedMessageResponse(IdOf(result), result.IsDuplicate, isExchange ? result.Queues : null));
         if (SummaryOf(results) is { } summary)
         {
-            ProblemAnswer.WriteWithParts(context, summary, body => body with { Messages = each });
+            ProblemWriter.WriteWithParts(context, summary, body => body with { Messages = each });
         }
         else
         {
-            JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, new PublishResponse(each));
+            JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, new PublishResponse(each));
         }
     }
 

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Http.Messages;
 
@@ -21,7 +20,7 @@ internal static class ReceiptText
         Span<byte> bytes = stackalloc byte[Length];
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, queueId);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[PositionAt..], receipt.Position);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes[DeliveryAt..], receipt.HandOut);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[DeliveryAt..], receipt.DeliveryCount);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[NameAt..], queue.GetHashCode());
         return Base64Url.EncodeToString(bytes);
     }
@@ -40,7 +39,7 @@ internal static class ReceiptText
         var receipt = new Receipt(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[PositionAt..]),
             BinaryPrimitives.ReadInt32LittleEndian(bytes[DeliveryAt..]));
-        bool isPossible = receipt.HandOut is > 0 and <= Message.MaxHandOuts;
+        bool isPossible = receipt.DeliveryCount is > 0 and <= Message.MaxDeliveryCount;
         return isPossible ? (BinaryPrimitives.ReadUInt32LittleEndian(bytes), receipt) : null;
     }
 }

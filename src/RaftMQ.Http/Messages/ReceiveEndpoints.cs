@@ -7,7 +7,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Http.Messages;
 
-/// <summary>Receives messages, or peeks at them. <see cref="MessageAnswer"/> streams them, so no record is serialized.</summary>
+/// <summary>Receives messages, or peeks at them. <see cref="MessageWriter"/> streams them, so no record is serialized.</summary>
 internal static class ReceiveEndpoints
 {
     /// <summary>The most bytes that one peek loads, even if it cuts the payloads. A single message may be larger.</summary>
@@ -46,8 +46,8 @@ internal static class ReceiveEndpoints
         };
         return session.ReceiveAsync(
             name, options,
-            messages => raw ? MessageAnswer.SendRawAsync(context, name, messages)
-                : MessageAnswer.SendReceivedAsync(context, name, messages),
+            messages => raw ? MessageWriter.SendRawAsync(context, name, messages)
+                : MessageWriter.SendReceivedAsync(context, name, messages),
             key.Text);
     }
 
@@ -60,12 +60,12 @@ internal static class ReceiveEndpoints
         [AllowedValues("ready", "held", "delayed", "parked")] string state = "ready", [Range(1, 100)] int limit = 10,
         [Range(0, MaxPeekBytes)] int maxBodyBytes = 1024)
     {
-        (TakenMessage Message, StoredMessage Stored)[] found = await session.PeekAsync(
+        (ReceivedMessage Message, StoredMessage Stored)[] found = await session.PeekAsync(
             session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true), limit, MaxPeekBytes);
-        await MessageAnswer.SendAsync(context, [.. found.Select(each => Show(each.Message, each.Stored, state, maxBodyBytes))]);
+        await MessageWriter.SendAsync(context, [.. found.Select(each => Show(each.Message, each.Stored, state, maxBodyBytes))]);
     }
 
-    private static MessageJson Show(TakenMessage message, StoredMessage stored, string state, int maxBodyBytes)
+    private static MessageJson Show(ReceivedMessage message, StoredMessage stored, string state, int maxBodyBytes)
     {
         ReadOnlyMemory<byte> payload = message.Content.Body;
         ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];

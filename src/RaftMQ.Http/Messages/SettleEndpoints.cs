@@ -1,7 +1,6 @@
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Http.Messages;
@@ -32,11 +31,11 @@ internal static class SettleEndpoints
         if (failed > 0)
         {
             var stale = new Problem(Reason.StaleReceipt, $"{failed} of {settled.Length} receipts");
-            ProblemAnswer.WriteWithParts(context, stale, problem => problem with { Results = results });
+            ProblemWriter.WriteWithParts(context, stale, problem => problem with { Results = results });
         }
         else
         {
-            JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, new SettleResponse(results));
+            JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, new SettleResponse(results));
         }
     }
 
@@ -49,14 +48,14 @@ internal static class SettleEndpoints
             throw JsonBody.Missing("publish", JsonBody.ExampleOf<TransactionRequest>());
         }
 
-        uint host = session.VirtualHost.Number;
+        uint host = session.VirtualHost.Id;
         PublishResult[] results = await session.CommitAsync(
             [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle))],
             [.. (body.Value.Publish ?? []).Select(publish => MessageOf(context.Request, session, publish))],
             key.Text);
         var response = new PublishResponse(
             Array.ConvertAll(results, result => new PublishedMessageResponse(PublishEndpoints.IdOf(result), result.IsDuplicate)));
-        JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, response);
+        JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, response);
     }
 
     private static Settlement SettlementOf(QueueName queue, SettleMessagesRequest request)

@@ -46,7 +46,7 @@ internal static class DocumentGenerator
     {
         ProducesResponseTypeMetadata error = route.Metadata.GetMetadata<TagsAttribute>() is { Tags: [CourseEndpoints.Tag] }
             ? new(ErrorStatus, typeof(CourseErrorResponse), [MediaType.Json])
-            : new(ErrorStatus, typeof(ProblemResponse), [ProblemAnswer.ProblemJson]);
+            : new(ErrorStatus, typeof(ProblemResponse), [ProblemWriter.ProblemJson]);
         var methods = new HttpMethodMetadata(RouteConventions.MethodsOf(route).Except([HttpMethods.Head, HttpMethods.Options]));
 
         // The request delegate generator also declares an array in the query as a possible body.

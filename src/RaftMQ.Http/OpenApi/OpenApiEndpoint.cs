@@ -12,7 +12,7 @@ internal static class OpenApiEndpoint
     /// <summary>Get this document.</summary>
     /// <response code="200">OpenAPI 3.1.</response>
     internal static async Task GetOpenApiAsync(HttpContext context, HttpService service) =>
-        await JsonAnswer.SendJsonAsync(
+        await JsonResponse.SendJsonAsync(
             context, await context.RequestServices.GetRequiredService<Cache>().GetAsync(service.Version));
 
     /// <summary>A singleton service. The route needs no login, so the expensive generation must not run more than once.</summary>

@@ -51,8 +51,8 @@ internal sealed class AccessMiddleware(HttpService service)
         Caller caller = session.Caller;
         if (requirement.OrVirtualHost && !(caller.Role >= role))
         {
-            uint host = context.Request.RouteValues[RoutePaths.VirtualHost] is not string name ? session.VirtualHost.Number
-                : (await session.FindVirtualHostAsync(name))?.Number
+            uint host = context.Request.RouteValues[RoutePaths.VirtualHost] is not string name ? session.VirtualHost.Id
+                : (await session.FindVirtualHostAsync(name))?.Id
                     ?? throw new ProblemException(Problem.Of(Reason.NotFound, $"no vhost '{name}'"));
             await caller.RequireVirtualHostAsync(host, context.RequestAborted);
         }

@@ -24,7 +24,7 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
             await next(context);
             if (context.Response is { StatusCode: StatusCodes.Status405MethodNotAllowed, HasStarted: false })
             {
-                ProblemAnswer.Write(context, MethodNotAllowed(context));
+                ProblemWriter.Write(context, MethodNotAllowed(context));
             }
         }
         catch (ProblemException refused)
@@ -103,7 +103,7 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         }
 
         context.Response.Clear();
-        ProblemAnswer.Write(context, problem);
+        ProblemWriter.Write(context, problem);
     }
 
     private static string TargetOf(HttpContext context) =>

@@ -63,7 +63,7 @@ internal static class RoutePaths
     /// <summary>A queue in the virtual host of the session. Its name may have slashes.</summary>
     /// <exception cref="ProblemException">The name is not allowed.</exception>
     public static QueueName QueueNamed(this BrokerSession session, string name) =>
-        new(ExistingName(name).Bytes, session.VirtualHost.Number);
+        new(ExistingName(name).Bytes, session.VirtualHost.Id);
 
     /// <summary>Checks the name of a stored user.</summary>
     /// <exception cref="ProblemException">No stored user can have this name.</exception>

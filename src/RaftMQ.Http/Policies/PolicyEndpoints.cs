@@ -34,7 +34,7 @@ internal static class PolicyEndpoints
     /// <summary>List the policies.</summary>
     internal static async Task<Ok<PolicyListResponse>> ListPoliciesAsync(BrokerSession session)
     {
-        Policy[] policies = await session.ListPoliciesAsync(session.VirtualHost.Number);
+        Policy[] policies = await session.ListPoliciesAsync(session.VirtualHost.Id);
         return TypedResults.Ok(new PolicyListResponse([.. policies.Where(policy => !policy.IsOperator).Select(ResponseOf)]));
     }
 
@@ -42,14 +42,14 @@ internal static class PolicyEndpoints
     internal static async Task<Ok<SetPolicyResponse>> SetPolicyAsync(
         BrokerSession session, string policy, JsonBody<SetPolicyRequest> body, IdempotencyKey key)
     {
-        await session.SetPolicyAsync(PolicyOf(session.VirtualHost.Number, RoutePaths.NewName(policy), body.Value), key.Text);
+        await session.SetPolicyAsync(PolicyOf(session.VirtualHost.Id, RoutePaths.NewName(policy), body.Value), key.Text);
         return TypedResults.Ok(new SetPolicyResponse(policy));
     }
 
     /// <summary>Show a policy.</summary>
     internal static async Task<Ok<PolicyResponse>> GetPolicyAsync(BrokerSession session, string policy)
     {
-        Policy? found = await session.FindPolicyAsync(session.VirtualHost.Number, RoutePaths.NewName(policy));
+        Policy? found = await session.FindPolicyAsync(session.VirtualHost.Id, RoutePaths.NewName(policy));
         return TypedResults.Ok(
             ResponseOf(found ?? throw new ProblemException(new Problem(Reason.NoSuchPolicy, $"\"{policy}\""))));
     }
@@ -57,7 +57,7 @@ internal static class PolicyEndpoints
     /// <summary>Delete a policy. The queues get their own settings back.</summary>
     internal static async Task<Ok<EmptyResponse>> DeletePolicyAsync(BrokerSession session, string policy, IdempotencyKey key)
     {
-        await session.DeletePolicyAsync(session.VirtualHost.Number, RoutePaths.NewName(policy), key: key.Text);
+        await session.DeletePolicyAsync(session.VirtualHost.Id, RoutePaths.NewName(policy), key: key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 }

@@ -60,7 +60,7 @@ internal static class QueueEndpoints
             Offset = offset,
             IsDescending = order == "desc",
         };
-        ListPage<QueueInfo> page = await session.ListQueuesAsync(session.VirtualHost.Number, query, _sortKeys[sort]);
+        ListPage<QueueInfo> page = await session.ListQueuesAsync(session.VirtualHost.Id, query, _sortKeys[sort]);
         return TypedResults.Ok(new QueueListResponse([.. page.Items.Select(ResponseOf)], page.Next, page.Total));
     }
 
@@ -138,7 +138,7 @@ internal static class QueueEndpoints
         (ConsumerInfo consumer, uint node) = listed;
         return new ConsumerResponse(
             $"{node}-{(uint)consumer.Id}", node, $"{node}-{(uint)consumer.Session}",
-            consumer.IsSubscribed ? "subscribed" : "cancelled", consumer.Held, consumer.Credit, consumer.Priority,
+            consumer.IsSubscribed ? "subscribed" : "cancelled", consumer.Held, consumer.Prefetch, consumer.Priority,
             consumer.IsExclusive);
     }
 }

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Queues;
 

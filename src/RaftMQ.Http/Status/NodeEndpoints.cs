@@ -27,7 +27,7 @@ internal static class NodeEndpoints
 
     /// <summary>Show the state of this node. The request never waits.</summary>
     internal static async Task GetNodeAsync(HttpResponse response, BrokerSession session) =>
-        JsonAnswer.WriteRecord(response, StatusCodes.Status200OK, await session.GetNodeAsync());
+        JsonResponse.WriteRecord(response, StatusCodes.Status200OK, await session.GetNodeAsync());
 
     /// <summary>Download everything that the node holds, for raftmq restore.</summary>
     /// <remarks>If the backup is incomplete, the node aborts the connection instead of ending the response.</remarks>
@@ -50,11 +50,11 @@ internal static class NodeEndpoints
         NameMethods(context);
         if (service.Monitor.WhyNotReady() is { } problem)
         {
-            ProblemAnswer.Write(context, problem);
+            ProblemWriter.Write(context, problem);
         }
         else
         {
-            JsonAnswer.WriteRecord(context.Response, StatusCodes.Status200OK, new CourseSuccessResponse(true));
+            JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, new CourseSuccessResponse(true));
         }
     }
 

@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Users;
@@ -69,14 +68,14 @@ internal static class UserEndpoints
     {
         (string configure, string write, string read) = body.Value;
         await session.SetPermissionAsync(
-            new Permission(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Number, configure, write, read));
+            new Permission(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Id, configure, write, read));
         return TypedResults.Ok(await ReadAsync(session, user));
     }
 
     /// <summary>Remove the access of a user to a virtual host.</summary>
     internal static async Task<Ok<UserResponse>> DeletePermissionAsync(BrokerSession session, string user, string vhost)
     {
-        await session.DeletePermissionAsync(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Number);
+        await session.DeletePermissionAsync(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Id);
         return TypedResults.Ok(await ReadAsync(session, user));
     }
 

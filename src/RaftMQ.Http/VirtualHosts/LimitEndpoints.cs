@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.VirtualHosts;
 
@@ -31,7 +31,7 @@ internal static class LimitEndpoints
         BrokerSession session, string vhost, JsonBody<VirtualHostLimitChanges> body)
     {
         ResourceLimits changes = ChangesOf(body.Value, ResourceRow.OfVirtualHost);
-        await session.ChangeVirtualHostLimitsAsync((await session.GetVirtualHostAsync(vhost)).Number, changes);
+        await session.ChangeVirtualHostLimitsAsync((await session.GetVirtualHostAsync(vhost)).Id, changes);
         return await GetVirtualHostLimitsAsync(session, vhost);
     }
 

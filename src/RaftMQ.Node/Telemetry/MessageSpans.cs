@@ -37,7 +37,7 @@ public static class MessageSpans
 
     /// <summary>The messages of a receive are on their way to a client.</summary>
     /// <param name="protocol">The protocol of the client.</param>
-    public static void RecordDeliveries(QueueName queue, IReadOnlyList<TakenMessage> messages, string protocol)
+    public static void RecordDeliveries(QueueName queue, IReadOnlyList<ReceivedMessage> messages, string protocol)
     {
         for (int i = 0; Signals.Spans.HasListeners() && i < messages.Count; i++)
         {

@@ -30,7 +30,7 @@ public readonly struct Request
     public OperationKind Kind { get; }
 
     /// <summary>
-    /// The client's key for it: if it comes again, it is not carried out again. Empty for none.
+    /// The client's key for it: if it comes again, it is not executed again. Empty for none.
     /// </summary>
     public ReadOnlyMemory<byte> Key { get; }
 
@@ -80,9 +80,9 @@ public readonly struct Request
             writer.ShortBytes(key);
         }
 
-        if (epoch is { } number)
+        if (epoch is { } id)
         {
-            writer.Number(number);
+            writer.Number(id);
         }
 
         writer.Byte((byte)operation.Kind);

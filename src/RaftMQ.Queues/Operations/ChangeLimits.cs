@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Users;

@@ -9,10 +9,10 @@ public enum OperationKind : byte
 {
 #pragma warning disable CS1591 // The record of the same name describes each operation.
     Publish = 1,
-    Take = 2,
+    Receive = 2,
     Settle = 3,
     Subscribe = 4,
-    Credit = 5,
+    SetPrefetch = 5,
     Cancel = 6,
     EndSession = 7,
     OpenRun = 8,
@@ -70,10 +70,10 @@ internal abstract class OperationType(OperationTraits traits)
     private static OperationType Create(OperationKind kind) => kind switch
     {
         OperationKind.Publish => new Of<Publish>(),
-        OperationKind.Take => new Of<Take>(),
+        OperationKind.Receive => new Of<Receive>(),
         OperationKind.Settle => new Of<Settle>(),
         OperationKind.Subscribe => new Of<Subscribe>(),
-        OperationKind.Credit => new Of<Credit>(),
+        OperationKind.SetPrefetch => new Of<SetPrefetch>(),
         OperationKind.Cancel => new Of<Cancel>(),
         OperationKind.EndSession => new Of<EndSession>(),
         OperationKind.OpenRun => new Of<OpenRun>(),

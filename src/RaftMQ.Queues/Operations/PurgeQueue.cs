@@ -17,7 +17,7 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
     /// <summary>
     /// 0 for the first request. To continue, the queue's number from the first result.
     /// </summary>
-    public uint Number { get; init; }
+    public uint QueueId { get; init; }
 
     /// <summary>
     /// Only messages with a lower sequence number are removed. 0 for all that are there now.
@@ -49,7 +49,7 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
     {
         writer.Name(Queue);
         writer.Number(Session);
-        writer.Number(Number);
+        writer.Number(QueueId);
         writer.Number((long)Below);
         writer.Flag(IncludesParked);
     }
@@ -59,7 +59,7 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
         QueueName queue = reader.Name();
         return new PurgeQueue(queue, reader.SmallNumber())
         {
-            Number = reader.SmallNumber(),
+            QueueId = reader.SmallNumber(),
             Below = (ulong)reader.Number(long.MaxValue),
             IncludesParked = reader.Flag(),
         };

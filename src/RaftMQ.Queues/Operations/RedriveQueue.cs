@@ -18,7 +18,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
     /// <summary>
     /// 0 for the first request. To continue, the queue's number from the first result.
     /// </summary>
-    public uint Number { get; init; }
+    public uint QueueId { get; init; }
 
     /// <summary>
     /// Only messages with a lower sequence number are returned. 0 for all that are there now.
@@ -60,7 +60,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
     {
         writer.Name(Queue);
         writer.Number(Session);
-        writer.Number(Number);
+        writer.Number(QueueId);
         writer.Number((long)Below);
         writer.Flag(ToSource);
         writer.UInt64(From);
@@ -71,7 +71,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
         QueueName queue = reader.Name();
         return new RedriveQueue(queue, reader.SmallNumber())
         {
-            Number = reader.SmallNumber(),
+            QueueId = reader.SmallNumber(),
             Below = (ulong)reader.Number(long.MaxValue),
             ToSource = reader.Flag(),
             From = reader.UInt64(),

@@ -13,14 +13,14 @@ namespace RaftMQ.Queues.Operations;
 /// is used once.</param>
 /// <param name="Session">The number of the session that it belongs to, within the run of the batch;
 /// 0 for none.</param>
-/// <param name="Credit">The most messages that it holds at a time, 0 to 65,535.</param>
-public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Credit) : IOperation<Subscribe>
+/// <param name="Prefetch">The most messages that it holds at a time, 0 to 65,535.</param>
+public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Prefetch) : IOperation<Subscribe>
 {
     /// <summary>The highest credit.</summary>
-    public const int MaxCredit = ushort.MaxValue;
+    public const int MaxPrefetch = ushort.MaxValue;
 
-    /// <summary>What <see cref="Credit"/> limits: <see cref="CreditMode.Held"/> or <see cref="CreditMode.Metered"/>.</summary>
-    public CreditMode Mode { get; init; }
+    /// <summary>What <see cref="Prefetch"/> limits: <see cref="PrefetchMode.Held"/> or <see cref="PrefetchMode.Metered"/>.</summary>
+    public PrefetchMode Mode { get; init; }
 
     /// <summary>Consumers with a higher priority are served first.</summary>
     public long Priority { get; init; }
@@ -53,7 +53,7 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         writer.Name(Queue);
         writer.Number(Consumer);
         writer.Number(Session);
-        writer.Number(Credit);
+        writer.Number(Prefetch);
         writer.Byte((byte)Mode);
         writer.SignedNumber(Priority);
         writer.Flag(Exclusive);
@@ -63,9 +63,9 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     static Subscribe IOperation<Subscribe>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
-        var subscribe = new Subscribe(queue, reader.SmallNumber(), reader.SmallNumber(), (int)reader.Number(MaxCredit))
+        var subscribe = new Subscribe(queue, reader.SmallNumber(), reader.SmallNumber(), (int)reader.Number(MaxPrefetch))
         {
-            Mode = (CreditMode)reader.Number((long)CreditMode.Metered),
+            Mode = (PrefetchMode)reader.Number((long)PrefetchMode.Metered),
             Priority = reader.SignedNumber(),
             Exclusive = reader.Flag(),
             User = reader.UInt64(),

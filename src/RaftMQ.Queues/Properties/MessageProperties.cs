@@ -47,7 +47,7 @@ public sealed record MessageProperties
     /// <summary>Connects an answer with its question.</summary>
     public string? CorrelationId { get; init; }
 
-    /// <summary>The queue for an answer.</summary>
+    /// <summary>The queue for a reply.</summary>
     public string? ReplyTo { get; init; }
 
     /// <summary>The time to live in milliseconds, as text.</summary>

@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Results;
 /// <see cref="Queues.Holder"/>.</param>
 /// <param name="Queue">The number of its queue.</param>
 /// <param name="Position">Its place in the queue.</param>
-/// <param name="Message">The message after the hand-out. <see cref="Message.HandOuts"/> is the
+/// <param name="Message">The message after the delivery. <see cref="Message.DeliveryCount"/> is the
 /// number of the receipt.</param>
 public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position, Message Message)
 {

@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Results;
 /// <summary>Why a request was refused. A refused request changes nothing.</summary>
 public enum Refusal : byte
 {
-    /// <summary>It was carried out.</summary>
+    /// <summary>It was executed.</summary>
     None = 0,
 
     /// <summary>The name of the queue is not valid; see <see cref="QueueName.IsValid"/>.</summary>

@@ -54,7 +54,7 @@ public readonly record struct Published(MessageId Id, int QueueCount);
 /// <param name="Offset">Where the message begins in that entry, in bytes.</param>
 public readonly record struct MessageId(ulong Entry, uint Offset);
 
-/// <summary>The result of a <see cref="Take"/>.</summary>
+/// <summary>The result of a <see cref="Receive"/>.</summary>
 /// <param name="FirstDelivery">An index into <see cref="EngineResults.Deliveries"/>.</param>
 /// <param name="ReadyCount">For a receive with a consumer: how many messages are still ready, at most 2³² − 1.</param>
 public readonly record struct Received(uint QueueId, int FirstDelivery = 0, int DeliveryCount = 0, uint ReadyCount = 0)

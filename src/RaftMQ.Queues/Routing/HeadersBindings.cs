@@ -20,7 +20,7 @@ internal sealed class HeadersBindings : IBindingIndex
                 return;
             }
 
-            if (pattern.Fits(search))
+            if (pattern.Matches(search))
             {
                 search.Found.Add(binding);
             }

@@ -27,7 +27,7 @@ internal sealed class HeadersPattern
         _fields.RemoveAll(field => !withX && field.Name.Span.StartsWith("x-"u8));
     }
 
-    public bool Fits(RouteSearch search)
+    public bool Matches(RouteSearch search)
     {
         foreach (Field field in _fields)
         {

@@ -32,7 +32,7 @@ internal sealed class Router(EngineState state)
     /// <summary>A route in the cache without its routing key and its queues.</summary>
     private const int RouteBytes = 180;
 
-    private static readonly Comparison<Queue> ByNumber = (a, b) => a.Number.CompareTo(b.Number);
+    private static readonly Comparison<Queue> ById = (a, b) => a.Id.CompareTo(b.Id);
 
     private readonly Dictionary<(uint Exchange, Utf8Text RoutingKey), (Queue[] Queues, long Steps)> _cache = [];
     private long _cacheBytes;
@@ -64,14 +64,14 @@ internal sealed class Router(EngineState state)
         }
 
         (long maxSteps, bool needsHeaders) = (state.Limits.MaxWorkPerRequest, false);
-        if (envelope.HasMoreKeys || !_cache.TryGetValue((first!.Number, envelope.RoutingKey), out var found))
+        if (envelope.HasMoreKeys || !_cache.TryGetValue((first!.Id, envelope.RoutingKey), out var found))
         {
             var search = new RouteSearch(envelope, maxSteps);
             found = (first is null ? FindByName(envelope.VirtualHost, search) : Search(first, search), search.Steps);
             needsHeaders = search.HasReadHeaders && envelope.Properties is null && found.Steps <= maxSteps;
             if (!search.HasReadHeaders && found.Steps <= maxSteps)
             {
-                _cache.Add((first!.Number, envelope.RoutingKey.Copy()), found);
+                _cache.Add((first!.Id, envelope.RoutingKey.Copy()), found);
                 _cacheBytes += RouteBytes + envelope.RoutingKey.Bytes.Length + (found.Queues.Length * sizeof(long));
             }
         }
@@ -84,7 +84,7 @@ internal sealed class Router(EngineState state)
     private static Queue[] InOrder(HashSet<Queue> queues)
     {
         Queue[] sorted = [.. queues];
-        Array.Sort(sorted, ByNumber);
+        Array.Sort(sorted, ById);
         return sorted;
     }
 

@@ -45,7 +45,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
             state.Queues.Reindex(queue);
             if (queue.Messages.Ready + queue.Messages.Isolated > 0)
             {
-                scope.Results.AddReady(queue.Number);
+                scope.Results.AddReady(queue.Id);
             }
         }
 
@@ -63,7 +63,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
         if (queue.Messages.Isolated > 0 && queue.Consumers.Next(queue, idle: true) is not 0 and var idle)
         {
             queue.Messages.TryGetFirstOf(Holder.Isolated, 0, out StoredMessage suspect);
-            HandOut(queue, suspect, idle, Message.Flag.Alone);
+            Deliver(queue, suspect, idle, Message.Flag.Alone);
             return true;
         }
 
@@ -76,7 +76,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
                 return TryGiveUpOne(queue);
             }
 
-            HandOut(queue, ready, free, Message.Flag.None);
+            Deliver(queue, ready, free, Message.Flag.None);
             return true;
         }
 
@@ -122,10 +122,10 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
         return true;
     }
 
-    private void HandOut(Queue queue, in StoredMessage stored, ulong to, Message.Flag flags)
+    private void Deliver(Queue queue, in StoredMessage stored, ulong to, Message.Flag flags)
     {
         Consumer consumer = state.Consumers.Find(to)!;
-        if (moves.TryHandOut(queue, stored, to, consumer, long.MaxValue, flags))
+        if (moves.TryDeliver(queue, stored, to, consumer, long.MaxValue, flags))
         {
             RoundRobin.OnServed(state, queue, consumer);
         }

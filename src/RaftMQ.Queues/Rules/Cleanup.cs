@@ -58,7 +58,7 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
             }
             else
             {
-                state.Policies.RemoveAllOf(host.Number);
+                state.Policies.RemoveAllOf(host.Id);
                 state.VirtualHosts.Remove(host);
                 return work - 1;
             }

@@ -135,7 +135,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             long steps = (origin.Deaths.Count * Work.Message) + (origin.Encoded.Length / Work.BytesPerStep);
             scope.Work += steps;
             scope.SpendOnDeadLetter(steps);
-            arrivals.Add(queue, letter.DeadOf(message.Reason), origin.WithOwedTo(full.Number), Holder.Retried, NextRetryMs());
+            arrivals.Add(queue, letter.DeadOf(message.Reason), origin.WithOwedTo(full.Id), Holder.Retried, NextRetryMs());
         }
 
         return DeadLetterOutcome.Sent;

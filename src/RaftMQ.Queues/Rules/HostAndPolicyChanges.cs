@@ -17,7 +17,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         if (state.VirtualHosts.Find(create.Name) is { } existing)
         {
             return existing.Info.IsDeleted ? new RequestResult { Refusal = Refusal.VirtualHostBeingDeleted }
-                : new() { Declared = new(state.VirtualHosts.Set(create.ApplyTo(existing.Info)).Number, IsNew: false) };
+                : new() { Declared = new(state.VirtualHosts.Set(create.ApplyTo(existing.Info)).Id, IsNew: false) };
         }
 
         if (state.VirtualHosts.All.Count > VirtualHostTable.MaxHosts)
@@ -31,18 +31,18 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             return refused;
         }
 
-        uint number = Collections.FreeNumber(state.VirtualHosts.NextNumber, each => state.VirtualHosts.Find(each) is not null);
-        state.VirtualHosts.NextNumber = number + 1;
-        VirtualHostState host = state.VirtualHosts.Set(create.ApplyTo(new VirtualHostInfo(number, create.Name.Copy())));
+        uint id = Collections.FreeId(state.VirtualHosts.NextId, each => state.VirtualHosts.Find(each) is not null);
+        state.VirtualHosts.NextId = id + 1;
+        VirtualHostState host = state.VirtualHosts.Set(create.ApplyTo(new VirtualHostInfo(id, create.Name.Copy())));
         state.Topology.AddPredefined(host);
-        return new RequestResult { Declared = new(host.Number, IsNew: true) };
+        return new RequestResult { Declared = new(host.Id, IsNew: true) };
     }
 
     public RequestResult Execute(in DeleteVirtualHost delete)
     {
         VirtualHostState? host = state.VirtualHosts.Find(delete.Name);
         Refusal refusal = host is null ? Refusal.NoSuchVirtualHost
-            : host.Number == 0 ? Refusal.Reserved
+            : host.Id == 0 ? Refusal.Reserved
             : delete.IfEmpty && host.Used(Resource.Queues) > 0 ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal != Refusal.None)
@@ -50,9 +50,9 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             return new RequestResult { Refusal = refusal };
         }
 
-        var result = new RequestResult { VirtualHostDeleted = new(host!.Number, (int)host.Used(Resource.Queues)) };
+        var result = new RequestResult { VirtualHostDeleted = new(host!.Id, (int)host.Used(Resource.Queues)) };
         state.VirtualHosts.Set(host.Info with { IsDeleted = true });
-        accounts.RemovePermissionsIn(host.Number);
+        accounts.RemovePermissionsIn(host.Id);
         cleanup.Remove(host, state.Limits.WorkPerRequest);
         return result;
     }
@@ -114,7 +114,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         bool hasExchanges = ((former?.Targets ?? 0) | (policy?.Targets ?? 0)).HasFlag(Targets.Exchanges);
         long steps = state.Queues.Count + (hasExchanges ? state.Topology.Exchanges.Count : 0);
         var queues = Rematch(
-            state.Queues.InOrder.Where(queue => queue.Host.Number == host),
+            state.Queues.InOrder.Where(queue => queue.Host.Id == host),
             queue => (
                 isOperator ? queue.OperatorPolicy : queue.Policy, RabbitKey.TargetOf(queue.Declaration.Type), queue.Name.Utf8));
         var exchanges = Rematch(

@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Recognises requests that were carried out before, by their keys.</summary>
+/// <summary>Recognises requests that were executed before, by their keys.</summary>
 internal sealed class KeyedRequests(EngineState state, RequestScope scope)
 {
     private KeyHash _key;
@@ -15,7 +15,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     /// <summary>
     /// Answers a request with a key, if it can be answered without carrying it out.
     /// </summary>
-    public bool TryAnswer(in Request request, out RequestResult result)
+    public bool TryRespond(in Request request, out RequestResult result)
     {
         _key = KeyHash.Of(request.Key.Span);
         _request = KeyRecord.RequestOf(request.Kind, RecordHash.OfBytes(Identity.RequestKeys, request.OperationBytes));
@@ -28,7 +28,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             }
 
             result = ResultOf(request, record.Result) with { IsDuplicate = true };
-            if (request.Kind != OperationKind.Take || result.Received.DeliveryCount > 0)
+            if (request.Kind != OperationKind.Receive || result.Received.DeliveryCount > 0)
             {
                 return true;
             }
@@ -47,12 +47,12 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     }
 
     /// <summary>
-    /// Remembers the request of the last <see cref="TryAnswer"/>, after it was carried out.
+    /// Remembers the request of the last <see cref="TryRespond"/>, after it was executed.
     /// </summary>
     public void Remember(in Request request, in RequestResult result)
     {
         OperationKind kind = request.Kind;
-        if (kind == OperationKind.Take ? result.Received.DeliveryCount == 0
+        if (kind == OperationKind.Receive ? result.Received.DeliveryCount == 0
             : kind == OperationKind.Settle && !AllDone(result.Settled))
         {
             return;
@@ -61,7 +61,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         KeyResult remembered = kind switch
         {
             OperationKind.Publish => KeyResult.Of(result.Published),
-            OperationKind.Take =>
+            OperationKind.Receive =>
                 new KeyResult(scope.Results.Deliveries[result.Received.FirstDelivery].Holder, result.Received.QueueId),
             OperationKind.Transaction => KeyResult.Of(
                 new Published(new MessageId(state.LastIndex, FirstOffsetOf((Transaction)request.ReadOperation())), 0)),
@@ -82,7 +82,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
 
     private uint VirtualHostOf(IOperation operation) => operation switch
     {
-        Settle settle => state.Queues.Find(settle.Queue)?.Host.Number ?? 0,
+        Settle settle => state.Queues.Find(settle.Queue)?.Host.Id ?? 0,
         Transaction { Publishes: [var first, ..] } => first.VirtualHost,
         Transaction { Settles: [var first, ..] } => VirtualHostOf(first),
         _ => operation.ChargedVirtualHost,
@@ -96,7 +96,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
                 return RepeatTransaction((Transaction)request.ReadOperation(), remembered.ToPublished().Id);
             case OperationKind.Publish:
                 return new RequestResult { Published = remembered.ToPublished() };
-            case OperationKind.Take:
+            case OperationKind.Receive:
                 return DeliverAgain(remembered.Value, remembered.SmallValue);
             case OperationKind.Settle:
                 int receipts = remembered.ToOther(ResultKind.Settled).Settled.ReceiptCount;
@@ -143,22 +143,22 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     /// Delivers what a take still holds. Nothing changes, so the receipts are those of the first
     /// time.
     /// </summary>
-    private RequestResult DeliverAgain(ulong holder, uint number)
+    private RequestResult DeliverAgain(ulong holder, uint id)
     {
         int first = scope.Results.Deliveries.Count;
-        Queue? queue = state.Queues.Find(number);
+        Queue? queue = state.Queues.Find(id);
         for (
             ulong next = 0;
             queue is not null && queue.Messages.TryGetFirstOf(holder, next, out StoredMessage stored);
             next = stored.Position + 1)
         {
-            scope.Results.Add(new Delivery(holder, number, stored.Position, stored.Message)
+            scope.Results.Add(new Delivery(holder, id, stored.Position, stored.Message)
             {
                 Origin = queue.Messages.OriginOf(stored.Position, stored.Message),
             });
         }
 
-        return new RequestResult { Received = new(number, first, scope.Results.Deliveries.Count - first) };
+        return new RequestResult { Received = new(id, first, scope.Results.Deliveries.Count - first) };
     }
 
     private bool AllDone(Settled settled)

@@ -23,7 +23,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             return;
         }
 
-        if (Holder.IsTake(stored.Holder))
+        if (Holder.IsReceive(stored.Holder))
         {
             queue.UsedAtMs = state.NowMs;
             return;
@@ -61,7 +61,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     /// <param name="untilMs">The end of the hold; <see cref="long.MaxValue"/> for never.</param>
     /// <param name="flags">How it is handed out.</param>
     /// <returns>False if it has expired.</returns>
-    public bool TryHandOut(
+    public bool TryDeliver(
         Queue queue,
         in StoredMessage stored,
         ulong holder,
@@ -77,7 +77,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             return false;
         }
 
-        Message message = stored.Message.HandedOut(flags);
+        Message message = stored.Message.Delivered(flags);
         queue.Messages.AddHeld(stored.Position, message, holder, untilMs);
         if (consumer is not null)
         {
@@ -88,7 +88,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
 
         queue.Delivered++;
-        scope.Results.Add(new Delivery(holder, queue.Number, stored.Position, message)
+        scope.Results.Add(new Delivery(holder, queue.Id, stored.Position, message)
         {
             Origin = queue.Messages.OriginOf(stored.Position, message),
         });
@@ -158,7 +158,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
         else
         {
-            Return(queue, position, failed, delayMs ?? RetryDelay.Of(queue.Settings, queue.Number, position, failed.Failures));
+            Return(queue, position, failed, delayMs ?? RetryDelay.Of(queue.Settings, queue.Id, position, failed.Failures));
         }
     }
 

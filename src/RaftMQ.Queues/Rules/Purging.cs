@@ -23,20 +23,20 @@ internal sealed class Purging(
     {
         Treatment treatment = purge.IncludesParked ? Treatment.PurgeWithParked : Treatment.Purge;
         return queues.Check(purge.Queue, purge.Session) is { Refusal: not Refusal.None } refused ? refused
-            : Treat(purge.Queue, purge.Number, purge.Below, 0, treatment);
+            : Treat(purge.Queue, purge.QueueId, purge.Below, 0, treatment);
     }
 
     public RequestResult Execute(in RedriveQueue redrive)
     {
         Treatment treatment = redrive.ToSource ? Treatment.SendBack : Treatment.Redrive;
         return queues.Check(redrive.Queue, redrive.Session) is { Refusal: not Refusal.None } refused ? refused
-            : Treat(redrive.Queue, redrive.Number, redrive.Below, redrive.From, treatment);
+            : Treat(redrive.Queue, redrive.QueueId, redrive.Below, redrive.From, treatment);
     }
 
-    private RequestResult Treat(QueueName name, uint number, ulong below, ulong from, Treatment treatment)
+    private RequestResult Treat(QueueName name, uint id, ulong below, ulong from, Treatment treatment)
     {
         Queue queue = state.Queues.Find(name)!;
-        if (number != 0 && number != queue.Number)
+        if (id != 0 && id != queue.Id)
         {
             return new RequestResult { Purged = default };
         }
@@ -52,7 +52,7 @@ internal sealed class Purging(
             if (seen == state.Limits.MaxMessagesPerPurge)
             {
                 ulong next = treatment is Treatment.Purge or Treatment.PurgeWithParked ? 0 : from;
-                return new RequestResult { Purged = new(queue.Number, count, below, next) };
+                return new RequestResult { Purged = new(queue.Id, count, below, next) };
             }
 
             scope.Work += Work.Comparison;
@@ -60,7 +60,7 @@ internal sealed class Purging(
             from = stored.Position + 1;
         }
 
-        return new RequestResult { Purged = new(queue.Number, count) };
+        return new RequestResult { Purged = new(queue.Id, count) };
     }
 
     private bool TryTreat(Queue queue, in StoredMessage stored, Treatment treatment)

@@ -23,12 +23,12 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             // The name must not hold on to the memory of the whole entry.
             var name = new QueueName(declare.Queue.Utf8.ToArray(), declare.Queue.VirtualHost);
             VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
-            queue = new Queue(state.Memory, host, state.Queues.FreeNumber, name, OwnerOf(declare))
+            queue = new Queue(state.Memory, host, state.Queues.FreeId, name, OwnerOf(declare))
             {
                 Declaration = declare.Declaration,
                 Settings = declare.Settings,
             };
-            state.Queues.NextNumber = queue.Number + 1;
+            state.Queues.NextId = queue.Id + 1;
             scope.Work += state.Policies.Apply(queue);
             state.Queues.Add(queue);
         }
@@ -40,7 +40,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         queue.UsedAtMs = state.NowMs;
         scope.Change(queue);
-        return new RequestResult { Declared = new(queue.Number, isNew) };
+        return new RequestResult { Declared = new(queue.Id, isNew) };
     }
 
     /// <summary>Checks an operation on an existing queue.</summary>
@@ -73,7 +73,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         state.Queues.Declare(queue, declared);
         PolicyTable.Change(queue, queue.Policy, queue.OperatorPolicy, state.NowMs);
         scope.Change(queue);
-        return new RequestResult { Declared = new(queue.Number, IsNew: false) };
+        return new RequestResult { Declared = new(queue.Id, IsNew: false) };
     }
 
     public RequestResult Execute(in DeleteQueue delete)
@@ -85,7 +85,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         Queue queue = state.Queues.Find(delete.Queue)!;
         long messages = delete.IgnoresDelivered ? queue.Messages.Waiting : queue.Messages.Count;
-        var result = new RequestResult { QueueDeleted = new(queue.Number, int.CreateSaturating(messages)) };
+        var result = new RequestResult { QueueDeleted = new(queue.Id, int.CreateSaturating(messages)) };
         removal.Remove(queue);
         return result;
     }

@@ -19,7 +19,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
             queue.Host.Count(consumer, -1);
             if (consumer.IsSubscribed)
             {
-                scope.Results.Add(new ConsumerEnd(id, queue.Number));
+                scope.Results.Add(new ConsumerEnd(id, queue.Id));
             }
         }
 

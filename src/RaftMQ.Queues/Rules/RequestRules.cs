@@ -27,7 +27,7 @@ internal sealed class RequestRules
         _assignment = new Assignment(state, scope, Moves, removal);
         _keys = new KeyedRequests(state, scope);
         Publishing = new Publishing(state, scope, router, space, arrivals);
-        Taking = new Taking(state, scope, Moves);
+        Receiving = new Receiving(state, scope, Moves);
         Subscribing = new Subscribing(state, scope, Moves);
         Settling = new Settling(state, scope, Moves, Subscribing);
         Queues = new QueueChanges(state, scope, removal);
@@ -42,7 +42,7 @@ internal sealed class RequestRules
 
     public Publishing Publishing { get; }
 
-    public Taking Taking { get; }
+    public Receiving Receiving { get; }
 
     public Settling Settling { get; }
 
@@ -82,7 +82,7 @@ internal sealed class RequestRules
     {
         bool hasKey = !request.Key.IsEmpty;
         int listed = _scope.Results.Deliveries.Count + _scope.Results.Settled.Count;
-        if (hasKey && _keys.TryAnswer(request, out RequestResult known))
+        if (hasKey && _keys.TryRespond(request, out RequestResult known))
         {
             // A repeated request does no more than list its messages again.
             _scope.Work += (_scope.Results.Deliveries.Count + _scope.Results.Settled.Count - listed) * Work.Message;

@@ -66,7 +66,7 @@ internal sealed class RequestScope
         if (!queue.IsChanged)
         {
             queue.IsChanged = true;
-            _changed.Enqueue(queue, queue.Number);
+            _changed.Enqueue(queue, queue.Id);
         }
     }
 }

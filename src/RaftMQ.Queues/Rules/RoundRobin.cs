@@ -11,7 +11,7 @@ internal static class RoundRobin
     /// <summary>A subscribed consumer got a message.</summary>
     public static void OnServed(EngineState state, Queue queue, Consumer consumer)
     {
-        consumer.Credit -= consumer.IsMetered ? 1 : 0;
+        consumer.Prefetch -= consumer.IsMetered ? 1 : 0;
         if (queue.Consumers.Subscribed > 1)
         {
             queue.LastServed = Math.Max(queue.LastServed, consumer.Turn);

@@ -11,15 +11,15 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
 {
     public RequestResult Execute(in OpenRun open)
     {
-        if ((state.Runs.FindNode(open.Node)?.Number ?? 0) != open.Former)
+        if ((state.Runs.FindNode(open.Node)?.Id ?? 0) != open.Former)
         {
             return new RequestResult { Refusal = Refusal.NotLastRun };
         }
 
         Execute(new EndRun(open.Former));
-        var run = new RunInfo(open.Node, state.Runs.NextNumber++, open.Nonce, LastBatch: 0, HasEnded: false);
+        var run = new RunInfo(open.Node, state.Runs.NextId++, open.Nonce, LastBatch: 0, HasEnded: false);
         state.Runs.Set(run with { LostAfterMs = open.LostAfterMs });
-        return new RequestResult { RunOpened = new(run.Number) };
+        return new RequestResult { RunOpened = new(run.Id) };
     }
 
     public RequestResult Execute(in EndRun end)

@@ -40,7 +40,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         // queue.
         bool isLate = Holder.IsNobody(stored.Holder)
             && outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
-        return stored.Message.HandOuts != receipt.HandOut || stored.Message.IsReceiptClosed || isLate
+        return stored.Message.DeliveryCount != receipt.DeliveryCount || stored.Message.IsReceiptClosed || isLate
             ? SettleResult.Stale : SettleResult.Done;
     }
 
@@ -56,7 +56,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         {
             Extend(queue, stored, settle.DelayMs ?? 0);
         }
-        else if (settle.Outcome == SettleOutcome.Close && !Holder.IsTake(stored.Holder))
+        else if (settle.Outcome == SettleOutcome.Close && !Holder.IsReceive(stored.Holder))
         {
             subscribing.End(state.Consumers.Find(stored.Holder)!, ConsumerEnding.Closed);
         }

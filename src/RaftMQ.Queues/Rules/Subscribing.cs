@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Carries out <see cref="Subscribe"/>, <see cref="Credit"/> and <see cref="Cancel"/>.
+/// Carries out <see cref="Subscribe"/>, <see cref="SetPrefetch"/> and <see cref="Cancel"/>.
 /// </summary>
 internal sealed class Subscribing(EngineState state, RequestScope scope, MessageMoves moves)
 {
@@ -21,17 +21,17 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             Holder.Of(scope.Run, subscribe.Consumer),
             Holder.Of(scope.Run, subscribe.Session),
             state.Consumers.NextSince++,
-            queue.Number,
+            queue.Id,
             subscribe.Priority,
             subscribe.Exclusive && queue.Settings.Type != QueueType.Quorum)
         {
             User = subscribe.User,
-            Credit = subscribe.Credit,
+            Prefetch = subscribe.Prefetch,
             IsMetered = IsMetered(queue, subscribe.Mode),
             Turn = ++queue.LastTurn,
 
             // A quorum queue activates the waiting consumer with the largest prefetch first.
-            Rank = (ushort)(queue.Settings.Type == QueueType.Quorum ? Subscribe.MaxCredit - subscribe.Credit : 0),
+            Rank = (ushort)(queue.Settings.Type == QueueType.Quorum ? Subscribe.MaxPrefetch - subscribe.Prefetch : 0),
         };
         state.Consumers.Add(consumer);
         queue.Consumers.Add(consumer);
@@ -42,24 +42,24 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         scope.Change(queue);
-        return new RequestResult { Subscribed = new(queue.Number) };
+        return new RequestResult { Subscribed = new(queue.Id) };
     }
 
-    public RequestResult Execute(in Credit credit)
+    public RequestResult Execute(in SetPrefetch prefetch)
     {
-        if (Check(credit.Consumer) is { Refusal: not Refusal.None } refused)
+        if (Check(prefetch.Consumer) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }
 
-        Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, credit.Consumer))!;
-        if (credit.Mode != CreditMode.More)
+        Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, prefetch.Consumer))!;
+        if (prefetch.Mode != PrefetchMode.More)
         {
-            (consumer.Credit, consumer.IsMetered) = (credit.Messages, IsMetered(state.Queues.Find(consumer.Queue)!, credit.Mode));
+            (consumer.Prefetch, consumer.IsMetered) = (prefetch.Messages, IsMetered(state.Queues.Find(consumer.Queue)!, prefetch.Mode));
         }
         else if (consumer.IsMetered)
         {
-            consumer.Credit = Math.Min(consumer.Credit + credit.Messages, Subscribe.MaxCredit);
+            consumer.Prefetch = Math.Min(consumer.Prefetch + prefetch.Messages, Subscribe.MaxPrefetch);
         }
 
         Changed(consumer);
@@ -121,8 +121,8 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     private RequestResult Check(uint consumer) =>
         new() { Refusal = state.Consumers.Find(Holder.Of(scope.Run, consumer)) is null ? Refusal.NoSuchConsumer : Refusal.None };
 
-    private static bool IsMetered(Queue queue, CreditMode mode) =>
-        mode == CreditMode.Metered && queue.Settings.Type != QueueType.Quorum;
+    private static bool IsMetered(Queue queue, PrefetchMode mode) =>
+        mode == PrefetchMode.Metered && queue.Settings.Type != QueueType.Quorum;
 
     private static bool IsShutOut(Queue queue, in Subscribe subscribe) => queue.Settings.Type != QueueType.Quorum
         && (queue.Active is { IsExclusive: true } || (subscribe.Exclusive

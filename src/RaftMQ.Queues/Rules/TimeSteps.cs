@@ -49,7 +49,7 @@ internal sealed class TimeSteps(
     {
         while (work > 0 && state.Queues.NextWithWork(host) is { } queue)
         {
-            host.ServedLast = queue.Number;
+            host.ServedLast = queue.Id;
             work -= assignment.Serve(queue, Math.Min(work, state.Limits.WorkPerTurn));
         }
     }

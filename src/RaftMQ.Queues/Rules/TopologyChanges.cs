@@ -15,7 +15,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         Exchange? exchange = Topology.Find(declare.VirtualHost, declare.Exchange);
         Refusal refusal = !new QueueName(declare.Exchange.Bytes).IsValid ? Refusal.InvalidName
             : !state.VirtualHosts.Exists(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
-            : exchange is not null ? (exchange.Settings.Fits(declare.Settings) ? Refusal.None : Refusal.SettingsDiffer)
+            : exchange is not null ? (exchange.Settings.Matches(declare.Settings) ? Refusal.None : Refusal.SettingsDiffer)
             : Topology.IsPredefined(declare.Exchange) ? Refusal.Reserved
             : Refusal.None;
         if (refusal != Refusal.None)
@@ -35,7 +35,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             return refused;
         }
 
-        Topology.NextExchange = exchange.Number + 1;
+        Topology.NextExchange = exchange.Id + 1;
         scope.Work += state.Policies.Apply(exchange);
         Topology.Add(exchange);
         return new RequestResult { Declared = new(0, IsNew: true) };
@@ -93,7 +93,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             Topology.Remove(existing);
         }
 
-        return new RequestResult { Changed = new(existing.Number, HasEffect: removes) };
+        return new RequestResult { Changed = new(existing.Id, HasEffect: removes) };
     }
 
     private RequestResult Add(Binding binding)
@@ -105,8 +105,8 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             return refused;
         }
 
-        Topology.NextBinding = binding.Number + 1;
+        Topology.NextBinding = binding.Id + 1;
         Topology.Add(binding);
-        return new RequestResult { Changed = new(binding.Number, HasEffect: true) };
+        return new RequestResult { Changed = new(binding.Id, HasEffect: true) };
     }
 }

@@ -1,5 +1,6 @@
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues;
 

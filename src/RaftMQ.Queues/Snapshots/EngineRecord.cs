@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.State;
 
@@ -26,10 +27,10 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
         new(state.LastIndex, state.NowMs, state.LogHash, state.Limits, state.Deleted)
         {
             MemoryBytes = state.MemoryBytes,
-            NextQueue = state.Queues.NextNumber,
+            NextQueue = state.Queues.NextId,
             NextConsumer = state.Consumers.NextSince,
-            NextRun = state.Runs.NextNumber,
-            NextVirtualHost = state.VirtualHosts.NextNumber,
+            NextRun = state.Runs.NextId,
+            NextVirtualHost = state.VirtualHosts.NextId,
             NextExchange = state.Topology.NextExchange,
             NextBinding = state.Topology.NextBinding,
         };
@@ -71,8 +72,8 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
     {
         (state.LastIndex, state.NowMs, state.LogHash) = (LastIndex, NowMs, LogHash);
         (state.Limits, state.Deleted) = (Limits, Deleted);
-        (state.Queues.NextNumber, state.Consumers.NextSince, state.Runs.NextNumber) = (NextQueue, NextConsumer, NextRun);
-        state.VirtualHosts.NextNumber = NextVirtualHost;
+        (state.Queues.NextId, state.Consumers.NextSince, state.Runs.NextId) = (NextQueue, NextConsumer, NextRun);
+        state.VirtualHosts.NextId = NextVirtualHost;
         (state.Topology.NextExchange, state.Topology.NextBinding) = (NextExchange, NextBinding);
     }
 }

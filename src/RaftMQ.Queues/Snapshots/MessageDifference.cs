@@ -34,7 +34,7 @@ internal struct MessageDifference
         long head = HeadLengthOf(message) - HeadLengthOf(_message);
         int priorities = (message.Priority << PriorityBits) | Position.PriorityOf(position);
         bool isPlain = head == 0 && priorities == 0;
-        writer.Number((message.HandOuts << 1) | (isPlain ? 0 : 1));
+        writer.Number((message.DeliveryCount << 1) | (isPlain ? 0 : 1));
         if (!isPlain)
         {
             writer.SignedNumber(head);
@@ -53,7 +53,7 @@ internal struct MessageDifference
         long published = reader.SignedNumber() + _message.PublishedMs;
         long failuresAndFlags = reader.Number((1 << Message.FailureAndFlagBits) - 1);
         long timeToLive = reader.Number(EngineLimits.MaxDelayMs + 1);
-        (long handOuts, long isUnusual) = Math.DivRem(reader.Number((Message.MaxHandOuts << 1) | 1), 2);
+        (long deliveryCount, long isUnusual) = Math.DivRem(reader.Number((Message.MaxDeliveryCount << 1) | 1), 2);
         long head = HeadLengthOf(_message) + (isUnusual == 0 ? 0 : reader.SignedNumber());
         long priorities = isUnusual == 0 ? 0 : reader.Number(ushort.MaxValue);
         reader.Require(
@@ -65,7 +65,7 @@ internal struct MessageDifference
         byte priority = (byte)(priorities >> PriorityBits);
         _message = new Message(entry, (uint)offset, (uint)(head + body), (uint)body, priority, published)
             .ExpiringWithin(timeToLive == 0 ? null : timeToLive - 1)
-            .Restored((int)handOuts, (uint)failuresAndFlags);
+            .Restored((int)deliveryCount, (uint)failuresAndFlags);
         _position = position = Position.Of((byte)priorities, sequence);
         return _message;
     }

@@ -4,7 +4,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>The scalars of a <see cref="Queue"/>.</summary>
-internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration Declared, ulong Owner, QueueCounters Counters)
+internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Declared, ulong Owner, QueueCounters Counters)
 {
     public ulong NextSequence { get; private init; }
 
@@ -33,7 +33,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
 
     public Utf8Text OperatorPolicy { get; private init; }
 
-    public static QueueRecord Of(Queue queue) => new(queue.Number, queue.Name, queue.Declaration, queue.Owner, queue.Counters)
+    public static QueueRecord Of(Queue queue) => new(queue.Id, queue.Name, queue.Declaration, queue.Owner, queue.Counters)
     {
         NextSequence = queue.NextSequence,
         LastServed = queue.LastServed,
@@ -51,7 +51,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
 
     public void Write(PayloadWriter writer)
     {
-        writer.Number(Number);
+        writer.Number(Id);
         writer.Name(Name);
         Declared.Write(writer);
         writer.UInt64(Owner);
@@ -72,10 +72,10 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
 
     public static QueueRecord Read(ref PayloadReader reader)
     {
-        uint number = reader.SmallNumber();
+        uint id = reader.SmallNumber();
         QueueName name = reader.Name();
         QueueDeclaration declared = QueueDeclaration.Read(ref reader);
-        return new QueueRecord(number, name, declared, reader.UInt64(), ReadCounters(ref reader))
+        return new QueueRecord(id, name, declared, reader.UInt64(), ReadCounters(ref reader))
         {
             NextSequence = reader.UInt64(),
             LastServed = reader.UInt64(),
@@ -96,7 +96,7 @@ internal sealed record QueueRecord(uint Number, QueueName Name, QueueDeclaration
     {
         // The name must not hold on to the memory of the snapshot.
         var name = new QueueName(Name.Utf8.ToArray(), Name.VirtualHost);
-        var queue = new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Number, name, Owner)
+        var queue = new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Id, name, Owner)
         {
             Declaration = Declared,
             Settings = Declared.Settings,

@@ -8,7 +8,7 @@ internal static class RunFormat
     public static void Write(PayloadWriter writer, RunInfo run)
     {
         writer.Number(run.Node);
-        writer.Number(run.Number);
+        writer.Number(run.Id);
         writer.UInt64(run.Nonce);
         writer.UInt64(run.LastBatch);
         writer.Flag(run.HasEnded);

@@ -47,7 +47,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
         {
             Exchange exchange = Next((ref PayloadReader reader) => Exchange.Read(ref reader, _state));
             Require(
-                _state.Topology.Find(exchange.Number) is null
+                _state.Topology.Find(exchange.Id) is null
                     && (exchange.IsDeleted || _state.Topology.Find(exchange.VirtualHost, exchange.Name) is null),
                 "an exchange is there twice");
             _state.Topology.Add(exchange);
@@ -92,8 +92,8 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
     {
         Queue queue = Next(QueueRecord.Read).Restore(_state);
         Require(
-            _state.Queues.Find(queue.Number) is null
-                && (queue.IsDeleted ? _deletedQueues.Add(queue.Number) : _state.Queues.Find(queue.Name) is null),
+            _state.Queues.Find(queue.Id) is null
+                && (queue.IsDeleted ? _deletedQueues.Add(queue.Id) : _state.Queues.Find(queue.Name) is null),
             "a queue is there twice");
         _state.Queues.Add(queue);
         (long ready, long held, long origins) = (NextCount(), NextCount(), NextCount());

@@ -19,7 +19,7 @@ internal sealed class TopologyRecord(EngineState state)
 
     public static void Write(PayloadWriter writer, VirtualHostInfo host, uint servedLast)
     {
-        writer.Number(host.Number);
+        writer.Number(host.Id);
         writer.Text(host.Name);
         writer.Flag(host.IsDeleted);
         writer.Flag(host.DefaultQueueType == QueueType.Quorum);
@@ -41,7 +41,7 @@ internal sealed class TopologyRecord(EngineState state)
     /// <summary>Reads a binding. Its queue or exchange was read before.</summary>
     public static Binding? ReadBinding(ref PayloadReader reader, EngineState state)
     {
-        uint number = reader.SmallNumber();
+        uint id = reader.SmallNumber();
         Exchange? source = state.Topology.Find(reader.SmallNumber());
         bool toExchange = reader.Flag();
         uint target = reader.SmallNumber();
@@ -50,6 +50,6 @@ internal sealed class TopologyRecord(EngineState state)
         Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindRemains(target);
         Exchange? exchange = toExchange ? state.Topology.Find(target) : null;
         bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null);
-        return isValid ? new Binding(number, source!, routingKey, arguments) { Queue = queue, Exchange = exchange } : null;
+        return isValid ? new Binding(id, source!, routingKey, arguments) { Queue = queue, Exchange = exchange } : null;
     }
 }

@@ -4,11 +4,11 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Queues.State;
 
 /// <summary>Leads messages from an exchange to a queue or to another exchange.</summary>
-internal sealed class Binding(uint number, Exchange source, Utf8Text routingKey, FieldTable arguments)
+internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, FieldTable arguments)
 {
     private const int WordsPerWeight = 16;
 
-    public uint Number => number;
+    public uint Id => id;
 
     public Exchange Source => source;
 
@@ -54,12 +54,12 @@ internal sealed class Binding(uint number, Exchange source, Utf8Text routingKey,
 
     public void Write(PayloadWriter writer)
     {
-        writer.Number(number);
+        writer.Number(id);
         WriteFields(writer);
     }
 
     public BindingInfo ToInfo() => new(
-        number,
+        id,
         source.VirtualHost,
         source.Name,
         Queue is null ? Exchange!.Name : new Utf8Text(Queue.Name.Utf8),
@@ -69,9 +69,9 @@ internal sealed class Binding(uint number, Exchange source, Utf8Text routingKey,
 
     private void WriteFields(PayloadWriter writer)
     {
-        writer.Number(source.Number);
+        writer.Number(source.Id);
         writer.Flag(Queue is null);
-        writer.Number(Queue?.Number ?? Exchange!.Number);
+        writer.Number(Queue?.Id ?? Exchange!.Id);
         writer.Text(routingKey);
         writer.Number(arguments.Encoded.Length);
         writer.Bytes(arguments.Encoded.Span);

@@ -11,7 +11,7 @@ internal static class Collections
     /// <summary>
     /// The first number from <paramref name="next"/> on that is neither 0 nor in use. After 2³² the numbers wrap.
     /// </summary>
-    public static uint FreeNumber(uint next, Func<uint, bool> isUsed)
+    public static uint FreeId(uint next, Func<uint, bool> isUsed)
     {
         while (next == 0 || isUsed(next))
         {

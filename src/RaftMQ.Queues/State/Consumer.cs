@@ -37,7 +37,7 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     public ulong Turn { get; set; }
 
     /// <summary>The most messages that it holds; if <see cref="IsMetered"/>, how many more it gets.</summary>
-    public int Credit { get; set; }
+    public int Prefetch { get; set; }
 
     public bool IsMetered { get; set; }
 
@@ -71,9 +71,9 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// <summary>
     /// Whether it can get a message, unless another consumer is the single active one.
     /// </summary>
-    public bool IsFree => IsSubscribed && (IsMetered ? 0 : Held) < Credit && !HoldsAlone;
+    public bool IsFree => IsSubscribed && (IsMetered ? 0 : Held) < Prefetch && !HoldsAlone;
 
     private ulong Descending => (ulong)priority ^ long.MaxValue;
 
-    public ConsumerInfo ToInfo() => new(id, session, IsSubscribed, Held, IsMetered ? 0 : Credit, priority, isExclusive);
+    public ConsumerInfo ToInfo() => new(id, session, IsSubscribed, Held, IsMetered ? 0 : Prefetch, priority, isExclusive);
 }

@@ -31,7 +31,7 @@ internal readonly record struct ConsumerRecord(
         consumer.User,
         consumer.Priority,
         consumer.Turn,
-        (uint)consumer.Credit
+        (uint)consumer.Prefetch
             | ((ulong)consumer.Rank << RankShift)
             | ((consumer.IsExclusive ? 1UL : 0) << ExclusiveShift)
             | ((consumer.IsCancelled ? 1UL : 0) << CancelledShift)
@@ -43,7 +43,7 @@ internal readonly record struct ConsumerRecord(
     {
         User = User,
         Turn = Turn,
-        Credit = (ushort)Bits,
+        Prefetch = (ushort)Bits,
         Rank = (ushort)(Bits >> RankShift),
         IsCancelled = ((Bits >> CancelledShift) & 1) != 0,
         IsMetered = ((Bits >> MeteredShift) & 1) != 0,

@@ -4,13 +4,13 @@ using RaftMQ.Queues.Routing;
 namespace RaftMQ.Queues.State;
 
 /// <summary>An exchange with its bindings.</summary>
-internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name, ExchangeSettings settings)
+internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, ExchangeSettings settings)
 {
-    public uint Number => number;
+    public uint Id => id;
 
     public VirtualHostState Host => host;
 
-    public uint VirtualHost => host.Number;
+    public uint VirtualHost => host.Id;
 
     public Utf8Text Name => name;
 
@@ -47,7 +47,7 @@ internal sealed class Exchange(uint number, VirtualHostState host, Utf8Text name
     /// <param name="policy"><see cref="Policy"/> at that moment. Nothing else changes.</param>
     public void Write(PayloadWriter writer, bool isDeleted, Policy? policy)
     {
-        writer.Number(number);
+        writer.Number(id);
         writer.Number(VirtualHost);
         writer.Text(name);
         settings.Write(writer);

@@ -35,7 +35,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
                 hash += generation.Records.Hash + RecordHash.Of(identity, (ulong)generation.ExpiresMs);
                 foreach ((VirtualHostState host, long keys) in generation.Owners.Values)
                 {
-                    hash += RecordHash.Of(identity, (ulong)generation.ExpiresMs, host.Number, (ulong)keys);
+                    hash += RecordHash.Of(identity, (ulong)generation.ExpiresMs, host.Id, (ulong)keys);
                 }
             }
 
@@ -61,7 +61,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
 
     /// <summary>The <see cref="Footprint"/> that <see cref="Put"/> would add at most.</summary>
     public int BytesOfNext(VirtualHostState host, long nowMs, long windowMs) =>
-        _generations is [.., var last] && last.ExpiresMs >= nowMs + windowMs && last.Owners.ContainsKey(host.Number)
+        _generations is [.., var last] && last.ExpiresMs >= nowMs + windowMs && last.Owners.ContainsKey(host.Id)
             ? Footprint.Key
             : Footprint.Key + Footprint.KeyGeneration;
 
@@ -96,8 +96,8 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     public void Count(VirtualHostState host, long keys)
     {
         SortedList<uint, (VirtualHostState Host, long Keys)> owners = _generations[^1].Owners;
-        long before = owners.GetValueOrDefault(host.Number).Keys;
-        owners[host.Number] = (host, before + keys);
+        long before = owners.GetValueOrDefault(host.Id).Keys;
+        owners[host.Id] = (host, before + keys);
         host.Count(resource, keys);
         host.Count(Resource.MemoryBytes, (keys * Footprint.Key) + (before == 0 ? Footprint.KeyGeneration : 0));
     }

@@ -103,7 +103,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     {
         long steps = 0;
         Targets target = RabbitKey.TargetOf(queue.Declaration.Type);
-        (Policy? policy, Policy? operatorPolicy) = Choose(Of(queue.Host.Number), target, queue.Name.Utf8.Span, ref steps);
+        (Policy? policy, Policy? operatorPolicy) = Choose(Of(queue.Host.Id), target, queue.Name.Utf8.Span, ref steps);
         Change(queue, policy, operatorPolicy, queue.UsedAtMs);
         return steps;
     }

@@ -3,7 +3,7 @@ using RaftMQ.Queues.Snapshots;
 namespace RaftMQ.Queues.State;
 
 /// <summary>A queue with all that belongs to it.</summary>
-internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint number, QueueName name, ulong owner)
+internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id, QueueName name, ulong owner)
 {
     /// <summary>How many refused dead letters a queue retries before further ones wait untried, as in RabbitMQ.</summary>
     private const int MaxRetried = 32;
@@ -11,7 +11,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// <summary>A quorum queue delivers so many messages of high priority for each normal one.</summary>
     private const int HighPriorityTurns = 2;
 
-    public uint Number => number;
+    public uint Id => id;
 
     public QueueName Name => name;
 
@@ -96,7 +96,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// <inheritdoc cref="MessageCounts.Delivered"/>
     public long Delivered { get; set; }
 
-    public QueueMessages Messages { get; } = new(memory, host, number);
+    public QueueMessages Messages { get; } = new(memory, host, id);
 
     public QueueConsumers Consumers { get; } = new(memory, host);
 
@@ -104,7 +104,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     public QueueIndexEntry Indexed { get; set; } = QueueIndexEntry.Nothing;
 
     /// <summary>The ids of published messages.</summary>
-    public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, number), Resource.DeduplicationIds);
+    public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, id), Resource.DeduplicationIds);
 
     /// <summary>Whether it follows our own rules, and not those of one of RabbitMQ's types.</summary>
     public bool IsNative => Settings.Type == QueueType.Native;
@@ -144,7 +144,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// Whether the channel of a quorum queue's single active consumer is closing. The next consumer gets the returned messages
     /// before the limits apply, as on RabbitMQ.
     /// </summary>
-    public bool IsHandingOver => Settings is { Type: QueueType.Quorum, SingleActiveConsumer: true } && Active is { Credit: 0 };
+    public bool IsHandingOver => Settings is { Type: QueueType.Quorum, SingleActiveConsumer: true } && Active is { Prefetch: 0 };
 
     /// <summary>Whether it refuses a further message of the mean size of those that wait.</summary>
     public bool IsFull =>
@@ -191,7 +191,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
         if (found && Settings.Type == QueueType.Quorum && Position.PriorityOf(head.Position) > 0
             && Messages.TryGetReadyFrom(Position.Of(0, 0), out StoredMessage normal))
         {
-            (bool isHighNew, bool isNormalNew) = (head.Message.HandOuts == 0, normal.Message.HandOuts == 0);
+            (bool isHighNew, bool isNormalNew) = (head.Message.DeliveryCount == 0, normal.Message.DeliveryCount == 0);
             bool isOlder = Position.SequenceOf(normal.Position) < Position.SequenceOf(head.Position);
             bool hasTurn = isNormalNew ? isHighNew && isOlder && PriorityTurn == HighPriorityTurns : isHighNew || isOlder;
             head = hasTurn ? normal : head;
@@ -203,7 +203,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
     /// <summary>A message leaves its place.</summary>
     public void CountTurn(in StoredMessage stored)
     {
-        if (Settings.Type == QueueType.Quorum && stored is { Holder: 0, Message.HandOuts: 0 })
+        if (Settings.Type == QueueType.Quorum && stored is { Holder: 0, Message.DeliveryCount: 0 })
         {
             PriorityTurn = (byte)((PriorityTurn + 1) % (HighPriorityTurns + 1));
         }
@@ -263,7 +263,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint num
         Counters = Counters,
     };
 
-    public QueueInfo ToInfo() => new(number, name, Settings, owner, NextSequence, Consumers.Count)
+    public QueueInfo ToInfo() => new(id, name, Settings, owner, NextSequence, Consumers.Count)
     {
         Ready = Messages.Ready,
         Held = Messages.Held,

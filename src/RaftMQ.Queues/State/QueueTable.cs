@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.State;
 internal sealed class QueueTable(EngineMemory memory)
 {
     private readonly Dictionary<QueueName, Queue> _byName = [];
-    private readonly Dictionary<uint, Queue> _byNumber = [];
+    private readonly Dictionary<uint, Queue> _byId = [];
 
     /// <summary>All queues in the order of their creation, for snapshots. Deleted ones are removed many at a time.</summary>
     private readonly List<Queue> _inOrder = [];
@@ -25,7 +25,7 @@ internal sealed class QueueTable(EngineMemory memory)
     private readonly HashSet<Queue> _changed = [];
     private ulong _hash;
 
-    public int Count => _byNumber.Count;
+    public int Count => _byId.Count;
 
     /// <summary>
     /// The bytes of all names together, also of arguments and of dead-letter targets.
@@ -33,11 +33,11 @@ internal sealed class QueueTable(EngineMemory memory)
     public long NameBytes { get; private set; }
 
     /// <summary>Where the search for the number of the next queue begins.</summary>
-    public uint NextNumber { get; set; } = 1;
+    public uint NextId { get; set; } = 1;
 
     /// <summary>The number that the next new queue gets.</summary>
-    public uint FreeNumber =>
-        Collections.FreeNumber(NextNumber, each => _byNumber.ContainsKey(each) || _remains.ContainsKey(each));
+    public uint FreeId =>
+        Collections.FreeId(NextId, each => _byId.ContainsKey(each) || _remains.ContainsKey(each));
 
     /// <summary>
     /// The log time at which something is due in a queue, in milliseconds; 0 if a queue has work
@@ -47,7 +47,7 @@ internal sealed class QueueTable(EngineMemory memory)
 
     public Queue? Find(QueueName name) => _byName.GetValueOrDefault(name);
 
-    public Queue? Find(uint number) => _byNumber.GetValueOrDefault(number);
+    public Queue? Find(uint id) => _byId.GetValueOrDefault(id);
 
     /// <summary>
     /// Deleted queues that still have messages or bindings, in the order of their numbers. Shared bodies and bindings are
@@ -58,11 +58,11 @@ internal sealed class QueueTable(EngineMemory memory)
     /// <summary>The first of <see cref="Remains"/>, or null.</summary>
     public Queue? FirstRemains => _remains.Count == 0 ? null : _remains.Values.First();
 
-    public Queue? FindRemains(uint number) => _remains.GetValueOrDefault(number);
+    public Queue? FindRemains(uint id) => _remains.GetValueOrDefault(id);
 
     /// <summary>The oldest queue of a virtual host, or null.</summary>
     public Queue? FirstOf(VirtualHostState host) =>
-        _byHost.TryGetWithin(host.Number, 0, out Pair pair) ? _byNumber[(uint)pair.Second] : null;
+        _byHost.TryGetWithin(host.Id, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
     /// <summary>Adds a queue. One that a snapshot marks as deleted goes to the <see cref="Remains"/>.</summary>
     public void Add(Queue queue)
@@ -71,18 +71,18 @@ internal sealed class QueueTable(EngineMemory memory)
         CountMemory(queue, 1);
         if (queue.IsDeleted)
         {
-            _remains.Add(queue.Number, queue);
+            _remains.Add(queue.Id, queue);
             return;
         }
 
         queue.Host.Count(Resource.Queues, 1);
-        _byHost.Add(queue.Host.Number, queue.Number);
+        _byHost.Add(queue.Host.Id, queue.Id);
         _byName.Add(queue.Name, queue);
-        _byNumber.Add(queue.Number, queue);
+        _byId.Add(queue.Id, queue);
         _inOrder.Add(queue);
         if (queue.Owner != 0)
         {
-            _byOwner.Add(queue.Owner, queue.Number);
+            _byOwner.Add(queue.Owner, queue.Id);
         }
     }
 
@@ -91,12 +91,12 @@ internal sealed class QueueTable(EngineMemory memory)
     {
         Reindex(queue, QueueIndexEntry.Nothing);
         queue.Host.Count(Resource.Queues, -1);
-        _byHost.Remove(queue.Host.Number, queue.Number);
+        _byHost.Remove(queue.Host.Id, queue.Id);
         _byName.RemoveAndShrink(queue.Name);
-        _byNumber.RemoveAndShrink(queue.Number);
+        _byId.RemoveAndShrink(queue.Id);
         if (queue.Owner != 0)
         {
-            _byOwner.Remove(queue.Owner, queue.Number);
+            _byOwner.Remove(queue.Owner, queue.Id);
         }
 
         if (_inOrder.Count > Count + (Count / 16))
@@ -112,12 +112,12 @@ internal sealed class QueueTable(EngineMemory memory)
     {
         if (queue.Messages.Count > 0 || queue.Bindings.Count > 0)
         {
-            _remains[queue.Number] = queue;
+            _remains[queue.Id] = queue;
             MarkChanged(queue);
             return;
         }
 
-        _remains.Remove(queue.Number);
+        _remains.Remove(queue.Id);
         _changed.Remove(queue);
         _hash -= queue.Hash;
         CountMemory(queue, -1);
@@ -173,7 +173,7 @@ internal sealed class QueueTable(EngineMemory memory)
     /// The first exclusive queue whose owner has this id or a higher one; null if there is none.
     /// </summary>
     public Queue? FirstOwnedFrom(ulong owner) =>
-        _byOwner.TryGetFrom(owner, 0, out Pair pair) ? _byNumber[(uint)pair.Second] : null;
+        _byOwner.TryGetFrom(owner, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
     /// <summary>The queue of a virtual host with the earliest deadline, if log time has reached it.</summary>
     public Queue? FirstDue(VirtualHostState host, long nowMs) => host.Due is { } due ? FirstUntil(due, nowMs) : null;
@@ -185,9 +185,9 @@ internal sealed class QueueTable(EngineMemory memory)
     /// The next queue with work in a virtual host after the one that was served last; after the last one, the first.
     /// </summary>
     public Queue? NextWithWork(VirtualHostState host) =>
-        _withWork.TryGetWithin(host.Number, host.ServedLast + 1UL, out Pair pair)
-            || _withWork.TryGetWithin(host.Number, 0, out pair)
-            ? _byNumber[(uint)pair.Second]
+        _withWork.TryGetWithin(host.Id, host.ServedLast + 1UL, out Pair pair)
+            || _withWork.TryGetWithin(host.Id, 0, out pair)
+            ? _byId[(uint)pair.Second]
             : null;
 
     /// <summary>The next virtual host after this one in which dead letters wait for their headers, round and round.</summary>
@@ -199,7 +199,7 @@ internal sealed class QueueTable(EngineMemory memory)
     /// <summary>The next such queue of a virtual host after this number, round and round.</summary>
     public Queue? NextWithoutHeaders(uint host, uint after) =>
         _withoutHeaders.TryGetWithin(host, after + 1UL, out Pair pair) || _withoutHeaders.TryGetWithin(host, 0, out pair)
-            ? _byNumber[(uint)pair.Second]
+            ? _byId[(uint)pair.Second]
             : null;
 
     /// <summary>The <see cref="Footprint"/> of a queue.</summary>
@@ -229,7 +229,7 @@ internal sealed class QueueTable(EngineMemory memory)
     private static long First(PairSet times) => times.TryGetFirst(out Pair pair) ? (long)pair.First : long.MaxValue;
 
     private Queue? FirstUntil(PairSet times, long nowMs) =>
-        times.TryGetFirst(out Pair pair) && (long)pair.First <= nowMs ? _byNumber[(uint)pair.Second] : null;
+        times.TryGetFirst(out Pair pair) && (long)pair.First <= nowMs ? _byId[(uint)pair.Second] : null;
 
     private void Reindex(Queue queue, QueueIndexEntry now)
     {
@@ -240,12 +240,12 @@ internal sealed class QueueTable(EngineMemory memory)
         }
 
         queue.Indexed = now;
-        Move(_due, before.DueMs, now.DueMs, queue.Number);
-        Move(queue.Host.Due ??= new PairSet(memory.Indexes), before.DueMs, now.DueMs, queue.Number);
-        Move(_oldIds, before.OldIdsMs, now.OldIdsMs, queue.Number);
-        long host = queue.Host.Number;
-        Move(_withoutHeaders, before.NeedsHeaders ? host : long.MaxValue, now.NeedsHeaders ? host : long.MaxValue, queue.Number);
-        Move(_withWork, before.HasWork ? host : long.MaxValue, now.HasWork ? host : long.MaxValue, queue.Number);
+        Move(_due, before.DueMs, now.DueMs, queue.Id);
+        Move(queue.Host.Due ??= new PairSet(memory.Indexes), before.DueMs, now.DueMs, queue.Id);
+        Move(_oldIds, before.OldIdsMs, now.OldIdsMs, queue.Id);
+        long host = queue.Host.Id;
+        Move(_withoutHeaders, before.NeedsHeaders ? host : long.MaxValue, now.NeedsHeaders ? host : long.MaxValue, queue.Id);
+        Move(_withWork, before.HasWork ? host : long.MaxValue, now.HasWork ? host : long.MaxValue, queue.Id);
     }
 
     /// <summary>Changes the key of a queue in an index; <see cref="long.MaxValue"/> stands for not being in it.</summary>

@@ -8,14 +8,14 @@ internal sealed class RunTable
     private readonly List<RunInfo> _runs = [];
 
     /// <summary>The number of the next run.</summary>
-    public uint NextNumber { get; set; } = 1;
+    public uint NextId { get; set; } = 1;
 
     /// <summary>The runs in the order in which their nodes came first.</summary>
     public IReadOnlyList<RunInfo> InOrder => _runs;
 
     public RunInfo? FindNode(uint node) => At(_runs.FindIndex(run => run.Node == node));
 
-    public RunInfo? FindRun(uint number) => At(IndexOf(number));
+    public RunInfo? FindRun(uint id) => At(IndexOf(id));
 
     /// <summary>Sets the last run of a node.</summary>
     public void Set(RunInfo run)
@@ -32,9 +32,9 @@ internal sealed class RunTable
     }
 
     /// <summary>Counts a batch if it is the next one of a live run.</summary>
-    public bool TryAdvance(uint number, ulong batch)
+    public bool TryAdvance(uint id, ulong batch)
     {
-        int index = IndexOf(number);
+        int index = IndexOf(id);
         if (index < 0 || _runs[index].HasEnded || _runs[index].LastBatch + 1 != batch)
         {
             return false;
@@ -44,12 +44,12 @@ internal sealed class RunTable
         return true;
     }
 
-    private int IndexOf(uint number)
+    private int IndexOf(uint id)
     {
         // A loop without a delegate: this runs for each batch.
         for (int i = 0; i < _runs.Count; i++)
         {
-            if (_runs[i].Number == number)
+            if (_runs[i].Id == id)
             {
                 return i;
             }

@@ -69,24 +69,24 @@ internal sealed class Topology(EngineMemory memory)
 
     public Exchange? Find(uint virtualHost, Utf8Text name) => _byName.GetValueOrDefault((virtualHost, name));
 
-    public Exchange? Find(uint number) => _exchanges.GetValueOrDefault(number);
+    public Exchange? Find(uint id) => _exchanges.GetValueOrDefault(id);
 
     /// <summary>An equal binding, or null.</summary>
     public Binding? Find(Utf8Text identity) => _byIdentity.GetValueOrDefault(identity);
 
     /// <summary>The oldest exchange of a virtual host, or null.</summary>
     public Exchange? FirstExchangeOf(VirtualHostState host) =>
-        _exchangesByHost.TryGetWithin(host.Number, 0, out Pair pair) ? _exchanges[(uint)pair.Second] : null;
+        _exchangesByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _exchanges[(uint)pair.Second] : null;
 
     /// <summary>The oldest binding of a virtual host, or null.</summary>
     public Binding? FirstBindingOf(VirtualHostState host) =>
-        _bindingsByHost.TryGetWithin(host.Number, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
+        _bindingsByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
 
     /// <summary>The number that the next new exchange gets.</summary>
-    public uint FreeExchange => Collections.FreeNumber(NextExchange, _exchanges.ContainsKey);
+    public uint FreeExchange => Collections.FreeId(NextExchange, _exchanges.ContainsKey);
 
     /// <summary>The number that the next new binding gets.</summary>
-    public uint FreeBinding => Collections.FreeNumber(NextBinding, _bindings.ContainsKey);
+    public uint FreeBinding => Collections.FreeId(NextBinding, _bindings.ContainsKey);
 
     /// <summary>Adds the predefined exchanges of a new virtual host.</summary>
     public void AddPredefined(VirtualHostState host)
@@ -94,35 +94,35 @@ internal sealed class Topology(EngineMemory memory)
         foreach ((string name, ExchangeType type) in Predefined)
         {
             var exchange = new Exchange(FreeExchange, host, Utf8Text.Of(name), new ExchangeSettings(type) { Durable = true });
-            NextExchange = exchange.Number + 1;
+            NextExchange = exchange.Id + 1;
             Add(exchange);
         }
     }
 
     public void Add(Exchange exchange)
     {
-        _exchanges.Add(exchange.Number, exchange);
+        _exchanges.Add(exchange.Id, exchange);
         if (exchange.IsDeleted)
         {
-            _deleted.Add(exchange.Number, exchange);
+            _deleted.Add(exchange.Id, exchange);
         }
         else
         {
             _byName.Add((exchange.VirtualHost, exchange.Name), exchange);
         }
 
-        _exchangesByHost.Add(exchange.VirtualHost, exchange.Number);
+        _exchangesByHost.Add(exchange.VirtualHost, exchange.Id);
         Count(exchange, 1);
     }
 
     public void Add(Binding binding)
     {
-        _bindings.Add(binding.Number, binding);
+        _bindings.Add(binding.Id, binding);
         _byIdentity.Add(binding.Identity, binding);
         binding.Source.Outgoing.Add(binding);
         binding.Source.Index.Add(binding);
         IncomingOf(binding).Add(binding);
-        _bindingsByHost.Add(binding.Source.VirtualHost, binding.Number);
+        _bindingsByHost.Add(binding.Source.VirtualHost, binding.Id);
         Count(binding, 1);
     }
 
@@ -164,7 +164,7 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>Removes dead bindings, the oldest first, until the budget is spent.</summary>
     public void RemoveDead(IEnumerable<Binding> bindings)
     {
-        Binding[] oldest = [.. bindings.OrderBy(binding => binding.Number).Take(RemovalBudgetBytes / Footprint.Binding)];
+        Binding[] oldest = [.. bindings.OrderBy(binding => binding.Id).Take(RemovalBudgetBytes / Footprint.Binding)];
         foreach (Binding binding in oldest.TakeWhile(_ => MayRemove))
         {
             RemoveIfThere(binding);
@@ -177,17 +177,17 @@ internal sealed class Topology(EngineMemory memory)
         var waiting = new Queue<Exchange>([exchange]);
         while (waiting.TryDequeue(out Exchange? next))
         {
-            if (!_exchanges.Remove(next.Number))
+            if (!_exchanges.Remove(next.Id))
             {
                 continue;
             }
 
-            if (!_deleted.Remove(next.Number))
+            if (!_deleted.Remove(next.Id))
             {
                 _byName.RemoveAndShrink((next.VirtualHost, next.Name));
             }
 
-            _exchangesByHost.Remove(next.VirtualHost, next.Number);
+            _exchangesByHost.Remove(next.VirtualHost, next.Id);
             Count(next, -1);
             next.IsDeleted = true;
             Binding[]? bindings = AllOrNone(next.Bindings);
@@ -237,13 +237,13 @@ internal sealed class Topology(EngineMemory memory)
             return null;
         }
 
-        return [.. bindings.OrderBy(binding => binding.Number)];
+        return [.. bindings.OrderBy(binding => binding.Id)];
     }
 
     /// <summary>A binding may have gone with an exchange that lost another one.</summary>
     private void RemoveIfThere(Binding binding)
     {
-        if (_bindings.ContainsKey(binding.Number))
+        if (_bindings.ContainsKey(binding.Id))
         {
             Remove(binding);
         }
@@ -255,12 +255,12 @@ internal sealed class Topology(EngineMemory memory)
     public void Unlink(Binding binding)
     {
         _removedBytes += binding.MemoryBytes;
-        _bindings.Remove(binding.Number);
+        _bindings.Remove(binding.Id);
         _byIdentity.RemoveAndShrink(binding.Identity);
         binding.Source.Outgoing.RemoveAndShrink(binding);
         binding.Source.Index.Remove(binding);
         IncomingOf(binding).RemoveAndShrink(binding);
-        _bindingsByHost.Remove(binding.Source.VirtualHost, binding.Number);
+        _bindingsByHost.Remove(binding.Source.VirtualHost, binding.Id);
         Count(binding, -1);
     }
 
@@ -296,5 +296,5 @@ internal sealed class Topology(EngineMemory memory)
     }
 
     private static ulong HashOf(Binding binding) =>
-        RecordHash.OfBytes(Identity.Of(Identity.Binding, binding.Number), binding.Identity.Bytes.Span);
+        RecordHash.OfBytes(Identity.Of(Identity.Binding, binding.Id), binding.Identity.Bytes.Span);
 }

@@ -8,7 +8,7 @@ internal sealed class VirtualHostTable
     /// <summary>The most beside the default one.</summary>
     public const int MaxHosts = 1_000;
 
-    private readonly Dictionary<uint, VirtualHostState> _byNumber = [];
+    private readonly Dictionary<uint, VirtualHostState> _byId = [];
     private readonly Dictionary<Utf8Text, VirtualHostState> _byName = [];
     private readonly SortedSet<uint> _deleted = [];
     private readonly long[] _used = new long[ResourceRow.All.Count + 1];
@@ -21,16 +21,16 @@ internal sealed class VirtualHostTable
     public VirtualHostState Default { get; }
 
     /// <summary>Where the search for the number of the next virtual host begins.</summary>
-    public uint NextNumber { get; set; } = 1;
+    public uint NextId { get; set; } = 1;
 
     /// <summary>In the order of their numbers, also those that are being deleted.</summary>
     public IReadOnlyList<VirtualHostInfo> All => _all;
 
     /// <summary>The same virtual hosts with their state.</summary>
-    public IEnumerable<VirtualHostState> States => _all.Select(info => _byNumber[info.Number]);
+    public IEnumerable<VirtualHostState> States => _all.Select(info => _byId[info.Id]);
 
     /// <summary>The one with the lowest number among those that are being deleted, or null.</summary>
-    public VirtualHostState? FirstDeleted => _deleted.Count == 0 ? null : _byNumber[_deleted.Min];
+    public VirtualHostState? FirstDeleted => _deleted.Count == 0 ? null : _byId[_deleted.Min];
 
     /// <summary>How much of a resource the whole cluster uses.</summary>
     public long Used(Resource resource) => _used[(int)resource];
@@ -39,9 +39,9 @@ internal sealed class VirtualHostTable
     public void CountForCluster(Resource resource, long amount) => _used[(int)resource] += amount;
 
     /// <summary>Whether there is such a virtual host, and it is not being deleted.</summary>
-    public bool Exists(uint number) => Find(number) is { Info.IsDeleted: false };
+    public bool Exists(uint id) => Find(id) is { Info.IsDeleted: false };
 
-    public VirtualHostState? Find(uint number) => number == 0 ? Default : _byNumber.GetValueOrDefault(number);
+    public VirtualHostState? Find(uint id) => id == 0 ? Default : _byId.GetValueOrDefault(id);
 
     public VirtualHostState? Find(Utf8Text name) => _byName.GetValueOrDefault(name);
 
@@ -49,26 +49,26 @@ internal sealed class VirtualHostTable
     /// Keys and the remains of queues can outlive their virtual host. They still count for the cluster, so they get an object
     /// that is in no list.
     /// </summary>
-    public VirtualHostState FindOrDeleted(uint number) =>
-        Find(number) ?? new VirtualHostState(new VirtualHostInfo(number, default) { IsDeleted = true }, _used);
+    public VirtualHostState FindOrDeleted(uint id) =>
+        Find(id) ?? new VirtualHostState(new VirtualHostInfo(id, default) { IsDeleted = true }, _used);
 
     /// <summary>Adds a virtual host after all others, or changes the one with this number.</summary>
     public VirtualHostState Set(VirtualHostInfo info)
     {
-        if (_byNumber.TryGetValue(info.Number, out VirtualHostState? host))
+        if (_byId.TryGetValue(info.Id, out VirtualHostState? host))
         {
             host.Info = info;
-            _all = [.. _all.Select(each => each.Number == info.Number ? info : each)];
+            _all = [.. _all.Select(each => each.Id == info.Id ? info : each)];
         }
         else
         {
-            host = _byNumber[info.Number] = _byName[info.Name] = new VirtualHostState(info, _used);
+            host = _byId[info.Id] = _byName[info.Name] = new VirtualHostState(info, _used);
             _all = [.. _all, info];
         }
 
         if (info.IsDeleted)
         {
-            _deleted.Add(info.Number);
+            _deleted.Add(info.Id);
         }
 
         return host;
@@ -76,10 +76,10 @@ internal sealed class VirtualHostTable
 
     public void Remove(VirtualHostState host)
     {
-        _byNumber.Remove(host.Number);
+        _byId.Remove(host.Id);
         _byName.Remove(host.Info.Name);
-        _deleted.Remove(host.Number);
-        _all = [.. _all.Where(each => each.Number != host.Number)];
+        _deleted.Remove(host.Id);
+        _all = [.. _all.Where(each => each.Id != host.Id)];
     }
 }
 
@@ -93,7 +93,7 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
 
     public VirtualHostInfo Info { get; set; } = info;
 
-    public uint Number { get; } = info.Number;
+    public uint Id { get; } = info.Id;
 
     /// <summary>Its queue that <see cref="Operations.AdvanceTime"/> served last.</summary>
     public uint ServedLast { get; set; }

@@ -26,16 +26,16 @@ internal sealed class ContentLoader(ReplicaContext context)
 
     /// <summary>Returns the messages of a request, if all of them are in memory.</summary>
     /// <returns>Null if the request has to wait until they are read from disk.</returns>
-    public TakenMessage[]? TryLoad(IContentRequest request)
+    public ReceivedMessage[]? TryLoad(IContentRequest request)
     {
-        var messages = new TakenMessage[request.Taken.Length];
+        var messages = new ReceivedMessage[request.Received.Length];
         var missing = new List<int>();
         for (int i = 0; i < messages.Length; i++)
         {
-            Delivery delivery = request.Taken[i];
+            Delivery delivery = request.Received[i];
             if (context.Core.Log.TryGet(new LogIndex(delivery.Message.Entry), out LogEntry entry))
             {
-                messages[i] = new TakenMessage(delivery, ContentOf(entry.Payload, delivery.Message));
+                messages[i] = new ReceivedMessage(delivery, ContentOf(entry.Payload, delivery.Message));
             }
             else
             {
@@ -69,7 +69,7 @@ internal sealed class ContentLoader(ReplicaContext context)
         (int messages, long bytes) = (0, 0);
         while (_waiting.TryPeek(out PartialRead? next))
         {
-            long more = next.Request.HasEnded ? 0 : next.Missing.Sum(place => next.Request.Taken[place].Message.Length);
+            long more = next.Request.HasEnded ? 0 : next.Missing.Sum(place => next.Request.Received[place].Message.Length);
             bool fits = messages + next.Missing.Count <= MaxMessagesPerLoad && bytes + more <= context.Options.BodyLoadBytes;
             if (_loading.Count > 0 && !fits)
             {
@@ -94,20 +94,20 @@ internal sealed class ContentLoader(ReplicaContext context)
 
     /// <summary>The disk has read messages, in the order in which it was asked for them.</summary>
     /// <returns>The requests that still wait, each with its messages.</returns>
-    public IReadOnlyList<(IContentRequest Request, TakenMessage[] Messages)> OnLoaded(
+    public IReadOnlyList<(IContentRequest Request, ReceivedMessage[] Messages)> OnLoaded(
         IReadOnlyList<ReadOnlyMemory<byte>> contents)
     {
         Invariant.Require(contents.Count == _asked.Length, "what is loaded is what was asked for");
         for (int i = 0; i < _asked.Length; i++)
         {
-            ((IContentRequest request, TakenMessage[] messages, _), int place) = _asked[i];
+            ((IContentRequest request, ReceivedMessage[] messages, _), int place) = _asked[i];
             if (!request.HasEnded)
             {
-                messages[place] = new TakenMessage(request.Taken[place], MessageContent.Of(contents[i]));
+                messages[place] = new ReceivedMessage(request.Received[place], MessageContent.Of(contents[i]));
             }
         }
 
-        (IContentRequest, TakenMessage[])[] loaded =
+        (IContentRequest, ReceivedMessage[])[] loaded =
             [.. _loading.Where(partial => !partial.Request.HasEnded).Select(partial => (partial.Request, partial.Messages))];
         _loading.Clear();
         _asked = [];
@@ -124,10 +124,10 @@ internal sealed class ContentLoader(ReplicaContext context)
         return MessageContent.Of(piece.Length < payload.Length / 2 ? piece.ToArray() : piece);
     }
 
-    private static Message MessageOf((PartialRead Partial, int Place) asked) => asked.Partial.Request.Taken[asked.Place].Message;
+    private static Message MessageOf((PartialRead Partial, int Place) asked) => asked.Partial.Request.Received[asked.Place].Message;
 
     /// <summary>A request of which some messages are not in memory.</summary>
     /// <param name="Messages">Its messages, as far as they are known.</param>
     /// <param name="Missing">The positions of the messages that must be read from disk.</param>
-    private sealed record PartialRead(IContentRequest Request, TakenMessage[] Messages, List<int> Missing);
+    private sealed record PartialRead(IContentRequest Request, ReceivedMessage[] Messages, List<int> Missing);
 }

@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Apply;
 internal interface IContentRequest
 {
     /// <summary>The messages, as they were in their queues at <see cref="AppliedIndex"/>.</summary>
-    Delivery[] Taken { get; }
+    Delivery[] Received { get; }
 
     /// <summary>The log index at which the messages were in their queues.</summary>
     LogIndex AppliedIndex { get; }

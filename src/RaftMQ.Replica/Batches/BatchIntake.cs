@@ -83,9 +83,9 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     /// <returns>False if the batch has to wait.</returns>
     private bool TryAppend(ServerId from, ReadOnlyMemory<byte> entry)
     {
-        (uint number, ulong batch) = Batch.ReadHeader(entry.Span);
-        RunInfo? run = number == 0 ? null : context.Machine.FindRun(number);
-        bool isNext = number == 0 || (run?.Node == from.Node.Value && _order.IsNext(run, batch));
+        (uint id, ulong batch) = Batch.ReadHeader(entry.Span);
+        RunInfo? run = id == 0 ? null : context.Machine.FindRun(id);
+        bool isNext = id == 0 || (run?.Node == from.Node.Value && _order.IsNext(run, batch));
         if (!isNext)
         {
             return !BatchOrder.FollowsCut(run, batch) || context.Applied.Index >= context.Core.CommitIndex;
@@ -102,9 +102,9 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
             return false;
         }
 
-        if (number != 0)
+        if (id != 0)
         {
-            _order.OnAppended(number, batch);
+            _order.OnAppended(id, batch);
         }
 
         context.Core.AwaitCommit(from, result.Position.Index);

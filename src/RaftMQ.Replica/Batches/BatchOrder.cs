@@ -33,5 +33,5 @@ internal sealed class BatchOrder
     public void OnAppended(uint run, ulong number) => _appended[run] = number;
 
     /// <summary>A cut moves the number in the state past all batches that were in flight.</summary>
-    private ulong LastOf(RunInfo run) => Math.Max(_appended.GetValueOrDefault(run.Number), run.LastBatch);
+    private ulong LastOf(RunInfo run) => Math.Max(_appended.GetValueOrDefault(run.Id), run.LastBatch);
 }

@@ -35,8 +35,8 @@ internal sealed class BatchSender
     /// <summary>Whether a batch was sent and is not applied yet.</summary>
     public bool HasSent => _window.HasSent;
 
-    /// <inheritdoc cref="ProcessRun.Number"/>
-    public uint Run => _run.Number;
+    /// <inheritdoc cref="ProcessRun.Id"/>
+    public uint Run => _run.Id;
 
     /// <inheritdoc cref="ProcessRun.IsReplaced"/>
     public bool IsReplaced => _run.IsReplaced;
@@ -82,7 +82,7 @@ internal sealed class BatchSender
             _window.SendAgain();
         }
 
-        if (_run.Number == 0 && (_window.Waiting.Count > 0 || HasFormerRun) && _context.NowMs >= _noProposalBeforeMs)
+        if (_run.Id == 0 && (_window.Waiting.Count > 0 || HasFormerRun) && _context.NowMs >= _noProposalBeforeMs)
         {
             _noProposalBeforeMs = _context.NowMs + _context.ElectionTimeoutMs;
             Send(BatchWriter.Alone(_run.Proposal(OwnRun) with { LostAfterMs = (uint)_context.Options.LostNodeMilliseconds }));
@@ -128,7 +128,7 @@ internal sealed class BatchSender
             return [];
         }
 
-        if (results.Run != _run.Number || results.IsSkipped)
+        if (results.Run != _run.Id || results.IsSkipped)
         {
             return [];
         }
@@ -150,8 +150,8 @@ internal sealed class BatchSender
     /// <returns>The requests that the snapshot contains, or may contain. Their results are lost.</returns>
     public IReadOnlyList<PendingOperation> OnSnapshotInstalled()
     {
-        ulong last = OwnRun is { } run && run.Number == _run.Number ? run.LastBatch : ulong.MaxValue;
-        IReadOnlyList<PendingOperation> lost = _run.Number == 0 ? [] : _window.TakeUpTo(last);
+        ulong last = OwnRun is { } run && run.Id == _run.Id ? run.LastBatch : ulong.MaxValue;
+        IReadOnlyList<PendingOperation> lost = _run.Id == 0 ? [] : _window.TakeUpTo(last);
         UpdateRun();
         return lost;
     }
@@ -165,9 +165,9 @@ internal sealed class BatchSender
 
     private void UpdateRun()
     {
-        uint before = _run.Number;
+        uint before = _run.Id;
         _run.Update(OwnRun);
-        if (_run.Number == before)
+        if (_run.Id == before)
         {
             return;
         }
@@ -177,9 +177,9 @@ internal sealed class BatchSender
             _window.End();
         }
 
-        if (_run.Number != 0)
+        if (_run.Id != 0)
         {
-            _window.Begin(_run.Number);
+            _window.Begin(_run.Id);
         }
 
         _mayHaveMoreToSend = true;

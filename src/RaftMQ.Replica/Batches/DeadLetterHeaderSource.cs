@@ -23,9 +23,9 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
     private uint _lastHost;
     private long _lastEntryMs;
     private bool _isLoading;
-    private TakenMessage[]? _loaded;
+    private ReceivedMessage[]? _loaded;
 
-    public Delivery[] Taken { get; private set; } = [];
+    public Delivery[] Received { get; private set; } = [];
 
     public LogIndex AppliedIndex { get; private set; }
 
@@ -50,8 +50,8 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
             letters, each => new DeadLetterHeaders(each.Delivery.Queue, each.Delivery.Position, each.Content.Properties))));
     }
 
-    /// <summary>The disk has read the letters of <see cref="Taken"/>.</summary>
-    public void OnLoaded(TakenMessage[] letters) => (_loaded, _isLoading) = (letters, false);
+    /// <summary>The disk has read the letters of <see cref="Received"/>.</summary>
+    public void OnLoaded(ReceivedMessage[] letters) => (_loaded, _isLoading) = (letters, false);
 
     /// <summary>An entry has the letters of one virtual host, and the hosts take turns. So each has its own work.</summary>
     private void Load()
@@ -69,9 +69,9 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
             return place == 0 || (read <= context.Options.BodyLoadBytes && proposed <= context.Options.MaxBatchBytes);
         }
 
-        Taken = [.. context.Machine.DeadLettersWithoutHeaders(host, _lastQueues.GetValueOrDefault(host))
+        Received = [.. context.Machine.DeadLettersWithoutHeaders(host, _lastQueues.GetValueOrDefault(host))
             .Take(RouteDeadLetters.MaxLetters).TakeWhile(Fits)];
-        (AppliedIndex, _lastHost, _lastQueues[host]) = (context.Applied.Index, host, Taken[0].Queue);
+        (AppliedIndex, _lastHost, _lastQueues[host]) = (context.Applied.Index, host, Received[0].Queue);
         _loaded = contents.TryLoad(this);
         _isLoading = _loaded is null;
     }

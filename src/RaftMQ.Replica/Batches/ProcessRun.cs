@@ -13,7 +13,7 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     private uint _lastOwn;
 
     /// <summary>The id of the run; 0 while there is none.</summary>
-    public uint Number { get; private set; }
+    public uint Id { get; private set; }
 
     /// <summary>
     /// Whether the node has a later run of another process. Somebody has started a copy of the data folder, so this process must
@@ -26,14 +26,14 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     public void Update(RunInfo? last)
     {
         bool isOwn = last?.Nonce == nonce;
-        IsReplaced |= !isOwn && _lastOwn != 0 && last?.Number > _lastOwn;
-        Number = isOwn && !last!.Value.HasEnded ? last.Value.Number : 0;
-        _lastOwn = isOwn ? last!.Value.Number : _lastOwn;
+        IsReplaced |= !isOwn && _lastOwn != 0 && last?.Id > _lastOwn;
+        Id = isOwn && !last!.Value.HasEnded ? last.Value.Id : 0;
+        _lastOwn = isOwn ? last!.Value.Id : _lastOwn;
     }
 
     /// <summary>
     /// What to propose while there is no run. If the state has changed since, the proposal does nothing. So it may be sent again.
     /// </summary>
     /// <param name="last">The last run of this node, or null if it never had one.</param>
-    public OpenRun Proposal(RunInfo? last) => new(node, last?.Number ?? 0, nonce);
+    public OpenRun Proposal(RunInfo? last) => new(node, last?.Id ?? 0, nonce);
 }

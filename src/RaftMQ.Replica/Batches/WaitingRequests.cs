@@ -169,7 +169,7 @@ internal sealed class WaitingRequests<TRequest>
     /// <summary>Forgets requests that have ended, and clients and virtual hosts that have been quiet for long.</summary>
     public void RemoveEnded(long nowMs)
     {
-        foreach ((uint number, Tenant tenant) in _tenants.ToArray())
+        foreach ((uint id, Tenant tenant) in _tenants.ToArray())
         {
             foreach (TRequest ended in tenant.RemoveEnded(nowMs))
             {
@@ -178,7 +178,7 @@ internal sealed class WaitingRequests<TRequest>
 
             if (tenant.IsUnused)
             {
-                _tenants.Remove(number);
+                _tenants.Remove(id);
             }
         }
     }

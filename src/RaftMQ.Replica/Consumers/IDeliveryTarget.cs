@@ -8,7 +8,7 @@ namespace RaftMQ.Replica.Consumers;
 public interface IDeliveryTarget
 {
     /// <summary>The id of the consumer within the run of the node.</summary>
-    uint Number { get; }
+    uint Id { get; }
 
     /// <summary>The id of the consumer's session. The consumer ends with the session.</summary>
     uint Session { get; }

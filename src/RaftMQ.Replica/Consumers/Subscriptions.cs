@@ -33,7 +33,7 @@ internal sealed class Subscriptions(ReplicaContext context)
             if (operation is { Request.Kind: not OperationKind.Cancel, Consumer: { } consumer }
                 && results.Requests[place].Refusal == Refusal.None)
             {
-                _targets[Holder.Of(run, consumer.Number)] = consumer;
+                _targets[Holder.Of(run, consumer.Id)] = consumer;
                 consumer.OnSubscribed();
             }
 
@@ -46,7 +46,7 @@ internal sealed class Subscriptions(ReplicaContext context)
             PendingOperation operation = own[i].Request;
             if (operation is { Request.Kind: OperationKind.Cancel, Consumer: { } cancelled })
             {
-                _targets.Remove(Holder.Of(run, cancelled.Number));
+                _targets.Remove(Holder.Of(run, cancelled.Id));
             }
             else if (operation.Request.Kind == OperationKind.EndSession)
             {

@@ -26,7 +26,7 @@ public sealed class LogWorker : IDiskWorker
     public long Syncs { get; private set; }
 
     /// <inheritdoc/>
-    public void Do(IReadOnlyCollection<DiskWork> work, List<DiskAnswer> answers)
+    public void Do(IReadOnlyCollection<DiskWork> work, List<DiskResult> results)
     {
         foreach (DiskWork item in work)
         {
@@ -40,26 +40,26 @@ public sealed class LogWorker : IDiskWorker
             }
         }
 
-        Write(answers);
+        Write(results);
         foreach (LogReplacement replacement in work.OfType<LogReplacement>())
         {
-            Replace(replacement, answers);
+            Replace(replacement, results);
         }
     }
 
     /// <inheritdoc/>
-    public bool WorkInBackground(bool isTick, List<DiskAnswer> answers)
+    public bool WorkInBackground(bool isTick, List<DiskResult> results)
     {
         if (isTick && !_hasWritten && _log.MarkSynced())
         {
-            answers.Add(new LogWritten(_log.TakeUpdate()));
+            results.Add(new LogWritten(_log.TakeUpdate()));
         }
 
         _hasWritten &= !isTick;
         return false;
     }
 
-    private void Write(List<DiskAnswer> answers)
+    private void Write(List<DiskResult> results)
     {
         LogWrite? last = null;
         ClusterId? cluster = null;
@@ -77,14 +77,14 @@ public sealed class LogWorker : IDiskWorker
             Syncs++;
             _hasWritten = true;
             RecordCluster(cluster);
-            answers.Add(new LogWritten(_log.TakeUpdate()));
-            answers.Add(new PersistedInput(last.Id, _log.PaddingBytes));
+            results.Add(new LogWritten(_log.TakeUpdate()));
+            results.Add(new PersistedInput(last.Id, _log.PaddingBytes));
         }
 
         if (_waiting.TryPeek(out LogWrite? next) && _log.SparesFor(next.Records) is var spares && spares != _requiredSpares)
         {
             _requiredSpares = spares;
-            answers.Add(new SparesRequired(spares));
+            results.Add(new SparesRequired(spares));
         }
     }
 
@@ -99,11 +99,11 @@ public sealed class LogWorker : IDiskWorker
     /// Writes that wait for space are dropped: the snapshot replaces their entries, and the new log begins with their term and
     /// vote. Otherwise they would wait for ever, because only the snapshot frees space.
     /// </summary>
-    private void Replace(LogReplacement replacement, List<DiskAnswer> answers)
+    private void Replace(LogReplacement replacement, List<DiskResult> results)
     {
         if (_log.SpareCount < LogWriter.SparesForSnapshot)
         {
-            answers.Add(new LogReplaced(null));
+            results.Add(new LogReplaced(null));
             return;
         }
 
@@ -114,7 +114,7 @@ public sealed class LogWorker : IDiskWorker
         }
         catch (DiskFullException e)
         {
-            answers.Add(new LogReplaced(null, e.Message));
+            results.Add(new LogReplaced(null, e.Message));
             return;
         }
 
@@ -124,10 +124,10 @@ public sealed class LogWorker : IDiskWorker
             RecordCluster(_waiting.LastOrDefault(write => write.Cluster is not null)?.Cluster);
             _waiting.Clear();
             _requiredSpares = 0;
-            answers.Add(new PersistedInput(last, _log.PaddingBytes));
+            results.Add(new PersistedInput(last, _log.PaddingBytes));
         }
 
-        answers.Add(new LogReplaced(_log.TakeUpdate()));
+        results.Add(new LogReplaced(_log.TakeUpdate()));
     }
 
     private void RecordCluster(ClusterId? cluster)

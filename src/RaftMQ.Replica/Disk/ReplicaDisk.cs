@@ -62,7 +62,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     private WriteAheadLog Log => _folder.Log;
 
     /// <inheritdoc/>
-    public void Do(IReadOnlyCollection<DiskWork> work, List<DiskAnswer> answers)
+    public void Do(IReadOnlyCollection<DiskWork> work, List<DiskResult> results)
     {
         foreach (DiskWork item in work)
         {
@@ -72,7 +72,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
                     Log.Apply(written.Update);
                     break;
                 case LogReplaced replaced:
-                    OnLogReplaced(replaced, answers);
+                    OnLogReplaced(replaced, results);
                     break;
                 default:
                     _postponed.Enqueue(item);
@@ -82,19 +82,19 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
         while (_installing is null && _postponed.TryDequeue(out DiskWork? next))
         {
-            Do(next, answers);
+            Do(next, results);
         }
 
         if (_installing is null)
         {
-            BeginEarlySnapshot(answers);
+            BeginEarlySnapshot(results);
         }
 
-        ReportReleased(answers);
+        ReportReleased(results);
     }
 
     /// <inheritdoc/>
-    public bool WorkInBackground(bool isTick, List<DiskAnswer> answers)
+    public bool WorkInBackground(bool isTick, List<DiskResult> results)
     {
         if (_installing is not null)
         {
@@ -112,8 +112,8 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
                 Log.UseReserve();
             }
 
-            answers.Add(new SnapshotSavedInput(savedBytes));
-            ReportReleased(answers);
+            results.Add(new SnapshotSavedInput(savedBytes));
+            ReportReleased(results);
         }
 
         if (isTick && !upkeepIsUnderWay)
@@ -126,40 +126,40 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             RequireSpares();
         }
 
-        GiveSpares(answers);
-        ReportSpace(answers);
+        GiveSpares(results);
+        ReportSpace(results);
         return more;
     }
 
     /// <summary>Closes the files of snapshots that are being sent. The folder stays open.</summary>
     public void Dispose() => _transfers.Dispose();
 
-    private void Do(DiskWork item, List<DiskAnswer> answers)
+    private void Do(DiskWork item, List<DiskResult> results)
     {
         switch (item)
         {
             case SparesRequired required:
                 _requiredSpares = required.Count;
                 RequireSpares();
-                GiveSpares(answers);
+                GiveSpares(results);
                 break;
             case PeerLoad { Request: var load }:
                 bool stillExists = load.First >= Log.FirstIndex && load.Last <= Log.LastIndex;
-                answers.Add(new PeerEntriesLoadedInput(load, stillExists ? Read(load.First, load.Last, load.MaxBytes) : default));
+                results.Add(new PeerEntriesLoadedInput(load, stillExists ? Read(load.First, load.Last, load.MaxBytes) : default));
                 break;
             case ApplyLoad load:
                 bool isReplaced = load.First < Log.FirstIndex;
-                answers.Add(new ApplyEntriesLoadedInput(
+                results.Add(new ApplyEntriesLoadedInput(
                     load.First, isReplaced ? default : Read(load.First, load.Last, load.MaxBytes)));
                 break;
             case SnapshotSave save:
                 _early = save;
                 break;
             case SnapshotRead { Request: var load }:
-                answers.Add(_transfers.Read(load));
+                results.Add(_transfers.Read(load));
                 break;
             case SnapshotPieceWrite { Piece: var piece }:
-                Take(piece, answers);
+                Take(piece, results);
                 break;
             case NextSnapshotSize size:
                 Log.SnapshotBytes = size.Bytes;
@@ -174,10 +174,10 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
                 _transfers.Drop();
                 break;
             case AsideRemoval:
-                RemoveAside(answers);
+                RemoveAside(results);
                 break;
             case ContentLoad load:
-                answers.Add(new ContentsLoadedInput(Read(load.Messages)));
+                results.Add(new ContentsLoadedInput(Read(load.Messages)));
                 break;
             default:
                 Invariant.Require(false, "every kind of work is done");
@@ -197,11 +197,11 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         }
     }
 
-    private void RemoveAside(List<DiskAnswer> answers)
+    private void RemoveAside(List<DiskResult> results)
     {
         if (DataFolder.RemoveAside(_files) is > 0 and int count)
         {
-            answers.Add(new AsideRemovedInput(count));
+            results.Add(new AsideRemovedInput(count));
         }
     }
 
@@ -210,7 +210,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     /// applies entries that a majority has stored, even if its own disk is slower. If this disk is full, the entries may never
     /// come, and there is no snapshot.
     /// </summary>
-    private void BeginEarlySnapshot(List<DiskAnswer> answers)
+    private void BeginEarlySnapshot(List<DiskResult> results)
     {
         if (_early is not { } save)
         {
@@ -225,16 +225,16 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         else if (_requiredSpares > 0)
         {
             _early = null;
-            answers.Add(new SnapshotSavedInput(0));
+            results.Add(new SnapshotSavedInput(0));
         }
     }
 
-    private void ReportReleased(List<DiskAnswer> answers)
+    private void ReportReleased(List<DiskResult> results)
     {
         if (_upkeep.ReleasedUpTo > _reportedRelease)
         {
             _reportedRelease = _upkeep.ReleasedUpTo;
-            answers.Add(new LogReleasedInput(_reportedRelease));
+            results.Add(new LogReleasedInput(_reportedRelease));
         }
     }
 
@@ -251,26 +251,26 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         }
     }
 
-    private void GiveSpares(List<DiskAnswer> answers)
+    private void GiveSpares(List<DiskResult> results)
     {
         foreach (SpareSegment spare in Log.TakeSpares())
         {
-            answers.Add(new SpareAdded(spare));
+            results.Add(new SpareAdded(spare));
         }
     }
 
-    private void ReportSpace(List<DiskAnswer> answers)
+    private void ReportSpace(List<DiskResult> results)
     {
         WalSpace space = _requiredSpares > 0 ? WalSpace.Exhausted : Log.Space;
         var report = new DiskSpaceInput(space, Log.FreeBytes, _files.BudgetInForce) { UnusedBytes = Log.UnusedBytes };
         if (report != _reportedSpace)
         {
             _reportedSpace = report;
-            answers.Add(report);
+            results.Add(report);
         }
     }
 
-    private void Take(SnapshotPiece piece, List<DiskAnswer> answers)
+    private void Take(SnapshotPiece piece, List<DiskResult> results)
     {
         try
         {
@@ -279,48 +279,48 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
                 _installing = (piece, state);
                 _transfers.Keep([]);
                 _upkeep.Pause();
-                ReplaceLog(answers);
+                ReplaceLog(results);
             }
             else
             {
-                answers.Add(new SnapshotPieceSavedInput(piece));
+                results.Add(new SnapshotPieceSavedInput(piece));
             }
         }
         catch (Exception e) when (e is FormatException or StorageRefusedException)
         {
-            answers.Add(new SnapshotPieceFailedInput(piece, e.Message));
+            results.Add(new SnapshotPieceFailedInput(piece, e.Message));
         }
         catch (DiskFullException e)
         {
-            answers.Add(NoSpaceFor(piece, e.Message));
+            results.Add(NoSpaceFor(piece, e.Message));
         }
     }
 
-    private void ReplaceLog(List<DiskAnswer> answers)
+    private void ReplaceLog(List<DiskResult> results)
     {
         try
         {
             Log.RequireSpares(LogWriter.SparesForSnapshot);
-            GiveSpares(answers);
-            answers.Add(new LogReplacement(_installing!.Value.State.Metadata));
+            GiveSpares(results);
+            results.Add(new LogReplacement(_installing!.Value.State.Metadata));
         }
         catch (DiskFullException e)
         {
-            CancelInstallation(e.Message, answers);
+            CancelInstallation(e.Message, results);
         }
     }
 
-    private void OnLogReplaced(LogReplaced replaced, List<DiskAnswer> answers)
+    private void OnLogReplaced(LogReplaced replaced, List<DiskResult> results)
     {
         if (replaced.Update is not { } update)
         {
             if (replaced.DiskFull is { } reason)
             {
-                CancelInstallation(reason, answers);
+                CancelInstallation(reason, results);
             }
             else
             {
-                ReplaceLog(answers);
+                ReplaceLog(results);
             }
 
             return;
@@ -335,19 +335,19 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         _upkeep.OnLogReplaced(state);
         if (isSaving)
         {
-            answers.Add(new SnapshotSavedInput(0));
+            results.Add(new SnapshotSavedInput(0));
         }
 
-        answers.Add(new SnapshotInstalledInput(state));
+        results.Add(new SnapshotInstalledInput(state));
     }
 
-    private void CancelInstallation(string reason, List<DiskAnswer> answers)
+    private void CancelInstallation(string reason, List<DiskResult> results)
     {
         SnapshotPiece piece = _installing!.Value.Piece;
         _installing = null;
         _transfers.Drop();
         _upkeep.Continue();
-        answers.Add(NoSpaceFor(piece, reason));
+        results.Add(NoSpaceFor(piece, reason));
     }
 
     private static SnapshotPieceFailedInput NoSpaceFor(SnapshotPiece piece, string reason) =>

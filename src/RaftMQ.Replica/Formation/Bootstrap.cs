@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;

@@ -59,9 +59,9 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     /// </summary>
     private bool IsSilent(RunInfo run)
     {
-        if (!_known.TryGetValue(run.Node, out (uint Run, long SinceMs) known) || known.Run != run.Number)
+        if (!_known.TryGetValue(run.Node, out (uint Run, long SinceMs) known) || known.Run != run.Id)
         {
-            _known[run.Node] = known = (run.Number, context.NowMs);
+            _known[run.Node] = known = (run.Id, context.NowMs);
         }
 
         long heardMs = Math.Max(known.SinceMs, Contacts.HeardMs(new NodeId(run.Node)) ?? long.MinValue);
@@ -81,7 +81,7 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
         bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
         if (isLost && !isUnderWay)
         {
-            ProposeResult result = context.Core.Propose(context.Clock.Now, BatchWriter.Alone(new EndRun(run.Number)));
+            ProposeResult result = context.Core.Propose(context.Clock.Now, BatchWriter.Alone(new EndRun(run.Id)));
             _proposed = result.Outcome == ProposeOutcome.Proposed ? result.Position : _proposed;
         }
     }

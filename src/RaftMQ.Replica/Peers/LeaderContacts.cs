@@ -16,7 +16,7 @@ internal sealed class LeaderContacts(ReplicaContext context)
 
     /// <summary>
     /// The latest time before which no later leader was elected, in monotonic milliseconds. Null unless this node leads and a
-    /// majority has answered it.
+    /// majority has responded it.
     /// </summary>
     public long? LedMs { get; private set; }
 

@@ -36,7 +36,7 @@ internal sealed class ClientRequests(
         {
             Refuse(operation, outcome, limit);
         }
-        else if (operation.Request.TakesFrom is { } queue && LooksEmpty(queue))
+        else if (operation.Request.ReceivesFrom is { } queue && LooksEmpty(queue))
         {
             operation.Stage = OperationStage.Reading;
             reads.RequestIndex(operation);
@@ -89,9 +89,9 @@ internal sealed class ClientRequests(
     {
         while (reads.TakeNext() is { } request)
         {
-            if (request is PendingOperation take)
+            if (request is PendingOperation receive)
             {
-                Serve(take);
+                Serve(receive);
             }
             else
             {
@@ -103,11 +103,11 @@ internal sealed class ClientRequests(
     /// <summary>Payloads of messages were read from disk.</summary>
     public void OnLoaded(IReadOnlyList<ReadOnlyMemory<byte>> payloads)
     {
-        foreach ((IContentRequest request, TakenMessage[] messages) in contents.OnLoaded(payloads))
+        foreach ((IContentRequest request, ReceivedMessage[] messages) in contents.OnLoaded(payloads))
         {
-            if (request is PendingOperation take)
+            if (request is PendingOperation receive)
             {
-                EndWith(take, messages);
+                EndWith(receive, messages);
             }
             else if (request is DeadLetterHeaderSource headers)
             {
@@ -123,9 +123,9 @@ internal sealed class ClientRequests(
     /// <summary>This node is cut off, so no message will come. The clients try another node.</summary>
     public void EndLongPolls()
     {
-        foreach (PendingOperation take in _polls.All())
+        foreach (PendingOperation receive in _polls.All())
         {
-            GiveUp(take, RequestOutcome.NoLeader);
+            GiveUp(receive, RequestOutcome.NoLeader);
         }
     }
 
@@ -245,23 +245,23 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>The read that a receive needs is served: this node has applied all that the receive has to see.</summary>
-    private void Serve(PendingOperation take)
+    private void Serve(PendingOperation receive)
     {
-        QueueInfo? queue = context.Machine.FindQueue(take.Request.TakesFrom!.Value);
-        take.Applied = (new RequestResult { Received = new(queue?.Number ?? 0) }, context.Applied.Index);
+        QueueInfo? queue = context.Machine.FindQueue(receive.Request.ReceivesFrom!.Value);
+        receive.Applied = (new RequestResult { Received = new(queue?.Id ?? 0) }, context.Applied.Index);
         if (queue is null)
         {
-            take.Applied = (new RequestResult { Refusal = Refusal.NoSuchQueue }, context.Applied.Index);
-            EndWith(take, []);
+            receive.Applied = (new RequestResult { Refusal = Refusal.NoSuchQueue }, context.Applied.Index);
+            EndWith(receive, []);
         }
         else if (!LooksEmpty(queue.Name))
         {
-            take.BeginWait(context, deadlines);
-            batches.Add(take);
+            receive.BeginWait(context, deadlines);
+            batches.Add(receive);
         }
         else
         {
-            PollOrEnd(take);
+            PollOrEnd(receive);
         }
     }
 
@@ -299,14 +299,14 @@ internal sealed class ClientRequests(
     /// Whether a receive needs no log entry as far as this node knows. A queue that expires when it is not used has to learn of
     /// every receive, and some queues refuse them.
     /// </summary>
-    private bool LooksEmpty(QueueName name) => !context.Machine.CanTakeFrom(name)
+    private bool LooksEmpty(QueueName name) => !context.Machine.CanReceiveFrom(name)
         && context.Machine.FindQueue(name) is null or
         { Owner: 0, Settings: { ExpiresUnusedMs: 0, SingleActiveConsumer: false } };
 
     private void OnApplied(PendingOperation operation, EngineResults results, in RequestResult reply, LogIndex index)
     {
-        bool isTake = operation.Request.Kind == OperationKind.Take && reply.Refusal == Refusal.None;
-        if (!isTake)
+        bool isReceive = operation.Request.Kind == OperationKind.Receive && reply.Refusal == Refusal.None;
+        if (!isReceive)
         {
             End(operation, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
             {
@@ -321,17 +321,17 @@ internal sealed class ClientRequests(
         }
 
         operation.Applied = (reply, index);
-        operation.Taken = [.. results.Deliveries.Take(reply.Received.Deliveries)];
+        operation.Received = [.. results.Deliveries.Take(reply.Received.Deliveries)];
         if (operation.HasEnded)
         {
             ReturnUnseen(operation);
         }
-        else if (operation.Taken.Length == 0)
+        else if (operation.Received.Length == 0)
         {
             // Other consumers were faster.
             PollOrEnd(operation);
         }
-        else if (operation.BodyReservation?.Reserve(operation.Taken.Sum(delivery => delivery.Message.Length)) is { } limit)
+        else if (operation.BodyReservation?.Reserve(operation.Received.Sum(delivery => delivery.Message.Length)) is { } limit)
         {
             // With a request key the messages stay held for a retry, so the request had an effect.
             Refuse(operation, operation.Request.Key.IsEmpty ? RequestOutcome.Overloaded : RequestOutcome.OutcomeUnknown, limit);
@@ -380,22 +380,22 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>The queue of a receive is empty at the index in its reply.</summary>
-    private void PollOrEnd(PendingOperation take)
+    private void PollOrEnd(PendingOperation receive)
     {
-        if (!_polls.TryAdd(take))
+        if (!_polls.TryAdd(receive))
         {
-            EndWith(take, []);
+            EndWith(receive, []);
         }
     }
 
-    private void EndWith(PendingOperation take, TakenMessage[] messages)
+    private void EndWith(PendingOperation receive, ReceivedMessage[] messages)
     {
         // The client has the messages now.
-        take.Taken = [];
-        End(take, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
+        receive.Received = [];
+        End(receive, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
         {
-            Reply = take.Applied.Reply,
-            Index = take.Applied.Index.Value,
+            Reply = receive.Applied.Reply,
+            Index = receive.Applied.Index.Value,
             Messages = messages,
         });
     }
@@ -431,15 +431,15 @@ internal sealed class ClientRequests(
     /// <summary>
     /// Returns the messages that a receive got and that its client does not get. With a request key they stay held for a retry.
     /// </summary>
-    private void ReturnUnseen(PendingOperation take)
+    private void ReturnUnseen(PendingOperation receive)
     {
-        if (take.Taken.Length > 0 && take.Request.Key.IsEmpty)
+        if (receive.Received.Length > 0 && receive.Request.Key.IsEmpty)
         {
-            Receipt[] receipts = [.. take.Taken.Select(delivery => TakenMessage.ReceiptOf(delivery))];
-            var settle = new Settle(take.Taken[0].Queue, SettleOutcome.Unseen, ReceiptList.Of(receipts));
+            Receipt[] receipts = [.. receive.Received.Select(delivery => ReceivedMessage.ReceiptOf(delivery))];
+            var settle = new Settle(receive.Received[0].Queue, SettleOutcome.Unseen, ReceiptList.Of(receipts));
             batches.Add(new PendingOperation(QueueRequest.Of(settle)) { IsOfNode = true });
         }
 
-        take.Taken = [];
+        receive.Received = [];
     }
 }

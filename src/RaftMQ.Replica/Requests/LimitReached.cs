@@ -25,7 +25,7 @@ public enum NodeLimit : byte
     NodesWithSpace = 10,
 
     /// <summary>The bytes of large messages that are on their way to clients, on the node that got the request.</summary>
-    PoppedBytes = 11,
+    ReceivedBytes = 11,
 
     /// <summary>The share that a virtual host has of the disk of the node that got the request.</summary>
     DiskShare = 12,

@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Batches;
 
 namespace RaftMQ.Replica.Requests;
@@ -26,52 +27,52 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     public PendingOperation[] All() => Any ? [.. _byQueue.OrderBy(queue => queue.Key).SelectMany(queue => queue.Value)] : [];
 
     /// <summary>Adds a receive after those that wait for the same queue.</summary>
-    /// <param name="take">A receive whose reply says that its queue is empty.</param>
+    /// <param name="receive">A receive whose reply says that its queue is empty.</param>
     /// <returns>False if the receive must not wait: its time is over, or the node is stopping.</returns>
-    public bool TryAdd(PendingOperation take)
+    public bool TryAdd(PendingOperation receive)
     {
-        if (take.PollUntilMs <= context.NowMs || context.IsStopping)
+        if (receive.PollUntilMs <= context.NowMs || context.IsStopping)
         {
             return false;
         }
 
-        uint queue = take.Applied.Reply.Received.QueueId;
-        if (!_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? takes))
+        uint queue = receive.Applied.Reply.Received.QueueId;
+        if (!_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? receives))
         {
-            takes = new LinkedList<PendingOperation>();
-            _byQueue.Add(queue, takes);
+            receives = new LinkedList<PendingOperation>();
+            _byQueue.Add(queue, receives);
         }
 
-        take.Stage = OperationStage.Polling;
-        take.PolledQueue = queue;
-        take.PollPlace = takes.AddLast(take);
-        SetDeadline(take);
+        receive.Stage = OperationStage.Polling;
+        receive.PolledQueue = queue;
+        receive.PollPlace = receives.AddLast(receive);
+        SetDeadline(receive);
         return true;
     }
 
     /// <summary>Removes a receive, if it waits here.</summary>
-    public void Remove(PendingOperation take)
+    public void Remove(PendingOperation receive)
     {
-        if (take.PollPlace is not { List: { } takes } place)
+        if (receive.PollPlace is not { List: { } receives } place)
         {
             return;
         }
 
-        takes.Remove(place);
-        take.PollPlace = null;
-        if (takes.Count == 0)
+        receives.Remove(place);
+        receive.PollPlace = null;
+        if (receives.Count == 0)
         {
-            _byQueue.Remove(take.PolledQueue);
-            _nextReportMs.Remove(take.PolledQueue);
+            _byQueue.Remove(receive.PolledQueue);
+            _nextReportMs.Remove(receive.PolledQueue);
         }
     }
 
     /// <summary>A queue has messages. Sends the receive that has waited longest to the log.</summary>
     public void Wake(uint queue)
     {
-        if (_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? takes))
+        if (_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? receives))
         {
-            PendingOperation first = takes.First!.Value;
+            PendingOperation first = receives.First!.Value;
             Remove(first);
             first.BeginWait(context, deadlines);
             batches.Add(first);
@@ -84,7 +85,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     public void WakeOneOfEachQueue()
     {
         uint[] queues = [.. _byQueue.Keys.Order()];
-        foreach (uint queue in queues.Where(context.Machine.CanTakeFrom))
+        foreach (uint queue in queues.Where(context.Machine.CanReceiveFrom))
         {
             Wake(queue);
         }
@@ -94,9 +95,9 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     /// A receive has reached a deadline and continues to wait. It reports that its queue is in use. One receive reports for all,
     /// once in each interval.
     /// </summary>
-    public void KeepQueueInUse(PendingOperation take)
+    public void KeepQueueInUse(PendingOperation receive)
     {
-        uint queue = take.PolledQueue;
+        uint queue = receive.PolledQueue;
         if (ReportIntervalMs(queue) is { } intervalMs && context.NowMs >= _nextReportMs.GetValueOrDefault(queue))
         {
             _nextReportMs[queue] = context.NowMs + intervalMs;
@@ -104,15 +105,15 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
             batches.Add(new PendingOperation(QueueRequest.Of(use)) { IsOfNode = true });
         }
 
-        SetDeadline(take);
+        SetDeadline(receive);
     }
 
     /// <summary>
     /// A queue that expires learns only from the log that it is in use. So a receive that waits for such a queue has earlier
     /// deadlines, at which it reports the use.
     /// </summary>
-    private void SetDeadline(PendingOperation take) =>
-        deadlines.Set(take, Math.Min(take.PollUntilMs, (context.NowMs + ReportIntervalMs(take.PolledQueue)) ?? long.MaxValue));
+    private void SetDeadline(PendingOperation receive) =>
+        deadlines.Set(receive, Math.Min(receive.PollUntilMs, (context.NowMs + ReportIntervalMs(receive.PolledQueue)) ?? long.MaxValue));
 
     private long? ReportIntervalMs(uint queue) =>
         context.Machine.SettingsOf(queue) is { ExpiresUnusedMs: > 0 and var ms } ? Math.Max(1, ms / ReportsBeforeExpiry) : null;

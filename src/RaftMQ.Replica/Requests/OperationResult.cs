@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -19,7 +20,7 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     public ulong Index { get; init; }
 
     /// <summary>The messages that a receive got, in the order of the queue.</summary>
-    public IReadOnlyList<TakenMessage> Messages { get; init; } = [];
+    public IReadOnlyList<ReceivedMessage> Messages { get; init; } = [];
 
     /// <summary>One result for each receipt of a settle.</summary>
     public IReadOnlyList<SettleResult> Settled { get; init; } = [];

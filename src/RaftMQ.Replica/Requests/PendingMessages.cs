@@ -12,13 +12,13 @@ namespace RaftMQ.Replica.Requests;
 /// should have a few MiB at most.</param>
 /// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is linearizable.</param>
 public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isLocal)
-    : PendingRequest<ReadResult<IReadOnlyList<TakenMessage>>>, IContentRequest
+    : PendingRequest<ReadResult<IReadOnlyList<ReceivedMessage>>>, IContentRequest
 {
-    private ReadResult<IReadOnlyList<TakenMessage>>? _result;
+    private ReadResult<IReadOnlyList<ReceivedMessage>>? _result;
     private Delivery[] _found = [];
 
     /// <inheritdoc/>
-    public override ReadResult<IReadOnlyList<TakenMessage>> Result => _result!.Value;
+    public override ReadResult<IReadOnlyList<ReceivedMessage>> Result => _result!.Value;
 
     /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
@@ -29,22 +29,22 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
     /// <summary>The index of the state that was read; 0 before the read.</summary>
     internal LogIndex Index { get; private set; }
 
-    Delivery[] IContentRequest.Taken => _found;
+    Delivery[] IContentRequest.Received => _found;
 
     LogIndex IContentRequest.AppliedIndex => Index;
 
     /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
-        End(new ReadResult<IReadOnlyList<TakenMessage>>(outcome, 0, leader) { Limit = limit });
+        End(new ReadResult<IReadOnlyList<ReceivedMessage>>(outcome, 0, leader) { Limit = limit });
 
     /// <summary>Finds the messages.</summary>
     internal void Find(QueueEngine queues, LogIndex index) => (_found, Index) = (find(queues), index);
 
     /// <summary>Ends with the messages and their payloads.</summary>
-    internal void End(TakenMessage[] messages, NodeId? leader) =>
-        End(new ReadResult<IReadOnlyList<TakenMessage>>(RequestOutcome.Replied, Index.Value, leader, messages));
+    internal void End(ReceivedMessage[] messages, NodeId? leader) =>
+        End(new ReadResult<IReadOnlyList<ReceivedMessage>>(RequestOutcome.Replied, Index.Value, leader, messages));
 
-    private void End(in ReadResult<IReadOnlyList<TakenMessage>> result)
+    private void End(in ReadResult<IReadOnlyList<ReceivedMessage>> result)
     {
         Invariant.Require(_result is null, "a request ends once");
         (_result, _found) = (result, []);

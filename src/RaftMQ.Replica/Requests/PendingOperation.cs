@@ -76,15 +76,15 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     internal LinkedListNode<PendingOperation>? PollPlace { get; set; }
 
     /// <summary>The messages that a receive got, while they are read.</summary>
-    internal Delivery[] Taken { get; set; } = [];
+    internal Delivery[] Received { get; set; } = [];
 
-    /// <summary>The reply that belongs to <see cref="Taken"/>, and its log index.</summary>
+    /// <summary>The reply that belongs to <see cref="Received"/>, and its log index.</summary>
     internal (RequestResult Reply, LogIndex Index) Applied { get; set; }
 
     /// <summary>The results of a list that is applied in several entries; null until the first of them.</summary>
     internal List<RequestResult>? PartResults { get; set; }
 
-    Delivery[] IContentRequest.Taken => Taken;
+    Delivery[] IContentRequest.Received => Received;
 
     LogIndex IContentRequest.AppliedIndex => Applied.Index;
 
@@ -126,6 +126,6 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
             request.Chain?.Break();
         }
 
-        (Stage, Taken, _result) = (OperationStage.Done, [], result);
+        (Stage, Received, _result) = (OperationStage.Done, [], result);
     }
 }

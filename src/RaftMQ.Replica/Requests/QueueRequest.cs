@@ -43,7 +43,7 @@ public readonly record struct QueueRequest
     /// <summary>
     /// The queue of a receive without a key, otherwise null. If this queue has no message, the receive needs no log entry.
     /// </summary>
-    public QueueName? TakesFrom { get; private init; }
+    public QueueName? ReceivesFrom { get; private init; }
 
     /// <summary>How long a receive waits for a message if there is none, in milliseconds. 0 for not at all.</summary>
     public int WaitMs { get; init; }
@@ -77,12 +77,12 @@ public readonly record struct QueueRequest
             Client = new RequestClient(operation.ChargedVirtualHost, null),
             Messages = operation switch
             {
-                Take { MaxMessages: var messages } => messages,
+                Receive { MaxMessages: var messages } => messages,
                 Settle { Receipts.Count: var messages } => messages,
                 _ => 1,
             },
             Key = key,
-            TakesFrom = operation is Take take && key.IsEmpty ? take.Queue : null,
+            ReceivesFrom = operation is Receive receive && key.IsEmpty ? receive.Queue : null,
             AddsToQueues = operation.NeedsSpace,
         };
 }

@@ -76,7 +76,7 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
         End(read, hasLeaderReplied ? RequestOutcome.NotReady : RequestOutcome.NoLeader);
     }
 
-    public void End(PendingMessages request, TakenMessage[] messages)
+    public void End(PendingMessages request, ReceivedMessage[] messages)
     {
         deadlines.Remove(request);
         request.End(messages, context.Core.Leader?.Node);

@@ -58,7 +58,7 @@ internal static class MemoryShares
         Node = default,
         Members = [],
         MaxRequestBytes = RequestBytes,
-        MaxPoppedBytes = PoppedBytesOf(AvailableBytes),
+        MaxReceivedBytes = ReceivedBytesOf(AvailableBytes),
         Replica = ReplicaOptions.Default with
         {
             Heap = Heap,
@@ -110,5 +110,5 @@ internal static class MemoryShares
     /// A sixteenth of the memory. If this share is used up, requests to receive messages are refused. So the share has no upper
     /// bound.
     /// </summary>
-    public static long PoppedBytesOf(long available) => Math.Max(available / 16, MinShareBytes);
+    public static long ReceivedBytesOf(long available) => Math.Max(available / 16, MinShareBytes);
 }

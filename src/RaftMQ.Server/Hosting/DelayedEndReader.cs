@@ -39,7 +39,7 @@ internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) :
         _isSeen = _hasEnded && _lastBytes.Slice(examined).IsEmpty;
         (_lastBytes, _isReadingEnd) = (default, false);
         input.AdvanceTo(consumed, examined);
-        output.ExpectAnswer();
+        output.ExpectResponse();
     }
 
     public override void CancelPendingRead() => input.CancelPendingRead();

@@ -28,14 +28,14 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
     public void Use(ListenOptions listen)
     {
         listen.Use(next => connections.Bound(next, connection => MarkAsync(connection, next)));
-        listen.Use(AnswerClearText);
+        listen.Use(RespondToClearText);
         tls.Use(listen, SslApplicationProtocol.Http11);
         listen.Use(next => connection =>
             connection.Features.Get<OverLimit>() is null ? next(connection) : connections.RefuseAsync(connection));
     }
 
     /// <summary>An HTTP method begins with a letter, and a TLS record does not.</summary>
-    private static ConnectionDelegate AnswerClearText(ConnectionDelegate next) => async connection =>
+    private static ConnectionDelegate RespondToClearText(ConnectionDelegate next) => async connection =>
     {
         try
         {

@@ -20,7 +20,7 @@ internal static partial class JoiningNode
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a node with data waits for a response.</summary>
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Asks the cluster for its members.</summary>
     /// <param name="url">The client address of a member.</param>
@@ -51,7 +51,7 @@ internal static partial class JoiningNode
     private static async Task<NodePlan> AskAgainAsync(NodePlan plan, Uri url, ClusterId mine, ILogger logger)
     {
         using ApiClient cluster = ClientOf(plan, url, logger);
-        using var timeout = new CancellationTokenSource(AnswerTimeout);
+        using var timeout = new CancellationTokenSource(ResponseTimeout);
         ClusterReport report;
         try
         {

@@ -94,7 +94,7 @@ internal static partial class NodeProcess
         await FolderWait.UntilFreeAsync(files, logger, stop);
         node.Start(files);
         broker.Peers.Connect(node.Inquiries.AskAsync);
-        node.Inquiries.Answer = broker.Peers.AnswerAsync;
+        node.Inquiries.Responder = broker.Peers.RespondAsync;
 
         await Task.WhenAny(node.Completion, stop.Requested);
         if (node.Completion.IsCompleted)
@@ -162,7 +162,7 @@ internal static partial class NodeProcess
             await Console.Error.WriteLineAsync(
                 $"raftmq: the node did not stop within {StopLimit.TotalSeconds} s and was killed; all acknowledged data is on "
                 + "disk");
-            Environment.Exit(ExitCode.Defect.Value);
+            Environment.Exit(ExitCode.InternalError.Value);
         }
 
         await stopping;
@@ -235,7 +235,7 @@ internal static partial class NodeProcess
         NodeEndReason.Stopped => ExitCode.Ok,
         NodeEndReason.DataRefused => ExitCode.DataRefused,
         NodeEndReason.DiskFailed => ExitCode.DiskFailed,
-        _ => ExitCode.Defect,
+        _ => ExitCode.InternalError,
     };
 
     [LoggerMessage(Level = LogLevel.Information, EventName = "Stopping", Message = "stopping: {Why}")]

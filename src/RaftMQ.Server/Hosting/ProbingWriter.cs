@@ -11,20 +11,20 @@ namespace RaftMQ.Server.Hosting;
 internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
 {
     private readonly Lock _gate = new();
-    private volatile bool _isAnswering = true;
+    private volatile bool _isResponding = true;
     private bool _isCompleted;
     private int _sentEarly;
-    private ArrayBufferWriter<byte>? _answer;
+    private ArrayBufferWriter<byte>? _response;
 
     // Kestrel begins every response with its own HTTP version, also for HTTP/1.0 clients (RFC 9110, section 2.5).
     private static ReadOnlySpan<byte> Beginning => "HTTP/1.1 "u8;
 
     public override bool CanGetUnflushedBytes => output.CanGetUnflushedBytes;
 
-    public override long UnflushedBytes => output.UnflushedBytes + (_answer?.WrittenCount ?? 0);
+    public override long UnflushedBytes => output.UnflushedBytes + (_response?.WrittenCount ?? 0);
 
     /// <summary>The next bytes that are written begin a response.</summary>
-    public void ExpectAnswer() => _isAnswering = false;
+    public void ExpectResponse() => _isResponding = false;
 
     /// <summary>Sends one more byte of the response, unless the real response has begun.</summary>
     /// <returns>False if the client has rejected an earlier byte.</returns>
@@ -32,7 +32,7 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
     {
         lock (_gate)
         {
-            if (_isAnswering || _isCompleted || UnflushedBytes > 0)
+            if (_isResponding || _isCompleted || UnflushedBytes > 0)
             {
                 // Kestrel notices the failure by itself.
                 return true;
@@ -51,25 +51,25 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
 
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
-        BeginAnswer();
-        return _answer?.GetMemory(sizeHint) ?? output.GetMemory(sizeHint);
+        BeginResponse();
+        return _response?.GetMemory(sizeHint) ?? output.GetMemory(sizeHint);
     }
 
     public override Span<byte> GetSpan(int sizeHint = 0)
     {
-        BeginAnswer();
-        return _answer is null ? output.GetSpan(sizeHint) : _answer.GetSpan(sizeHint);
+        BeginResponse();
+        return _response is null ? output.GetSpan(sizeHint) : _response.GetSpan(sizeHint);
     }
 
     public override void Advance(int bytes)
     {
-        if (_answer is null)
+        if (_response is null)
         {
             output.Advance(bytes);
         }
         else
         {
-            _answer.Advance(bytes);
+            _response.Advance(bytes);
         }
     }
 
@@ -92,27 +92,27 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
         output.Complete(exception);
     }
 
-    private void BeginAnswer()
+    private void BeginResponse()
     {
-        if (_isAnswering)
+        if (_isResponding)
         {
             return;
         }
 
         lock (_gate)
         {
-            _isAnswering = true;
-            _answer ??= _sentEarly > 0 ? new ArrayBufferWriter<byte>() : null;
+            _isResponding = true;
+            _response ??= _sentEarly > 0 ? new ArrayBufferWriter<byte>() : null;
         }
     }
 
     // The bytes that were sent early must be left out. So the response is buffered until the flush.
     private void WriteRest()
     {
-        if (_answer is { WrittenCount: > 0 })
+        if (_response is { WrittenCount: > 0 })
         {
-            output.Write(_answer.WrittenSpan[_sentEarly..]);
-            _answer = null;
+            output.Write(_response.WrittenSpan[_sentEarly..]);
+            _response = null;
             _sentEarly = 0;
         }
     }

@@ -142,12 +142,12 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "node {Node} has not answered for {Seconds} s, although it is connected: its process or machine hangs, or the "
+        "node {Node} has not responded for {Seconds} s, although it is connected: its process or machine hangs, or the "
         + "network loses messages; check them")]
     public static partial void PeerUnreachable(ILogger logger, NodeId node, string seconds);
 
     // Also a warning, for people who read only warnings.
-    [LoggerMessage(LogLevel.Warning, "node {Node} answers again, after {Seconds} s")]
+    [LoggerMessage(LogLevel.Warning, "node {Node} responds again, after {Seconds} s")]
     public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
 
     [LoggerMessage(LogLevel.Warning, "a leader hears this node again; it accepts AMQP connections")]
@@ -218,7 +218,7 @@ internal static partial class ReplicaLogLines
 
         [LoggerMessage(
             LogLevel.Warning,
-            "node {Node} has not answered for {Seconds} s: its data folder is an older copy; its log says what to do")]
+            "node {Node} has not responded for {Seconds} s: its data folder is an older copy; its log says what to do")]
         public static partial void PeerUnreachable(ILogger logger, NodeId node, string seconds);
 
         [LoggerMessage(

@@ -57,10 +57,10 @@ internal static class BodyFileName
     public static bool TryRead(string name, out LogIndex first, out LogIndex last)
     {
         first = last = default;
-        bool fits = name.Length == (2 * Digits) + 1 + Ending.Length
+        bool matches = name.Length == (2 * Digits) + 1 + Ending.Length
             && name[Digits] == '-'
             && name.EndsWith(Ending, StringComparison.Ordinal);
-        if (!fits || !TryRead(name.AsSpan(0, Digits), out first) || !TryRead(name.AsSpan(Digits + 1, Digits), out last))
+        if (!matches || !TryRead(name.AsSpan(0, Digits), out first) || !TryRead(name.AsSpan(Digits + 1, Digits), out last))
         {
             return false;
         }

@@ -36,10 +36,10 @@ internal sealed class SnapshotFileReader : IDisposable
 
             _begin = length;
             Metadata = metadata ?? throw Damaged(0, "its header is damaged");
-            bool fitsItsName = last is { } index
+            bool matchesItsName = last is { } index
                 ? Metadata.Last.Index == index
                 : SnapshotName.Of(Metadata.Last.Index.Value) == name;
-            if (!fitsItsName)
+            if (!matchesItsName)
             {
                 throw Damaged(0, $"it goes up to index {Metadata.Last.Index}, but its name has another index");
             }

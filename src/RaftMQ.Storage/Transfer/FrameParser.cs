@@ -4,15 +4,15 @@ namespace RaftMQ.Storage.Transfer;
 /// Splits the stream of a snapshot into its frames. The stream arrives in pieces of any size. At
 /// most one frame and one piece are in memory.
 /// </summary>
-/// <param name="take">Called for each frame in order, after the frame's checksum was verified.</param>
-internal sealed class FrameParser(FrameParser.Take take)
+/// <param name="receive">Called for each frame in order, after the frame's checksum was verified.</param>
+internal sealed class FrameParser(FrameParser.Receiver receive)
 {
     private byte[] _held = [];
     private int _heldBytes;
     private uint _lastCrc;
 
     /// <summary>Handles a frame.</summary>
-    internal delegate void Take(FrameType type, ReadOnlySpan<byte> payload);
+    internal delegate void Receiver(FrameType type, ReadOnlySpan<byte> payload);
 
     /// <summary>Whether the last piece ended inside a frame.</summary>
     public bool IsInFrame => _heldBytes > 0;
@@ -34,7 +34,7 @@ internal sealed class FrameParser(FrameParser.Take take)
         while (TransferFrame.LengthOf(_held.AsSpan(at, _heldBytes - at)) is { } length && length <= _heldBytes - at)
         {
             FrameType type = TransferFrame.Read(_held.AsSpan(at, length), ref _lastCrc, out ReadOnlySpan<byte> payload);
-            take(type, payload);
+            receive(type, payload);
             at += length;
         }
 

@@ -11,7 +11,7 @@ internal static class InquiryCodec
     public static void Write(ref WireWriter writer, Inquiry message)
     {
         writer.UInt64(message.Number);
-        writer.Bool(message.IsAnswer);
+        writer.Bool(message.IsResponse);
         writer.UInt32((uint)message.Body.Length);
         writer.Bytes(message.Body.Span);
     }

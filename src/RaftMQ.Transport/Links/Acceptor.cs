@@ -105,10 +105,10 @@ internal sealed class Acceptor(LinkContext context)
             throw new PeerProtocolException("a welcome instead of a hello");
         }
 
-        return await AnswerAsync(connection, self, hello).ConfigureAwait(false);
+        return await RespondAsync(connection, self, hello).ConfigureAwait(false);
     }
 
-    private async Task<InboundConnection?> AnswerAsync(PeerConnection connection, ServerIdentity self, HandshakeMessage hello)
+    private async Task<InboundConnection?> RespondAsync(PeerConnection connection, ServerIdentity self, HandshakeMessage hello)
     {
         PeerLink? link = context.Links.GetValueOrDefault(hello.Identity.Server.Node);
         if (HandshakeRules.ShouldReport(self, link is not null, hello))

@@ -156,32 +156,32 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
             return await RefuseAsync(connection, self, default, RefusalReason.Version).ConfigureAwait(false);
         }
 
-        if (await connection.ReadHandshakeMessageAsync().ConfigureAwait(false) is not { } answer)
+        if (await connection.ReadHandshakeMessageAsync().ConfigureAwait(false) is not { } response)
         {
             return DialResult.Failed;
         }
 
-        if (HandshakeRules.ShouldReport(self, context.Links.ContainsKey(answer.Identity.Server.Node), answer))
+        if (HandshakeRules.ShouldReport(self, context.Links.ContainsKey(response.Identity.Server.Node), response))
         {
-            context.Events.OnPeerMet(answer.Identity, null);
+            context.Events.OnPeerMet(response.Identity, null);
         }
 
-        if (answer.Type == FrameType.Refusal)
+        if (response.Type == FrameType.Refusal)
         {
-            return Refused(connection, answer);
+            return Refused(connection, response);
         }
 
-        RefusalReason refusal = HandshakeRules.ValidateWelcome(self, context.Versions, link.Node, answer);
+        RefusalReason refusal = HandshakeRules.ValidateWelcome(self, context.Versions, link.Node, response);
         if (refusal != RefusalReason.None)
         {
-            return await RefuseAsync(connection, self, answer.Versions, refusal).ConfigureAwait(false);
+            return await RefuseAsync(connection, self, response.Versions, refusal).ConfigureAwait(false);
         }
 
         connection.EndHandshake(HandshakeMessage.MaxFrameBytes);
 
         // Messages are sent on the caller's thread, which must never block.
         stream.Socket.Blocking = false;
-        return await RunAsync(new OutboundConnection(context, connection, stream, self, answer)).ConfigureAwait(false);
+        return await RunAsync(new OutboundConnection(context, connection, stream, self, response)).ConfigureAwait(false);
     }
 
     private async Task<DialResult> RunAsync(OutboundConnection outbound)

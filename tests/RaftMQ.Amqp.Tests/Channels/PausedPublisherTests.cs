@@ -3,6 +3,7 @@ using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Amqp.Tests.Channels;

@@ -4,6 +4,7 @@ using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 

@@ -36,25 +36,25 @@ public sealed class HandshakeTests : ChannelTest
     [Theory]
     [InlineData("guest", "ConnectionTune")]
     [InlineData("wrong", "ConnectionClose 403")]
-    public async Task AMQPLAIN_accepts_only_the_right_password(string password, string answer)
+    public async Task AMQPLAIN_accepts_only_the_right_password(string password, string reply)
     {
         FieldTable response = FieldTable.Of([new("LOGIN", "guest"), new("PASSWORD", password)]);
 
-        (await LogInAsync("AMQPLAIN", response.Encoded.ToArray())).ShouldStartWith(answer);
+        (await LogInAsync("AMQPLAIN", response.Encoded.ToArray())).ShouldStartWith(reply);
     }
 
     [Theory]
     [InlineData("guest", "anything", "ConnectionUpdateSecretOk")]
     [InlineData("shop", SecuredCluster.Password, "ConnectionUpdateSecretOk")]
     [InlineData("shop", "wrong", "ConnectionUpdateSecretOk")]
-    public async Task A_login_with_a_password_accepts_any_new_secret(string user, string secret, string answer)
+    public async Task A_login_with_a_password_accepts_any_new_secret(string user, string secret, string reply)
     {
         await using AmqpCluster cluster = await SecuredCluster.StartAsync();
         await cluster.AddUserAsync("shop", "", "", "");
         FrameWriter frames = RawClient.WithChannel(user: user, password: user == "guest" ? "guest" : SecuredCluster.Password);
         frames.Add(0, AmqpMethod.ConnectionUpdateSecret, System.Text.Encoding.UTF8.GetBytes(secret), "the old one expires");
 
-        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith(answer);
+        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith(reply);
     }
 
     [Fact]

@@ -44,9 +44,9 @@ public sealed class ChangedFrameTests
             {
                 refused++;
             }
-            catch (Exception defect)
+            catch (Exception damage)
             {
-                Assert.Fail($"input {i} of seed {seed}, {Convert.ToHexString(input)}: {defect}");
+                Assert.Fail($"input {i} of seed {seed}, {Convert.ToHexString(input)}: {damage}");
             }
 
             allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;

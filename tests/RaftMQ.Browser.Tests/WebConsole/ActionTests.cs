@@ -62,7 +62,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         ConsoleCluster cluster = await shared.GetAsync();
         await cluster.SendAsync("PUT /v1/queues/once");
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/once");
-        await tab.Page.RouteAsync("**/once/messages", LoseAnswerAsync, new() { Times = 1 });
+        await tab.Page.RouteAsync("**/once/messages", LoseResponseAsync, new() { Times = 1 });
 
         await tab.ActAsync("Publish", "The change may have been made", ("Body", "paid"));
         await tab.Page.RouteAsync("**/once/messages", route => route.FulfillAsync(new() { Status = 503 }), new() { Times = 1 });
@@ -71,7 +71,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
 
         (await cluster.NumberAsync("/v1/queues/once", "published")).ShouldBe(1);
 
-        static async Task LoseAnswerAsync(IRoute route)
+        static async Task LoseResponseAsync(IRoute route)
         {
             await route.FetchAsync();
             await route.AbortAsync();

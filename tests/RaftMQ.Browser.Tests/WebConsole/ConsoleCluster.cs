@@ -54,9 +54,9 @@ public sealed class ConsoleCluster : IDisposable
         using var message = new HttpRequestMessage(new HttpMethod(parts[0]), Url(1) + parts[1]);
         message.Content = body is null ? null : JsonContent.Create(body);
         using HttpResponseMessage response = await _http.SendAsync(message);
-        string answer = await response.Content.ReadAsStringAsync();
-        response.IsSuccessStatusCode.ShouldBeTrue($"{request}: {answer}");
-        return JsonElement.Parse(answer);
+        string reply = await response.Content.ReadAsStringAsync();
+        response.IsSuccessStatusCode.ShouldBeTrue($"{request}: {reply}");
+        return JsonElement.Parse(reply);
     }
 
     /// <summary>A number in the answer to a GET.</summary>

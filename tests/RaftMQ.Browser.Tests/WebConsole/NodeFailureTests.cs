@@ -27,7 +27,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         await tab.ActAsync("Publish", "Published", ("Body", "after the failure"));
 
         _cluster.Serve.Kill(2);
-        await Expect(tab.Banner()).ToContainTextAsync(new Regex("Node 2 does not answer. What you see is from .* node 1"));
+        await Expect(tab.Banner()).ToContainTextAsync(new Regex("Node 2 does not respond. What you see is from .* node 1"));
         await tab.ShouldLookRightAsync("offline-queue");
         _cluster.Serve.Start(2);
         _cluster.Serve.Start(3);
@@ -37,7 +37,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
 
         // A node that hangs does not close its connections.
         Signals.Pause(_cluster.Serve.Process(2).Process);
-        await Expect(tab.Banner()).ToContainTextAsync("Node 2 does not answer");
+        await Expect(tab.Banner()).ToContainTextAsync("Node 2 does not respond");
         Signals.Resume(_cluster.Serve.Process(2).Process);
         await Expect(tab.Banner()).ToBeEmptyAsync();
     }

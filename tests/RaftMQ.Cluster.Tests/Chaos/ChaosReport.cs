@@ -73,7 +73,7 @@ internal sealed record EpisodeReport(
 /// <param name="Acknowledged">The number of acknowledged publishes.</param>
 /// <param name="Refused">The number of refused publishes.</param>
 /// <param name="Unknown">The number of publishes with an unknown outcome.</param>
-/// <param name="HandedOut">The number of popped messages.</param>
+/// <param name="Delivered">The number of popped messages.</param>
 internal sealed record ChaosReport(
     string Plan,
     int Seed,
@@ -86,7 +86,7 @@ internal sealed record ChaosReport(
     int Acknowledged,
     int Refused,
     int Unknown,
-    int HandedOut)
+    int Delivered)
 {
     private static readonly JsonSerializerOptions Json = new()
     {

@@ -105,7 +105,7 @@ public sealed class CutOffNodeTests
             _ => [.. others.SelectMany(other => new[] { (node, other), (other, node) })],
         };
         ways.ForEach(way => network.Cut(way.From, way.To));
-        return () => ways.ForEach(way => network.Mend(way.From, way.To));
+        return () => ways.ForEach(way => network.Heal(way.From, way.To));
     }
 
     private static async Task<bool> IsReadyAsync(NodeClient node) =>

@@ -100,7 +100,7 @@ internal static class DiskFaults
         await Eventually.TrueAsync(
             async () =>
                 (report = await testBed.Cluster[id].ReportAsync()) is not null, () =>
-                    $"node {id} does not answer\n" + testBed.Cluster.Outputs());
+                    $"node {id} does not respond\n" + testBed.Cluster.Outputs());
         return report!.Incarnation;
     }
 }

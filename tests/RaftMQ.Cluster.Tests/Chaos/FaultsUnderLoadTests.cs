@@ -102,7 +102,7 @@ public sealed class FaultsUnderLoadTests : IDisposable
                     plannedFault.ApplyAsync(testBed, Chosen(plannedFault.Target, before.Leader, followers), randomSources[i])));
         long to = Stopwatch.GetTimestamp();
         Recovery well = await Recovery.AwaitAsync(testBed, to);
-        await testBed.Accounting.Failures.UntilAnsweredAsync();
+        await testBed.Accounting.Failures.UntilRespondedAsync();
         Failure[] failed = [.. testBed.Accounting.Failures.All.Skip(failures)];
         var report = new EpisodeReport(
             episode.ToString(),

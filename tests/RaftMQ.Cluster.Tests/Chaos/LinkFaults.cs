@@ -88,7 +88,7 @@ internal static class LinkFaults
         int taken = ways.Sum(way => testBed.Network.Proxy[way.From, way.To].Taken) - before;
         foreach ((int from, int to) in ways)
         {
-            testBed.Network.Mend(from, to);
+            testBed.Network.Heal(from, to);
         }
 
         if (testBed.ChecksTiming)

@@ -77,7 +77,7 @@ internal sealed class Network : IDisposable
         }
     }
 
-    public void Mend(int from, int to)
+    public void Heal(int from, int to)
     {
         lock (_routes)
         {

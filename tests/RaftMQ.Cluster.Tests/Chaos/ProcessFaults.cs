@@ -27,7 +27,7 @@ internal static class ProcessFaults
             // that it does not extend the pause.
             Task<Report?> asked = testBed.Cluster[target].ReportAsync();
             await TestBed.WaitAsync(duration);
-            (asked.IsCompleted && await asked is not null).ShouldBeFalse("a suspended node does not answer");
+            (asked.IsCompleted && await asked is not null).ShouldBeFalse("a suspended node does not respond");
         }
         finally
         {

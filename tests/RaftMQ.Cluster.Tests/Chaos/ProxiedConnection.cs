@@ -18,7 +18,7 @@ internal sealed class ProxiedConnection(Socket dialler, Socket dialled, Link for
 
     /// <summary>
     /// The same timeout as in the nodes (RFC 5482). It closes a connection whose other side accepts
-    /// no data or does not answer keep-alive packets for this time.
+    /// no data or does not respond keep-alive packets for this time.
     /// </summary>
     private const int UserTimeoutMilliseconds = 10_000;
     private const int KeepAliveIdleSeconds = 5;

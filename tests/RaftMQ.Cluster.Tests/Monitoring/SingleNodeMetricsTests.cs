@@ -13,7 +13,7 @@ public sealed class SingleNodeMetricsTests
         RaftMqProcess process = cluster.Start(1);
         await cluster.UntilPhaseAsync(1, "uninitialised");
 
-        Answer metrics = await cluster[1].SendAsync(HttpMethod.Get, "/metrics", null, null);
+        NodeResponse metrics = await cluster[1].SendAsync(HttpMethod.Get, "/metrics", null, null);
 
         metrics.Body.ShouldContain("\nraftmq_raft_has_leader 0\n");
         metrics.Body.ShouldContain("\nraftmq_node_ready 0\n");
@@ -54,7 +54,7 @@ public sealed class SingleNodeMetricsTests
         using ServeCluster cluster = OneNode(("RAFTMQ_METRICS_ENABLED", "false"));
         NodeClient node = await cluster.StartAllAsync();
 
-        Answer metrics = await node.SendAsync(HttpMethod.Get, "/metrics", null, null);
+        NodeResponse metrics = await node.SendAsync(HttpMethod.Get, "/metrics", null, null);
 
         metrics.Status.ShouldBe(HttpStatusCode.NotFound);
         metrics.Body.ShouldContain("metrics.enabled");

@@ -57,10 +57,10 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
             await channel.BasicPublishAsync("", "from-amqp", true, new BasicProperties { Headers = headers }, default, Stop);
         }
 
-        string answer = await cluster.SendAsync(3, HttpMethod.Post, "/v1/queues/from-amqp/receive", "{}");
+        string response = await cluster.SendAsync(3, HttpMethod.Post, "/v1/queues/from-amqp/receive", "{}");
         await channel.BasicGetAsync("from-amqp", autoAck: true, Stop);
 
-        $"{JsonNode.Parse(answer)!["messages"]![0]!["headers"]!["traceparent"]}".ShouldBe($"00-{traces[0]}-{Publisher}-01");
+        $"{JsonNode.Parse(response)!["messages"]![0]!["headers"]!["traceparent"]}".ShouldBe($"00-{traces[0]}-{Publisher}-01");
         (await SpanAsync(traces[0], "publish from-amqp")).Parent.ShouldBe(Publisher);
         (await SpanAsync(traces[0], "deliver from-amqp")).Attributes["network.protocol.name"].ShouldBe("http");
         (await SpanAsync(traces[1], "deliver from-amqp")).Attributes["network.protocol.name"].ShouldBe("amqp");

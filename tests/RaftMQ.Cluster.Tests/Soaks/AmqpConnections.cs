@@ -36,7 +36,7 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
                 Interlocked.Increment(ref _opened);
                 await work(connection);
             }
-            catch (Exception failure) when (!IsDefect(failure))
+            catch (Exception failure) when (!IsInternalError(failure))
             {
                 // The client reports a lost connection with many types of exceptions.
                 string reason =
@@ -78,7 +78,7 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
     public void Dispose() => Array.ForEach(_forwarders, forwarder => forwarder.Dispose());
 
     /// <summary>Whether no fault explains a failure. It ends its client, and the test.</summary>
-    private static bool IsDefect(Exception failure) => failure switch
+    private static bool IsInternalError(Exception failure) => failure switch
     {
         ShouldAssertException or PublishException { IsReturn: true } => true,
         OperationInterruptedException { ShutdownReason: { } why } =>

@@ -96,7 +96,7 @@ public sealed class InvalidMessageTests
         Server leader = CompactedTo(3, 1, 1, 1).Elected();
         Term term = leader.Core.CurrentTerm;
         LogIndex beyond = leader.Core.Log.Last.Index.Next;
-        Message[] answers =
+        Message[] responses =
         [
             new AppendEntriesResponse(S2, S1, term, true, new LogIndex(3), LogPosition.Zero, ReadRound: 1_000, true),
             new AppendEntriesResponse(S2, S1, term, true, beyond, LogPosition.Zero, 0, true),
@@ -104,7 +104,7 @@ public sealed class InvalidMessageTests
             new InstallSnapshotResponse(S2, S1, term, At(3, 2), 0, true, 0, true),
         ];
 
-        answers.ShouldAllBe(answer => leader.Core.Receive(answer) != null);
+        responses.ShouldAllBe(response => leader.Core.Receive(response) != null);
 
         leader.Peer(S2).MatchIndex.ShouldBe(LogIndex.Zero);
         leader.Sent();

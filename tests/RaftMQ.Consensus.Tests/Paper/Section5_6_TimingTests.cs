@@ -15,7 +15,7 @@ public sealed class Section5_6_TimingTests
     public void A_leader_with_fast_answers_announces_the_shortest_timeout()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
-        RunFor(leader, 2 * WaitWindowTicks, S2, answersAfter: 0);
+        RunFor(leader, 2 * WaitWindowTicks, S2, respondsAfter: 0);
 
         Announced(leader).ShouldBe(ElectionTimeoutTicks);
         leader.Core.ElectionTimeoutTicks.ShouldBe(ElectionTimeoutTicks);
@@ -25,7 +25,7 @@ public sealed class Section5_6_TimingTests
     public void The_timeout_is_twice_the_response_time_of_a_majority_plus_a_heartbeat()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
-        RunFor(leader, WaitWindowTicks, S2, answersAfter: 8);
+        RunFor(leader, WaitWindowTicks, S2, respondsAfter: 8);
 
         Announced(leader).ShouldBe(2 * (9 + HeartbeatTicks), "eight ticks after the tick of the request");
     }
@@ -54,7 +54,7 @@ public sealed class Section5_6_TimingTests
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
         leader.Acknowledges(S2, 3, Round(leader));
-        RunFor(leader, ElectionTimeoutTicks, S2, answersAfter: 0);
+        RunFor(leader, ElectionTimeoutTicks, S2, respondsAfter: 0);
         leader.Propose();
         for (int tick = 0; tick < 9; tick++)
         {
@@ -70,10 +70,10 @@ public sealed class Section5_6_TimingTests
     public void A_long_response_time_is_forgotten_after_the_window()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
-        RunFor(leader, 20, S2, answersAfter: 8);
-        RunFor(leader, WaitWindowTicks - 30, S2, answersAfter: 0);
+        RunFor(leader, 20, S2, respondsAfter: 8);
+        RunFor(leader, WaitWindowTicks - 30, S2, respondsAfter: 0);
         Announced(leader).ShouldBe(2 * (9 + HeartbeatTicks), "the window has not ended yet");
-        RunFor(leader, WaitWindowTicks + 30, S2, answersAfter: 0);
+        RunFor(leader, WaitWindowTicks + 30, S2, respondsAfter: 0);
 
         Announced(leader).ShouldBe(ElectionTimeoutTicks);
     }
@@ -81,14 +81,14 @@ public sealed class Section5_6_TimingTests
     [Theory]
     [InlineData(1, ElectionTimeoutTicks)]
     [InlineData(2, 2 * (9 + HeartbeatTicks))]
-    public void A_long_response_time_is_forgotten_early_only_if_all_later_ones_are_much_shorter(int answersAfter, int timeout)
+    public void A_long_response_time_is_forgotten_early_only_if_all_later_ones_are_much_shorter(int respondsAfter, int timeout)
     {
         Server leader = WithRecovery(ticks: 30).Elected();
-        RunFor(leader, 20, S2, answersAfter: 8);
-        RunFor(leader, 20, S2, answersAfter: 0);
+        RunFor(leader, 20, S2, respondsAfter: 8);
+        RunFor(leader, 20, S2, respondsAfter: 0);
         leader.Core.ElectionTimeoutTicks.ShouldBe(2 * (9 + HeartbeatTicks), "the responses have not been fast for long");
 
-        RunFor(leader, 20, S2, answersAfter);
+        RunFor(leader, 20, S2, respondsAfter);
 
         leader.Core.ElectionTimeoutTicks.ShouldBe(timeout);
     }
@@ -97,8 +97,8 @@ public sealed class Section5_6_TimingTests
     public void An_absence_counts_at_most_as_one_timeout()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
-        RunFor(leader, 4 * ElectionTimeoutTicks, S3, answersAfter: 0);
-        RunFor(leader, 4 * ElectionTimeoutTicks, S2, answersAfter: 0);
+        RunFor(leader, 4 * ElectionTimeoutTicks, S3, respondsAfter: 0);
+        RunFor(leader, 4 * ElectionTimeoutTicks, S2, respondsAfter: 0);
 
         Announced(leader)
             .ShouldBe(2 * (ElectionTimeoutTicks + HeartbeatTicks), "S2 was away for four timeouts, and only S2 answers now");
@@ -108,9 +108,9 @@ public sealed class Section5_6_TimingTests
     public void An_absence_that_ends_with_a_new_connection_does_not_count()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
-        RunFor(leader, 4 * ElectionTimeoutTicks, S3, answersAfter: 0);
+        RunFor(leader, 4 * ElectionTimeoutTicks, S3, respondsAfter: 0);
         leader.Core.OnLinkUp(S2);
-        RunFor(leader, 4 * ElectionTimeoutTicks, S2, answersAfter: 0);
+        RunFor(leader, 4 * ElectionTimeoutTicks, S2, respondsAfter: 0);
 
         Announced(leader).ShouldBe(ElectionTimeoutTicks);
     }
@@ -119,16 +119,16 @@ public sealed class Section5_6_TimingTests
     public void A_wait_in_progress_keeps_the_timeout_but_does_not_extend_it()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
-        RunFor(leader, 20, S2, answersAfter: 8);
+        RunFor(leader, 20, S2, respondsAfter: 8);
         int timeout = leader.Core.ElectionTimeoutTicks;
-        RunFor(leader, (2 * WaitWindowTicks) - 35, S2, answersAfter: 0);
+        RunFor(leader, (2 * WaitWindowTicks) - 35, S2, respondsAfter: 0);
         leader.Core.ElectionTimeoutTicks.ShouldBe(timeout, "the long response time is forgotten in 15 ticks");
 
         leader.Ticks(18);
         (leader.Core.Role, leader.Core.ElectionTimeoutTicks)
             .ShouldBe((Role.Leader, timeout), "18 ticks are longer than the shortest timeout");
         leader.Ticks(timeout - 18);
-        leader.Core.Role.ShouldBe(Role.Follower, "no majority has answered for an election timeout");
+        leader.Core.Role.ShouldBe(Role.Follower, "no majority has responded for an election timeout");
     }
 
     [Fact]
@@ -177,7 +177,7 @@ public sealed class Section5_6_TimingTests
         candidate.Receive(Replicates(S2, 1, At(2, 1), 2));
         candidate.Ticks(2 * ElectionTimeoutTicks).Receive(new RequestVoteResponse(S2, S1, new Term(2), true, true));
         (candidate.Core.CurrentTerm.Value, candidate.Core.ElectionTimeoutTicks)
-            .ShouldBe((2ul, ElectionTimeoutTicks), "S2 has not answered the request for its vote yet");
+            .ShouldBe((2ul, ElectionTimeoutTicks), "S2 has not responded the request for its vote yet");
 
         candidate.Ticks(2 * ElectionTimeoutTicks);
 
@@ -211,10 +211,10 @@ public sealed class Section5_6_TimingTests
         leader.Ticks(6 * ElectionTimeoutTicks).Receive(new RequestVoteResponse(S2, S1, new Term(2), true, true))
             .Receive(new RequestVoteResponse(S2, S1, new Term(2), false, true));
         leader.Core.Role.ShouldBe(Role.Leader);
-        RunFor(leader, WaitWindowTicks / 2, S2, answersAfter: 0);
+        RunFor(leader, WaitWindowTicks / 2, S2, respondsAfter: 0);
 
         Announced(leader).ShouldBe(3 * ElectionTimeoutTicks);
-        RunFor(leader, 2 * WaitWindowTicks, S2, answersAfter: 0);
+        RunFor(leader, 2 * WaitWindowTicks, S2, respondsAfter: 0);
         Announced(leader).ShouldBe(ElectionTimeoutTicks);
     }
 
@@ -234,20 +234,20 @@ public sealed class Section5_6_TimingTests
     /// Lets time pass. One follower answers each heartbeat after a number of ticks, and all entries
     /// are durable there at once.
     /// </summary>
-    private static void RunFor(Server leader, int ticks, ServerId follower, int answersAfter)
+    private static void RunFor(Server leader, int ticks, ServerId follower, int respondsAfter)
     {
-        var answers = new Queue<(int At, ulong Round)>();
+        var responses = new Queue<(int At, ulong Round)>();
         for (int tick = 0; tick < ticks; tick++)
         {
             leader.Ticks(1);
             foreach (AppendEntries heartbeat in leader.Sent<AppendEntries>().Where(sent => sent.To == follower))
             {
-                answers.Enqueue((tick + answersAfter, heartbeat.ReadRound));
+                responses.Enqueue((tick + respondsAfter, heartbeat.ReadRound));
             }
 
-            while (answers.TryPeek(out (int At, ulong Round) answer) && answer.At <= tick)
+            while (responses.TryPeek(out (int At, ulong Round) response) && response.At <= tick)
             {
-                leader.Acknowledges(follower, leader.Core.Log.Last.Index.Value, answers.Dequeue().Round);
+                leader.Acknowledges(follower, leader.Core.Log.Last.Index.Value, responses.Dequeue().Round);
             }
         }
 

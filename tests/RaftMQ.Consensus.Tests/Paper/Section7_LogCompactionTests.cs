@@ -13,7 +13,7 @@ public sealed class Section7_LogCompactionTests
 
     private static readonly LogPosition Snapshot = At(5, 1);
 
-    private static InstallSnapshotResponse[] Answers(Server follower) => follower.Sent<InstallSnapshotResponse>();
+    private static InstallSnapshotResponse[] Responses(Server follower) => follower.Sent<InstallSnapshotResponse>();
 
     [Fact]
     public void Compaction_does_not_change_the_log_after_the_base()
@@ -110,9 +110,9 @@ public sealed class Section7_LogCompactionTests
         Server follower = WithLog(1);
 
         follower.Receive(Installs(S2, 2, Snapshot, 0, 4, number: 1));
-        Answers(follower).ShouldBeEmpty();
+        Responses(follower).ShouldBeEmpty();
         follower.DiskSaves();
-        InstallSnapshotResponse first = Answers(follower).ShouldHaveSingleItem();
+        InstallSnapshotResponse first = Responses(follower).ShouldHaveSingleItem();
         (first.Snapshot, first.NextOffset, first.IsInstalled, first.IsBusy, first.Number)
             .ShouldBe((Snapshot, 4, false, false, 1UL));
         follower.Receive(Installs(S2, 2, Snapshot, 4, 6, isLast: true, number: 2));
@@ -120,7 +120,7 @@ public sealed class Section7_LogCompactionTests
         follower.Log().ShouldBe("1", "the log changes only after the installation");
         follower.DiskInstalls(time: 77);
 
-        InstallSnapshotResponse last = Answers(follower).ShouldHaveSingleItem();
+        InstallSnapshotResponse last = Responses(follower).ShouldHaveSingleItem();
         (last.Snapshot, last.IsInstalled, last.Number).ShouldBe((Snapshot, true, 2UL));
         (follower.Core.Log.Base, follower.Core.Log.Last, follower.Core.Log.LastTime)
             .ShouldBe((Snapshot, Snapshot, new LogTime(77)));
@@ -153,8 +153,8 @@ public sealed class Section7_LogCompactionTests
 
         follower.Receive(Replicates(S3, 3, At(1, 1), 0, Entry(2, 3)));
 
-        AppendEntriesResponse answer = follower.Sent<AppendEntriesResponse>().ShouldHaveSingleItem();
-        (answer.Success, answer.MatchIndex).ShouldBe((false, LogIndex.Zero));
+        AppendEntriesResponse reply = follower.Sent<AppendEntriesResponse>().ShouldHaveSingleItem();
+        (reply.Success, reply.MatchIndex).ShouldBe((false, LogIndex.Zero));
         follower.Log().ShouldBe("1");
         follower.DiskInstalls();
         follower.Log().ShouldBe("- - - - 1");
@@ -185,8 +185,8 @@ public sealed class Section7_LogCompactionTests
 
         follower.Receive(Installs(S2, 1, At(snapshot, 1), 0, 4, number: 7));
 
-        InstallSnapshotResponse answer = Answers(follower).ShouldHaveSingleItem();
-        (answer.IsInstalled, answer.Snapshot, answer.Number).ShouldBe((true, At(snapshot, 1), 7UL), why);
+        InstallSnapshotResponse reply = Responses(follower).ShouldHaveSingleItem();
+        (reply.IsInstalled, reply.Snapshot, reply.Number).ShouldBe((true, At(snapshot, 1), 7UL), why);
         follower.Pieces.ShouldBeEmpty();
         follower.Log().ShouldBe("1 1 1 1 1 1");
     }
@@ -200,13 +200,13 @@ public sealed class Section7_LogCompactionTests
         follower.Receive(Replicates(S2, 1, At(1, 1), 0, Entry(2, 1), Entry(3, 1)));
 
         follower.Receive(Installs(S2, 1, At(3, 1), 0, 4));
-        Answers(follower).ShouldBeEmpty();
+        Responses(follower).ShouldBeEmpty();
         follower.Receive(Installs(S2, 1, At(3, 1), 0, 0));
-        Answers(follower).ShouldHaveSingleItem().IsInstalled
+        Responses(follower).ShouldHaveSingleItem().IsInstalled
             .ShouldBeFalse("a heartbeat is answered at once with the last durable entry");
 
         follower.CompleteDisk();
-        Answers(follower).ShouldHaveSingleItem().IsInstalled.ShouldBeTrue();
+        Responses(follower).ShouldHaveSingleItem().IsInstalled.ShouldBeTrue();
     }
 
     [Fact]
@@ -221,10 +221,10 @@ public sealed class Section7_LogCompactionTests
         follower.Receive(Installs(S2, 2, At(4, 1), 0, 4));
 
         follower.Pieces.ShouldBeEmpty();
-        Answers(follower).Select(answer => (answer.Snapshot.Index.Value, answer.NextOffset))
+        Responses(follower).Select(reply => (reply.Snapshot.Index.Value, reply.NextOffset))
             .ShouldBe([(9UL, 0L), (5UL, 4L), (5UL, 4L), (4UL, 0L)]);
         follower.Receive(Installs(S3, 3, Snapshot, 4, 4));
-        Answers(follower).ShouldHaveSingleItem().NextOffset.ShouldBe(0, "another leader's snapshot has different bytes");
+        Responses(follower).ShouldHaveSingleItem().NextOffset.ShouldBe(0, "another leader's snapshot has different bytes");
     }
 
     [Fact]
@@ -237,32 +237,32 @@ public sealed class Section7_LogCompactionTests
         follower.Core.OnSnapshotPieceSaved(earlier);
         follower.Receive(Installs(S2, 2, At(9, 1), 4, 4));
         follower.Pieces.ShouldHaveSingleItem().Snapshot.ShouldBe(At(9, 1));
-        Answers(follower).ShouldHaveSingleItem().IsBusy.ShouldBeTrue("the disk is still writing the first piece");
+        Responses(follower).ShouldHaveSingleItem().IsBusy.ShouldBeTrue("the disk is still writing the first piece");
 
         follower.DiskSaves();
-        Answers(follower).ShouldHaveSingleItem().NextOffset.ShouldBe(4);
+        Responses(follower).ShouldHaveSingleItem().NextOffset.ShouldBe(4);
     }
 
     [Fact]
     public void A_heartbeat_of_a_transfer_is_answered_at_once()
     {
         Server follower = WithLog(1).Receive(Installs(S2, 2, Snapshot, 0, 0, number: 1, round: 3));
-        InstallSnapshotResponse unknown = Answers(follower).ShouldHaveSingleItem();
+        InstallSnapshotResponse unknown = Responses(follower).ShouldHaveSingleItem();
         (unknown.NextOffset, unknown.IsBusy, unknown.ReadRound).ShouldBe((0, false, 3UL));
 
         follower.Receive(Installs(S2, 2, Snapshot, 0, 4, number: 2))
             .Receive(Installs(S2, 2, Snapshot, 0, 0, number: 3, round: 4));
-        InstallSnapshotResponse writing = Answers(follower).ShouldHaveSingleItem();
+        InstallSnapshotResponse writing = Responses(follower).ShouldHaveSingleItem();
         (writing.NextOffset, writing.IsBusy, writing.ReadRound).ShouldBe((0, true, 4UL));
 
         follower.DiskSaves();
-        InstallSnapshotResponse saved = Answers(follower).ShouldHaveSingleItem();
+        InstallSnapshotResponse saved = Responses(follower).ShouldHaveSingleItem();
         (saved.NextOffset, saved.IsBusy, saved.ReadRound, saved.Number)
             .ShouldBe((4, false, 4UL, 3UL), "a late answer refers to the latest message");
 
         follower.Receive(Installs(S2, 2, At(9, 1), 0, 0));
         follower.Receive(Installs(S2, 2, Snapshot, 4, 0, number: 4));
-        Answers(follower)[^1].NextOffset.ShouldBe(4, "a heartbeat never starts a transfer");
+        Responses(follower)[^1].NextOffset.ShouldBe(4, "a heartbeat never starts a transfer");
         follower.Pieces.ShouldBeEmpty();
     }
 
@@ -292,10 +292,10 @@ public sealed class Section7_LogCompactionTests
         follower.DiskIsHeld = true;
 
         follower.Receive(Installs(S2, 5, Snapshot, 0, 0));
-        Answers(follower).ShouldBeEmpty();
+        Responses(follower).ShouldBeEmpty();
 
         follower.CompleteDisk();
-        Answers(follower).ShouldHaveSingleItem().Term.ShouldBe(new Term(5));
+        Responses(follower).ShouldHaveSingleItem().Term.ShouldBe(new Term(5));
     }
 
     [Fact]
@@ -329,7 +329,7 @@ public sealed class Section7_LogCompactionTests
             new AppendEntriesResponse(S1, S2, new Term(1), false, LogIndex.Zero, LogPosition.Zero, 0, true),
             "the answer only confirms the heartbeat");
         follower.Receive(Installs(S2, 1, At(3, 1), 0, 4));
-        Answers(follower).ShouldHaveSingleItem().IsInstalled.ShouldBeFalse("the log is about to be replaced");
+        Responses(follower).ShouldHaveSingleItem().IsInstalled.ShouldBeFalse("the log is about to be replaced");
         follower.Receive(new TimeoutNow(S2, S1, new Term(1)));
         follower.Ticks(10 * ElectionTimeoutTicks);
 
@@ -340,7 +340,7 @@ public sealed class Section7_LogCompactionTests
         follower.DiskInstalls();
         (follower.Core.CurrentTerm, follower.Log())
             .ShouldBe((new Term(2), "- - - - 1"), "committed entries stay committed under a new leader");
-        Answers(follower).ShouldBeEmpty("its leader has been replaced");
+        Responses(follower).ShouldBeEmpty("its leader has been replaced");
         follower.Ticks(2 * ElectionTimeoutTicks).Core.Role.ShouldBe(Role.Candidate);
     }
 
@@ -379,7 +379,7 @@ public sealed class Section7_LogCompactionTests
         follower.Sent();
 
         follower.DiskRefuses();
-        InstallSnapshotResponse refused = Answers(follower).ShouldHaveSingleItem();
+        InstallSnapshotResponse refused = Responses(follower).ShouldHaveSingleItem();
         (refused.NextOffset, refused.IsBusy, refused.IsInstalled, follower.Core.IsInstallingSnapshot)
             .ShouldBe((0, true, false, false));
         follower.Receive(Installs(S2, 2, Snapshot, 0, 4));
@@ -447,7 +447,7 @@ public sealed class Section7_LogCompactionTests
             InstallSnapshot piece = leader.OwnerLoads(SnapshotBytes).Sent<InstallSnapshot>().ShouldHaveSingleItem();
             (piece.To, piece.Snapshot, piece.Offset, piece.IsLast).ShouldBe((S3, At(7, 1), offset, offset == 8));
             leader.SnapshotLoads.ShouldBeEmpty("only one piece may be unanswered");
-            leader.Answers(S3, At(7, 1), offset + piece.Data.Length, piece.Number, isInstalled: piece.IsLast);
+            leader.Responds(S3, At(7, 1), offset + piece.Data.Length, piece.Number, isInstalled: piece.IsLast);
         }
 
         AppendEntries next = leader.Sent<AppendEntries>().ShouldHaveSingleItem();
@@ -467,10 +467,10 @@ public sealed class Section7_LogCompactionTests
 
         leader.Compacts(8, 8);
         leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
-        leader.Answers(S3, Snapshot, 4, first.Number);
+        leader.Responds(S3, Snapshot, 4, first.Number);
         leader.SnapshotLoads.Peek().ShouldBe(new SnapshotLoad(S3, Snapshot, 4, PieceBytes));
         InstallSnapshot second = leader.OwnerLoads(8).Sent<InstallSnapshot>().ShouldHaveSingleItem();
-        leader.Answers(S3, Snapshot, 8, second.Number, isInstalled: true);
+        leader.Responds(S3, Snapshot, 8, second.Number, isInstalled: true);
 
         leader.SnapshotLoads.ShouldHaveSingleItem().ShouldBe(new SnapshotLoad(S3, At(8, 2), 0, PieceBytes));
         (leader.Peer(S3).Mode, leader.Peer(S3).MatchIndex).ShouldBe((PeerMode.Snapshot, Snapshot.Index));
@@ -492,15 +492,15 @@ public sealed class Section7_LogCompactionTests
         (heartbeat.Snapshot, heartbeat.Offset, heartbeat.IsPiece, heartbeat.ReadRound)
             .ShouldBe((Snapshot, 0, false, 2UL), "every heartbeat starts a round, to measure the response time");
 
-        leader.Ticks((2 * ElectionTimeoutTicks) - HeartbeatTicks - 1).Core.Role.ShouldBe(Role.Follower, "no server has answered");
-        Server answered = LeaderWithCompactedLog();
-        NeedsEntry2(answered);
+        leader.Ticks((2 * ElectionTimeoutTicks) - HeartbeatTicks - 1).Core.Role.ShouldBe(Role.Follower, "no server has responded");
+        Server responded = LeaderWithCompactedLog();
+        NeedsEntry2(responded);
         for (int i = 0; i < 10; i++)
         {
-            answered.Ticks(ElectionTimeoutTicks - 1).Answers(S3, Snapshot, 0, 0);
+            responded.Ticks(ElectionTimeoutTicks - 1).Responds(S3, Snapshot, 0, 0);
         }
 
-        answered.Core.Role.ShouldBe(Role.Leader, "answers of a transfer keep the leader in office");
+        responded.Core.Role.ShouldBe(Role.Leader, "answers of a transfer keep the leader in office");
     }
 
     [Fact]
@@ -525,11 +525,11 @@ public sealed class Section7_LogCompactionTests
         ulong piece = leader.OwnerLoads(SnapshotBytes).Sent<InstallSnapshot>().ShouldHaveSingleItem().Number;
         ulong after = leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>().ShouldHaveSingleItem().Number;
 
-        leader.Answers(S3, Snapshot, 0, before);
+        leader.Responds(S3, Snapshot, 0, before);
         leader.SnapshotLoads.ShouldBeEmpty("the answer is older than the piece");
-        leader.Answers(S3, Snapshot, 0, after, isBusy: true);
+        leader.Responds(S3, Snapshot, 0, after, isBusy: true);
         leader.SnapshotLoads.ShouldBeEmpty("the disk is writing it");
-        leader.Answers(S3, Snapshot, 0, after);
+        leader.Responds(S3, Snapshot, 0, after);
         leader.SnapshotLoads.ShouldHaveSingleItem().Offset.ShouldBe(0);
 
         (before, piece, after).ShouldBe((1UL, 2UL, 3UL));
@@ -545,9 +545,9 @@ public sealed class Section7_LogCompactionTests
         leader.Core.OnLinkUp(S3);
         InstallSnapshot[] sent = leader.Sent<InstallSnapshot>();
         sent[^1].IsPiece.ShouldBeFalse("a new connection causes a heartbeat at once");
-        leader.Answers(S3, Snapshot, 4, sent[^1].Number);
+        leader.Responds(S3, Snapshot, 4, sent[^1].Number);
         leader.SnapshotLoads.Peek().Offset.ShouldBe(4);
-        leader.Answers(S3, Snapshot, 0, sent[0].Number);
+        leader.Responds(S3, Snapshot, 0, sent[0].Number);
         leader.SnapshotLoads.ShouldHaveSingleItem();
 
         leader.OwnerLoads(SnapshotBytes).Sent<InstallSnapshot>().ShouldHaveSingleItem().Offset.ShouldBe(4);
@@ -561,7 +561,7 @@ public sealed class Section7_LogCompactionTests
         leader.OwnerLoads(SnapshotBytes);
         ulong asked = leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>()[^1].Number;
 
-        leader.Answers(S3, Snapshot, 100, asked);
+        leader.Responds(S3, Snapshot, 100, asked);
 
         leader.SnapshotLoads.ShouldHaveSingleItem().Offset.ShouldBe(0);
         Server follower = WithLog(1).Receive(Installs(S2, 2, Snapshot, 0, 4, number: 1)).DiskSaves()
@@ -578,10 +578,10 @@ public sealed class Section7_LogCompactionTests
         Server leader = LeaderWithCompactedLog();
         NeedsEntry2(leader);
         ulong piece = leader.OwnerLoads(SnapshotBytes).Sent<InstallSnapshot>().ShouldHaveSingleItem().Number;
-        leader.Answers(S3, Snapshot, 4, piece).Compacts(7, 7).OwnerLoads(SnapshotBytes);
+        leader.Responds(S3, Snapshot, 4, piece).Compacts(7, 7).OwnerLoads(SnapshotBytes);
         ulong heartbeat = leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>()[^1].Number;
 
-        leader.Answers(S3, Snapshot, 0, heartbeat);
+        leader.Responds(S3, Snapshot, 0, heartbeat);
 
         leader.SnapshotLoads.ShouldHaveSingleItem().ShouldBe(new SnapshotLoad(S3, At(7, 1), 0, PieceBytes));
     }
@@ -610,10 +610,10 @@ public sealed class Section7_LogCompactionTests
         Server leader = LeaderWithCompactedLog();
         NeedsEntry2(leader);
         ulong piece = leader.OwnerLoads(SnapshotBytes).Sent<InstallSnapshot>().ShouldHaveSingleItem().Number;
-        leader.Answers(S3, Snapshot, 4, piece);
+        leader.Responds(S3, Snapshot, 4, piece);
         SnapshotLoad early = leader.SnapshotLoads.Dequeue();
         ulong heartbeat = leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>()[^1].Number;
-        leader.Answers(S3, Snapshot, 0, heartbeat);
+        leader.Responds(S3, Snapshot, 0, heartbeat);
 
         leader.Core.OnSnapshotLoaded(early, new byte[4], isLast: false);
         leader.Core.OnSnapshotGone(early);
@@ -639,7 +639,7 @@ public sealed class Section7_LogCompactionTests
         InstallSnapshot heartbeat = leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>().ShouldHaveSingleItem();
         (heartbeat.IsPiece, heartbeat.Snapshot).ShouldBe((false, At(7, 1)));
 
-        leader.Answers(S3, At(7, 1), 0, heartbeat.Number);
+        leader.Responds(S3, At(7, 1), 0, heartbeat.Number);
         leader.Core.SnapshotsUnderWay().ShouldBe([At(7, 1)]);
         leader.SnapshotLoads.ShouldHaveSingleItem().Snapshot.ShouldBe(At(7, 1));
     }
@@ -653,7 +653,7 @@ public sealed class Section7_LogCompactionTests
         leader.Core.OnSnapshotSaved(At(7, 1));
         WaitWithMajority(leader, (50 * ElectionTimeoutTicks) - 1 - HeartbeatTicks);
 
-        leader.Answers(S3, Snapshot, 4, leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>()[^1].Number);
+        leader.Responds(S3, Snapshot, 4, leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>()[^1].Number);
         WaitWithMajority(leader, (50 * ElectionTimeoutTicks) - 1);
 
         leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
@@ -741,7 +741,7 @@ public sealed class Section7_LogCompactionTests
         {
             ulong number = leader.OwnerLoads(bytes).Sent<InstallSnapshot>().Single(sent => sent.IsPiece).Number;
             WaitWithMajority(leader, transferTicks / pieces);
-            leader.Answers(S3, Snapshot, piece * PieceBytes, number);
+            leader.Responds(S3, Snapshot, piece * PieceBytes, number);
         }
 
         ulong last = leader.OwnerLoads(bytes).Sent<InstallSnapshot>().Single(sent => sent.IsPiece).Number;
@@ -751,7 +751,7 @@ public sealed class Section7_LogCompactionTests
             leader.Core.OnSnapshotSaved(At(7, 1));
         }
 
-        leader.Answers(S3, Snapshot, bytes, last, isInstalled: true);
+        leader.Responds(S3, Snapshot, bytes, last, isInstalled: true);
         leader.Peer(S3).Mode.ShouldBe(PeerMode.Replicate);
         return leader;
     }

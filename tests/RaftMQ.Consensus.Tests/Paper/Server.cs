@@ -63,7 +63,7 @@ internal sealed class Server
     /// <summary>Pieces of snapshots that the disk has not written yet.</summary>
     public Queue<SnapshotPiece> Pieces { get; } = new();
 
-    /// <summary>Requests for pieces of snapshots that the owner has not answered yet.</summary>
+    /// <summary>Requests for pieces of snapshots that the owner has not responded yet.</summary>
     public Queue<SnapshotLoad> SnapshotLoads { get; } = new();
 
     /// <summary>Requests for log entries.</summary>
@@ -109,7 +109,7 @@ internal sealed class Server
     public static Server OfFiveCompactedTo(int compacted, params ulong[] terms) =>
         new(5, terms, new HardState(new Term(terms[^1]), null), compacted);
 
-    public static ServerId Id(uint number) => new(new NodeId(number), number);
+    public static ServerId Id(uint id) => new(new NodeId(id), id);
 
     public static LogPosition At(ulong index, ulong term) => new(new LogIndex(index), new Term(term));
 
@@ -200,7 +200,7 @@ internal sealed class Server
         return this;
     }
 
-    public Server Answers(
+    public Server Responds(
         ServerId follower, LogPosition snapshot, long nextOffset, ulong number, bool isInstalled = false, bool isBusy = false,
         ulong round = 0) =>
         Receive(new InstallSnapshotResponse(

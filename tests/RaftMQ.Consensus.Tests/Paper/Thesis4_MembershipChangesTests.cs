@@ -261,7 +261,7 @@ public sealed class Thesis4_MembershipChangesTests
             .ShouldAllBe(append => append.LeaderCommit == new LogIndex(joint + 1));
         leader.Ticks(1);
         leader.Core.Peers.Select(peer => peer.Server)
-            .ShouldBe([S3, S4, S5], "S2 knows that its removal is committed, S3 has not answered yet");
+            .ShouldBe([S3, S4, S5], "S2 knows that its removal is committed, S3 has not responded yet");
 
         for (int i = 0; i < 11 * ElectionTimeoutTicks; i++)
         {
@@ -475,13 +475,13 @@ public sealed class Thesis4_MembershipChangesTests
         leader.Acknowledges(S2, 3);
         AddLearner(leader, S4);
         leader.Acknowledges(S4, 1);
-        var answers = new Queue<ulong>();
+        var responses = new Queue<ulong>();
         for (int tick = 0; tick < 10 * WayThereAndBack; tick++)
         {
             ulong last = leader.Propose().Position.Index.Value;
             leader.Acknowledges(S2, last);
-            answers.Enqueue(last);
-            leader.Acknowledges(S4, answers.Count > WayThereAndBack ? answers.Dequeue() : 1).Ticks(1);
+            responses.Enqueue(last);
+            leader.Acknowledges(S4, responses.Count > WayThereAndBack ? responses.Dequeue() : 1).Ticks(1);
         }
 
         leader.Peer(S4).LongestRoundTicks
@@ -525,7 +525,7 @@ public sealed class Thesis4_MembershipChangesTests
         AddLearner(leader, S5);
         leader.Acknowledges(S2, 5).Acknowledges(S3, 5);
 
-        // S4 and S5 have answered. Each test decides how many entries they have.
+        // S4 and S5 have responded. Each test decides how many entries they have.
         leader.Acknowledges(S4, 1).Acknowledges(S5, 1);
         leader.Core.ProposeMembership(default, leader.Core.Membership!.Joint([S4, S5], [S2.Node, S3.Node])).Outcome
             .ShouldBe(ProposeOutcome.Proposed);

@@ -162,7 +162,7 @@ public sealed class ThesisExtensionTests
         Server leader = WithLog(1, 1).Elected();
         leader.Receive(
             new AppendEntriesResponse(S3, S1, new Term(2), true, new LogIndex(3), LogPosition.Zero, 0, AcceptsPublishes: false));
-        leader.Core.MajorityAcceptsPublishes.ShouldBeTrue("S2 has not answered yet");
+        leader.Core.MajorityAcceptsPublishes.ShouldBeTrue("S2 has not responded yet");
 
         for (int i = 0; i < ElectionTimeoutTicks; i++)
         {

@@ -1,6 +1,8 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Entries;
 
@@ -21,7 +23,7 @@ public sealed class EntryFormatTests
             MustRoute = true,
             VirtualHost = 7,
         },
-        new Take(Name, 1_000, 1)
+        new Receive(Name, 1_000, 1)
         {
             MaxBytes = long.MaxValue,
             RemoveAtDeadline = true,
@@ -30,23 +32,23 @@ public sealed class EntryFormatTests
         new Settle(
             9,
             SettleOutcome.Fail,
-            ReceiptList.Of(new Receipt(Position.Of(0, 5), 1), new Receipt(Position.Of(15, 1), Message.MaxHandOuts)))
+            ReceiptList.Of(new Receipt(Position.Of(0, 5), 1), new Receipt(Position.Of(15, 1), Message.MaxDeliveryCount)))
         {
             DelayMs = 0,
         },
-        new Subscribe(Name, 1, 2, Subscribe.MaxCredit) { Priority = 255, Exclusive = true, User = 3 },
-        new Credit(3, 4),
+        new Subscribe(Name, 1, 2, Subscribe.MaxPrefetch) { Priority = 255, Exclusive = true, User = 3 },
+        new SetPrefetch(3, 4),
         new Cancel(5, true),
         new EndSession(6, true),
         new DeclareQueue(Name, new QueueSettings { TimeToLiveMs = 0, AutoDelete = true, MaxFailures = 0, RetryFactor = 3 }, 8),
         new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.TimeToLiveMs, null).Set(QueueSetting.MaxFailures, 1), 9),
         new DeleteQueue(Name, 10) { IfEmpty = true },
-        new PurgeQueue(Name, 11) { Number = 12, Below = 13 },
-        new RedriveQueue(Name, 14) { Number = 15, Below = 16 },
+        new PurgeQueue(Name, 11) { QueueId = 12, Below = 13 },
+        new RedriveQueue(Name, 14) { QueueId = 15, Below = 16 },
         new ChangeLimits(LimitChanges.To(new EngineLimits { MaxQueues = 17, MaxBytes = 18 })),
         new ChangeVirtualHostLimits(19, ResourceLimits.None.With(Resource.Queues, 0).With(Resource.Connections, null)),
         new DeleteVirtualHost(Utf8Text.Of("shop")) { IfEmpty = true },
-        new Take(Name, 1, 0) { Consumer = 20, User = ulong.MaxValue },
+        new Receive(Name, 1, 0) { Consumer = 20, User = ulong.MaxValue },
     ];
 
     [Fact]
@@ -74,7 +76,7 @@ public sealed class EntryFormatTests
             Request.Encode(TestEngine.Message("a", "first")),
             Request.Encode(TestEngine.Message("a", "second"), "key"u8));
 
-        engine.Take("a", max: 2);
+        engine.Receive("a", max: 2);
 
         engine.Delivered().ShouldBe(["first", "second"]);
     }
@@ -105,19 +107,19 @@ public sealed class EntryFormatTests
     [Fact]
     public void Fields_outside_their_limits_are_not_written()
     {
-        Should.Throw<ArgumentException>(() => Request.Encode(new Take(Name, 0, 1)));
-        Should.Throw<ArgumentException>(() => Request.Encode(new Take(Name, 1, 0)), "a take without a deadline needs a consumer");
+        Should.Throw<ArgumentException>(() => Request.Encode(new Receive(Name, 0, 1)));
+        Should.Throw<ArgumentException>(() => Request.Encode(new Receive(Name, 1, 0)), "a take without a deadline needs a consumer");
         Should.Throw<ArgumentException>(() =>
             Request.Encode(new Settle(1, SettleOutcome.Extend, ReceiptList.Of(new Receipt(1, 1)))));
-        Should.Throw<ArgumentException>(() => Request.Encode(new Credit(1, 1), "key"u8));
-        Should.Throw<ArgumentException>(() => BatchWriter.Alone(new Credit(1, 1)));
+        Should.Throw<ArgumentException>(() => Request.Encode(new SetPrefetch(1, 1), "key"u8));
+        Should.Throw<ArgumentException>(() => BatchWriter.Alone(new SetPrefetch(1, 1)));
     }
 
     [Fact]
     public void A_batch_takes_requests_up_to_its_limits_and_a_larger_one_alone()
     {
         byte[] large = Request.Encode(new Publish(MessageContent.For(Name, new byte[BatchWriter.DefaultMaxBytes])));
-        byte[] small = Request.Encode(new Credit(1, 1));
+        byte[] small = Request.Encode(new SetPrefetch(1, 1));
         var writer = new BatchWriter();
 
         writer.TryAdd(large).ShouldBeTrue();

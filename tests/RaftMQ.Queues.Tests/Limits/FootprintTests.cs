@@ -102,11 +102,11 @@ public sealed class FootprintTests
         Send(consumers, i => Request.Encode(new Subscribe(Name(i % queues), (uint)i + 1, (uint)i + 1, 0)));
         Send(messages, i => Request.Encode(
             new Publish(MessageContent.For(Name(i % queues), new byte[100])), i < keys ? BitConverter.GetBytes(i) : default));
-        Send(held / RequestsPerBatch, _ => Request.Encode(new Take(Name(0), RequestsPerBatch, 60_000)));
+        Send(held / RequestsPerBatch, _ => Request.Encode(new Receive(Name(0), RequestsPerBatch, 60_000)));
 
         // The engine keeps the last results, which are large after many deliveries.
         _results = new EngineResults();
-        Send(1, _ => Request.Encode(new Credit(1, 1)));
+        Send(1, _ => Request.Encode(new SetPrefetch(1, 1)));
     }
 
     private static QueueName Name(int i) => QueueName.Of($"a usual name {i}");

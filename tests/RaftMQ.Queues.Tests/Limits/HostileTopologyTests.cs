@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation;
@@ -69,7 +70,7 @@ public sealed class HostileTopologyTests
         RequireHeapBelowLimit(seed);
 
         // A delivered message takes more memory than a ready one, and deliveries are never refused.
-        SendAll([.. topology.Queues.Select(queue => (IOperation)new Take(queue, Take.HighestMaxMessages, 60_000))]);
+        SendAll([.. topology.Queues.Select(queue => (IOperation)new Receive(queue, Receive.HighestMaxMessages, 60_000))]);
         _results.Requests.ShouldAllBe(result => result.Refusal == Refusal.None);
         RequireHeapBelowLimit(seed);
     }

@@ -1,6 +1,8 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
@@ -21,7 +23,7 @@ public sealed class MemoryLimitTests
 
         (refused.Refusal, refused.Resource, refused.Limit).ShouldBe((Refusal.LimitReached, Resource.MemoryBytes, LimitBytes));
         _test.Engine.MemoryBytes.ShouldBeInRange(LimitBytes * 8 / 10, LimitBytes * 9 / 10);
-        _test.Settle(_test.Take("jobs")[0], SettleOutcome.Accept);
+        _test.Settle(_test.Receive("jobs")[0], SettleOutcome.Accept);
         _test.Publish("jobs", "one more").Refusal.ShouldBe(Refusal.None);
     }
 
@@ -55,9 +57,9 @@ public sealed class MemoryLimitTests
         SetLimit(LimitBytes / 2);
         long before = _test.Engine.MemoryBytes;
 
-        _test.Subscribe("jobs", consumer: 1, credit: 20);
+        _test.Subscribe("jobs", consumer: 1, prefetch: 20);
         Delivery[] delivered = [.. _test.Results.Deliveries];
-        delivered = [.. delivered, .. _test.Take("jobs", max: 20, key: "receive")];
+        delivered = [.. delivered, .. _test.Receive("jobs", max: 20, key: "receive")];
         Array.ForEach(delivered, delivery => _test.Settle(delivery, SettleOutcome.Accept).ShouldBe(SettleResult.Done));
 
         delivered.Length.ShouldBe(40);
@@ -83,7 +85,7 @@ public sealed class MemoryLimitTests
         _test.Declare("dead");
         _test.Declare("jobs", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("dead") });
         Fill("jobs");
-        Delivery[] two = _test.Take("jobs", max: 2);
+        Delivery[] two = _test.Receive("jobs", max: 2);
 
         _test.Settle(two[0], SettleOutcome.Reject);
         var accept = new Settle(two[1].Queue, SettleOutcome.Accept, ReceiptList.Of(TestEngine.ReceiptOf(two[1])));
@@ -106,7 +108,7 @@ public sealed class MemoryLimitTests
         SetLimit(LimitBytes);
         _test.Wait(1_000);
 
-        Delivery[] letters = _test.Take("dead", max: 5);
+        Delivery[] letters = _test.Receive("dead", max: 5);
         letters.Select(letter => _test.BodyOf(letter.Message)).ShouldBe(["first", "second"]);
         letters.ShouldAllBe(letter => letter.Origin!.Deaths[0].Reason == DeathReason.Expired);
     }
@@ -134,12 +136,12 @@ public sealed class MemoryLimitTests
         _test.Declare("retry", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("work"), TimeToLiveMs = 100 });
         Fill("work");
 
-        Array.ForEach(_test.Take("work", max: 1_000), delivery => _test.Settle(delivery, SettleOutcome.Reject));
+        Array.ForEach(_test.Receive("work", max: 1_000), delivery => _test.Settle(delivery, SettleOutcome.Reject));
         _test.Queue("work").Delayed.ShouldBePositive();
         for (int second = 0; second < 100; second++)
         {
             _test.Wait(1_000);
-            Array.ForEach(_test.Take("work", max: 1_000), delivery => _test.Settle(delivery, SettleOutcome.Accept));
+            Array.ForEach(_test.Receive("work", max: 1_000), delivery => _test.Settle(delivery, SettleOutcome.Accept));
         }
 
         _test.Engine.MessageCount.ShouldBe(0);
@@ -172,7 +174,7 @@ public sealed class MemoryLimitTests
         }
 
         (sizes[1] - sizes[0]).ShouldBeLessThan(sizes[0] - empty);
-        _test.Take("jobs", max: 3).Select(delivery =>
+        _test.Receive("jobs", max: 3).Select(delivery =>
         {
             _test.Settle(delivery, SettleOutcome.Accept);
             return _test.Engine.MemoryBytes;

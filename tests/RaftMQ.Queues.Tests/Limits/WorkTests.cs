@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
@@ -167,7 +168,7 @@ public sealed class WorkTests
         uint jobs = _test.Declare("jobs", QueueSettings.Default with { DeadLetters = target });
         _test.DoTogether([.. Enumerable.Range(0, 5).Select(i => Request.Encode(TestEngine.Message("jobs", $"{i}")))]);
         Set(EngineLimit.MaxWorkPerEntry, 4_000);
-        Receipt[] receipts = [.. _test.Take("jobs", max: 5).Select(delivery => TestEngine.ReceiptOf(delivery))];
+        Receipt[] receipts = [.. _test.Receive("jobs", max: 5).Select(delivery => TestEngine.ReceiptOf(delivery))];
 
         _test.Do(new Settle(jobs, SettleOutcome.Reject, ReceiptList.Of(receipts)));
         (_test.Queue("q19").Ready, _test.Queue("jobs").Delayed).ShouldBe((2, 3));
@@ -175,7 +176,7 @@ public sealed class WorkTests
         _test.Queue("q19").Ready.ShouldBe(4);
         _test.Wait(1);
 
-        _test.Take("q19", max: 5).Select(letter => _test.BodyOf(letter.Message)).ShouldBe(["0", "1", "2", "3", "4"]);
+        _test.Receive("q19", max: 5).Select(letter => _test.BodyOf(letter.Message)).ShouldBe(["0", "1", "2", "3", "4"]);
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class WrappingCounterTests
 
     [Theory]
     [InlineData(1_048_575, 1_048_576)]
-    [InlineData(Message.MaxHandOuts, 1)]
+    [InlineData(Message.MaxDeliveryCount, 1)]
     public void A_message_is_delivered_however_often_it_was_requeued(int before, int next)
     {
         Do(TestEngine.Message("jobs", "m"));
@@ -30,13 +30,13 @@ public sealed class WrappingCounterTests
         queue.Messages.Remove(stored);
         queue.Messages.AddReady(stored.Position, stored.Message.Restored(before, 0));
 
-        Do(new Take(Jobs, 1, 1_000));
+        Do(new Receive(Jobs, 1, 1_000));
 
         Message message = _results.Deliveries.ShouldHaveSingleItem().Message;
-        (message.HandOuts, message.Entry, message.PublishedMs).ShouldBe((next, stored.Message.Entry, stored.Message.PublishedMs));
+        (message.DeliveryCount, message.Entry, message.PublishedMs).ShouldBe((next, stored.Message.Entry, stored.Message.PublishedMs));
         RequireSnapshot();
         Do(new Settle(
-            queue.Number, SettleOutcome.Accept, ReceiptList.Of(new(stored.Position, before), new(stored.Position, next))));
+            queue.Id, SettleOutcome.Accept, ReceiptList.Of(new(stored.Position, before), new(stored.Position, next))));
         _results.Settled.ShouldBe([SettleResult.Stale, SettleResult.Done]);
     }
 
@@ -45,7 +45,7 @@ public sealed class WrappingCounterTests
     {
         Do(new Bind(0, Utf8Text.Of("amq.fanout"), Utf8Text.Of("jobs"), default));
         EngineState state = _engine.State;
-        state.Queues.NextNumber = state.VirtualHosts.NextNumber = uint.MaxValue;
+        state.Queues.NextId = state.VirtualHosts.NextId = uint.MaxValue;
         state.Topology.NextExchange = state.Topology.NextBinding = uint.MaxValue;
 
         (uint, uint, uint)[] numbers = [.. "ab".Select(letter => (

@@ -45,7 +45,7 @@ internal sealed class Comparison
     public ModelResults? Apply(HistoryStep step)
     {
         NowMs += step.WaitMs;
-        ulong last = Model.Runs.Find(run => run.Number == step.Run).LastBatch;
+        ulong last = Model.Runs.Find(run => run.Id == step.Run).LastBatch;
         long number = step.Run == 0 ? 0 : (long)last + 1 + step.Offset;
         if (step.Run != 0 && number < 1)
         {
@@ -140,7 +140,7 @@ internal sealed class Comparison
     {
         uint[] before = _ready;
         _ready = [.. Model.Queues
-            .Where(queue => queue.HeldBy(0).Any() || queue.HeldBy(Holder.Isolated).Any()).Select(queue => queue.Number)];
+            .Where(queue => queue.HeldBy(0).Any() || queue.HeldBy(Holder.Isolated).Any()).Select(queue => queue.Id)];
         SameItems("queues with messages for takes that are not reported", _ready.Except(before).Except(_results.ReadyQueues), []);
     }
 
@@ -168,8 +168,8 @@ internal sealed class Comparison
             ILookup<uint, long> uses = Model.Shared.Uses(resource).ToLookup(use => use.VirtualHost, use => use.Amount);
             SameItems(
                 $"{resource} of the virtual hosts",
-                engine.VirtualHosts().Select(host => engine.Used(host.Number, resource)),
-                engine.VirtualHosts().Select(host => uses[host.Number].Sum()));
+                engine.VirtualHosts().Select(host => engine.Used(host.Id, resource)),
+                engine.VirtualHosts().Select(host => uses[host.Id].Sum()));
         }
     }
 
@@ -199,7 +199,7 @@ internal sealed class Comparison
         var published = new List<RequestResult>();
         foreach (byte[] request in step.Requests.Take(expected.IsSkipped ? int.MaxValue : expected.Requests.Count))
         {
-            ulong last = _unpacked.LastRunOf(Model.Runs.Find(run => run.Number == step.Run).Node)?.LastBatch ?? 0;
+            ulong last = _unpacked.LastRunOf(Model.Runs.Find(run => run.Id == step.Run).Node)?.LastBatch ?? 0;
             ulong number = step.Run == 0 ? 0 : expected.IsSkipped ? last + 2 : last + 1;
             _unpacked.Apply(
                 new CommittedEntry(++_unpackedIndex, NowMs, HistoryStep.Pack(_writer, [request], step.Run, number)),
@@ -253,7 +253,7 @@ internal sealed class Comparison
     private static ModelDelivery ToModel(Delivery delivery) => new(delivery.Queue, ModelMessage.Of(delivery));
 
     private QueueInfo ToInfo(ModelQueue queue) =>
-        new(queue.Number, queue.Name, queue.Settings, queue.Owner, queue.NextSequence, queue.Consumers.Count)
+        new(queue.Id, queue.Name, queue.Settings, queue.Owner, queue.NextSequence, queue.Consumers.Count)
         {
             Ready = queue.HeldBy(0).Count(),
             Held = queue.Messages.Count(message => !Holder.IsNobody(message.Holder)),

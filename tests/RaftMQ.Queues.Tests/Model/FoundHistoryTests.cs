@@ -2,6 +2,7 @@ using System.Text;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Model;
 
@@ -35,7 +36,7 @@ public sealed class FoundHistoryTests
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())) { DelayMs = 1_000 });
         Do(new ChangeQueue(Name, AutoDelete));
 
-        Do(new Take(Name, 1, 1_000) { Consumer = 2 }).Received.DeliveryCount.ShouldBe(0);
+        Do(new Receive(Name, 1, 1_000) { Consumer = 2 }).Received.DeliveryCount.ShouldBe(0);
 
         _comparison.Engine.FindQueue(Name).ShouldNotBeNull().Delayed.ShouldBe(1);
     }
@@ -53,12 +54,12 @@ public sealed class FoundHistoryTests
     {
         Do(new DeclareQueue(Name, QueueSettings.Default));
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())));
-        var take = new Take(Name, 1, 1_000);
-        Do(take, "key").Received.DeliveryCount.ShouldBe(1);
+        var receive = new Receive(Name, 1, 1_000);
+        Do(receive, "key").Received.DeliveryCount.ShouldBe(1);
         Do(new PurgeQueue(Name));
         Do(new Settle(1, SettleOutcome.Accept, ReceiptList.Of(new Receipt(Position.Of(0, 1), 1))));
 
-        Do(take, "key").Received.DeliveryCount.ShouldBe(0);
+        Do(receive, "key").Received.DeliveryCount.ShouldBe(0);
 
         Do(new DeleteQueue(Name), "key").Refusal.ShouldBe(Refusal.KeyReused);
     }
@@ -71,7 +72,7 @@ public sealed class FoundHistoryTests
     {
         Do(new DeclareQueue(Name, QueueSettings.Default));
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())));
-        Do(new Take(Name, 1, 1_000), "key").Received.DeliveryCount.ShouldBe(1);
+        Do(new Receive(Name, 1, 1_000), "key").Received.DeliveryCount.ShouldBe(1);
         var results = new EngineResults();
         var writer = new BatchWriter();
         for (uint batch = 0; batch < 200; batch++)
@@ -92,7 +93,7 @@ public sealed class FoundHistoryTests
     private void DeclareAndLoseConsumer()
     {
         Do(new DeclareQueue(Name, QueueSettings.Default));
-        Do(new Subscribe(Name, Consumer: 1, Session: 1, Credit: 1));
+        Do(new Subscribe(Name, Consumer: 1, Session: 1, Prefetch: 1));
         Do(new Cancel(1, ReturnHeld: true));
     }
 

@@ -70,7 +70,7 @@ internal sealed record HistoryStep(long WaitMs, uint Run, long Offset, byte[][] 
         foreach (Receipt receipt in receipts)
         {
             (int priority, ulong sequence) = (Position.PriorityOf(receipt.Position), Position.SequenceOf(receipt.Position));
-            text.Append(CultureInfo.InvariantCulture, $" {priority}/{sequence}#{receipt.HandOut}");
+            text.Append(CultureInfo.InvariantCulture, $" {priority}/{sequence}#{receipt.DeliveryCount}");
         }
 
         return text.ToString();

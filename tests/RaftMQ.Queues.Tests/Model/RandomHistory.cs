@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests.Model;
@@ -66,8 +67,8 @@ internal sealed class RandomHistory
         }
         else if (_random.Pick(_model.Runs) is var run && _random.OneIn(run.HasEnded ? 3 : 50))
         {
-            _planned.Enqueue(_random.OneIn(3) ? HistoryStep.Alone(new EndRun(run.Number))
-                : HistoryStep.Alone(new OpenRun(run.Node, _random.OneIn(5) ? 1 : run.Number, 1)));
+            _planned.Enqueue(_random.OneIn(3) ? HistoryStep.Alone(new EndRun(run.Id))
+                : HistoryStep.Alone(new OpenRun(run.Node, _random.OneIn(5) ? 1 : run.Id, 1)));
         }
         else if (_random.OneIn(20))
         {
@@ -85,7 +86,7 @@ internal sealed class RandomHistory
         var fanout = Utf8Text.Of("amq.fanout");
         var expiring = new QueueSettings { TimeToLiveMs = 5, DeadLetters = new DeadLetterTarget(fanout, null) };
         _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(new EngineLimits { MaxMessages = 1 }))));
-        _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Number, 0, [
+        _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Id, 0, [
             Request.Encode(new DeclareQueue(QueueName.Of("a"), expiring), []),
             .. ((string[])["b", "c"]).SelectMany(queue => (byte[][])[
                 Request.Encode(new DeclareQueue(QueueName.Of(queue), QueueSettings.Default), []),
@@ -96,7 +97,7 @@ internal sealed class RandomHistory
 
     private void PlanBatch(int count)
     {
-        uint run = _random.Pick(_model.Runs).Number;
+        uint run = _random.Pick(_model.Runs).Id;
         var step = new HistoryStep(WaitMs(), run, 0, [.. Enumerable.Range(0, count).Select(_ => _requests.Next(run))]);
         switch (_random.Next(20))
         {

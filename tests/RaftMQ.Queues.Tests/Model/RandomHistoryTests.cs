@@ -19,7 +19,7 @@ public sealed class RandomHistoryTests
     [InlineData(30_857)]
     public void The_invariants_hold_from_request_to_request(int seed)
     {
-        var run = new HistoryRun(seed);
+        var run = new HistoryCheck(seed);
 
         run.Run(new Reached());
 
@@ -32,10 +32,10 @@ public sealed class RandomHistoryTests
     private static void Compare(int count)
     {
         var reached = new Reached();
-        var failures = new ConcurrentBag<(int Seed, HistoryRun Run)>();
+        var failures = new ConcurrentBag<(int Seed, HistoryCheck Run)>();
         Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, (seed, loop) =>
         {
-            var run = new HistoryRun(seed);
+            var run = new HistoryCheck(seed);
             run.Run(reached);
             if (run.Difference is not null)
             {
@@ -49,7 +49,7 @@ public sealed class RandomHistoryTests
         });
         if (!failures.IsEmpty)
         {
-            (int seed, HistoryRun run) = failures.MinBy(failure => failure.Run.Requests);
+            (int seed, HistoryCheck run) = failures.MinBy(failure => failure.Run.Requests);
             string steps = string.Join('\n', run.Steps);
             string seeds = string.Join(", ", failures.Select(failure => failure.Seed));
             Assert.Fail($"These seeds differ: {seeds}. The shortest history is that of {seed}:\n{steps}\n{run.Difference}");

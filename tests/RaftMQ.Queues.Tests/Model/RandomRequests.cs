@@ -1,5 +1,6 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
@@ -27,7 +28,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     {
         _receipts.AddRange(
             model.Results.Deliveries.Select(delivery =>
-                (delivery.Queue, new Receipt(delivery.Message.Position, delivery.Message.HandOuts))));
+                (delivery.Queue, new Receipt(delivery.Message.Position, delivery.Message.DeliveryCount))));
         model.Results.Deliveries.Clear();
     }
 
@@ -75,7 +76,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     [
         .. model.Queues.SelectMany(
             queue => queue.HeldBy(Holder.DeadLetter).Take(20).Where(_ => !random.OneIn(10)),
-            (queue, letter) => new DeadLetterHeaders(queue.Number, letter.Position, topology.NextProperties())),
+            (queue, letter) => new DeadLetterHeaders(queue.Id, letter.Position, topology.NextProperties())),
     ]);
 
     private IOperation NextOperation()
@@ -100,22 +101,22 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
         if (topology.HasCircle && random.OneIn(3))
         {
-            return random.OneIn(2) ? NextTake(queue, session) : NextSettle();
+            return random.OneIn(2) ? NextReceive(queue, session) : NextSettle();
         }
 
         return random.Next(HasLongQueues ? 90 : 48) switch
         {
             < 14 => NextPublish(queue),
-            < 19 => NextTake(queue, session),
+            < 19 => NextReceive(queue, session),
             < 31 => NextSettle(),
             < 34 => NextTransaction(),
             < 37 => NextSubscribe(queue, session),
-            37 => new Credit(PickConsumer(), random.Next(4)) { Mode = (CreditMode)random.Next(3) },
+            37 => new SetPrefetch(PickConsumer(), random.Next(4)) { Mode = (PrefetchMode)random.Next(3) },
             38 => new Cancel(PickConsumer(), random.OneIn(2)),
             39 => new EndSession((uint)random.Next(1, 3), random.OneIn(2)),
             40 => new PurgeQueue(queue, session)
             {
-                Number = Number(queue),
+                QueueId = IdOf(queue),
                 Below = (ulong)random.Next(10),
                 IncludesParked = random.OneIn(2),
             },
@@ -160,11 +161,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         };
     }
 
-    private Take NextTake(QueueName queue, uint session)
+    private Receive NextReceive(QueueName queue, uint session)
     {
         uint consumer = random.OneIn(3) ? NewConsumer() : 0;
         bool hasDeadline = consumer == 0 || random.OneIn(2);
-        return new Take(queue, random.Next(1, 5), hasDeadline ? random.Next(1, 40) : 0)
+        return new Receive(queue, random.Next(1, 5), hasDeadline ? random.Next(1, 40) : 0)
         {
             MaxBytes = random.OneIn(3) ? random.Next(30) : 0,
             RemoveAtDeadline = hasDeadline && random.OneIn(5),
@@ -177,7 +178,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     private Subscribe NextSubscribe(QueueName queue, uint session) => new(queue, NewConsumer(), session, random.Next(5))
     {
         Priority = random.Next(2) * (random.OneIn(4) ? long.MinValue : 1),
-        Mode = random.OneIn(4) ? CreditMode.Metered : CreditMode.Held,
+        Mode = random.OneIn(4) ? PrefetchMode.Metered : PrefetchMode.Held,
         User = (ulong)random.Next(3),
         Exclusive = random.OneIn(15),
     };
@@ -187,7 +188,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         // Mostly messages that somebody holds, but also old receipts.
         (uint Queue, Receipt Receipt)[] held = [.. model.Queues.SelectMany(
             queue => queue.Messages.Where(message => !Holder.IsNobody(message.Holder)),
-            (queue, message) => (queue.Number, new Receipt(message.Position, message.HandOuts)))];
+            (queue, message) => (queue.Id, new Receipt(message.Position, message.DeliveryCount)))];
         IReadOnlyList<(uint Queue, Receipt Receipt)> receipts = held.Length > 0 && !random.OneIn(4) ? held : _receipts;
         if (receipts.Count == 0)
         {
@@ -197,7 +198,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         (uint queue, Receipt receipt) = receipts[random.Next(Math.Max(0, receipts.Count - 12), receipts.Count)];
         Receipt[] others = [.. receipts.TakeLast(6)
             .Where(other => other.Queue == queue && random.OneIn(4)).Select(other => other.Receipt)];
-        receipt = random.OneIn(30) ? receipt with { HandOut = receipt.HandOut + 1 } : receipt;
+        receipt = random.OneIn(30) ? receipt with { DeliveryCount = receipt.DeliveryCount + 1 } : receipt;
         SettleOutcome outcome = topology.HasCircle && random.OneIn(2) ? random.Pick(SettleOutcome.Reject, SettleOutcome.Fail)
             : random.Pick(Enum.GetValues<SettleOutcome>());
         long? delay = outcome switch
@@ -225,7 +226,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         IReadOnlyList<ModelMessage> messages = model.Find(queue)?.Messages ?? [];
         return new RedriveQueue(queue, session)
         {
-            Number = Number(queue),
+            QueueId = IdOf(queue),
             Below = (ulong)random.Next(10),
             ToSource = toSource,
             From = toSource && messages.Count > 0 && random.OneIn(3) ? random.Pick(messages).Position : 0,
@@ -249,7 +250,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         ResourceRow.All.Where(_ => random.OneIn(2)).Aggregate(ResourceLimits.None, (changes, row) => changes.With(
             row.Resource, random.OneIn(3) ? random.Next(row.Resource == Resource.Bytes ? 60 : 4) : null)));
 
-    private uint Number(QueueName queue) => random.OneIn(3) ? model.Find(queue)?.Number ?? 1 : 0;
+    private uint IdOf(QueueName queue) => random.OneIn(3) ? model.Find(queue)?.Id ?? 1 : 0;
 
     private uint NewConsumer() => random.OneIn(15) ? PickConsumer() : ++_lastConsumer;
 

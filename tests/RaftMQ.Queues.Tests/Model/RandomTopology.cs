@@ -1,6 +1,7 @@
 using System.Text;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Model;
@@ -53,7 +54,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 
     /// <summary>Mostly 0, and sometimes one that does not exist.</summary>
     public uint NextVirtualHost() =>
-        random.OneIn(200) ? 99U : HasVirtualHosts && random.OneIn(3) ? random.Pick(model.Exchanges.VirtualHosts).Number : 0;
+        random.OneIn(200) ? 99U : HasVirtualHosts && random.OneIn(3) ? random.Pick(model.Exchanges.VirtualHosts).Id : 0;
 
     public QueueName NextQueue() => QueueName.Of(
         random.OneIn(40) ? "" : model.Queues.Count > 0 && random.OneIn(2) ? random.Pick("b", "b", "c") : "a") with

@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests.Model;
@@ -13,7 +14,7 @@ public sealed class RareHistoryTests
     public void A_dead_letter_changes_which_queue_is_due_next()
     {
         Do(new OpenRun(1, 0, Nonce: 7));
-        _run = _comparison.Model.Runs.Single().Number;
+        _run = _comparison.Model.Runs.Single().Id;
         Do(new ChangeLimits(LimitChanges.To(new EngineLimits { WorkPerAdvance = 4 })));
         DeadLetterTarget target = DeadLetterTarget.Queue("second");
         Declare("first", new QueueSettings { TimeToLiveMs = 10, MaxPriority = 1, DeadLetters = target });

@@ -52,7 +52,7 @@ internal sealed class Reached
         "PurgeQueue continued", "RedriveQueue continued", "to source continued", "returned to its source",
         "AdvanceTime deletes", "Cancel deletes", "EndSession deletes", "EndRun deletes",
         "Publish drops", "Settle drops", "ChangeQueue drops", "SetPolicy drops", "AdvanceTime drops",
-        "Publish sends a dead letter", "Take sends a dead letter", "Settle sends a dead letter",
+        "Publish sends a dead letter", "Receive sends a dead letter", "Settle sends a dead letter",
         "Transaction sends a dead letter", "AdvanceTime sends a dead letter",
         "parks a dead letter: no queue", "parks a dead letter: a cycle", "parks a dead letter: a full queue",
         "parks a dead letter: too much work", "postpones a dead letter: no space", "postpones a dead letter: no work left",
@@ -76,7 +76,7 @@ internal sealed class Reached
         results?.Events.ToList().ForEach(what => Add(what));
         foreach (ModelDelivery delivery in results?.Deliveries ?? [])
         {
-            Add(Holder.IsTake(delivery.Message.Holder) ? "to a take" : "to a consumer");
+            Add(Holder.IsReceive(delivery.Message.Holder) ? "to a take" : "to a consumer");
             Add("alone", delivery.Message.IsAlone);
             Add("redelivered", delivery.Message.IsRedelivered);
             Count(delivery.Message.Origin?.Deaths ?? []);

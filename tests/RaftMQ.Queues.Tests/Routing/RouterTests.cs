@@ -3,6 +3,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Routing;
 
@@ -76,12 +77,12 @@ public sealed class RouterTests
     [InlineData("*", "", false)]
     [InlineData("a..b", "a..b", true)]
     [InlineData("a.*.b", "a..b", true)]
-    public void A_topic_exchange_compares_words(string pattern, string routingKey, bool fits)
+    public void A_topic_exchange_compares_words(string pattern, string routingKey, bool matches)
     {
         Exchange("x", ExchangeType.Topic);
         Bind("x", "a", pattern);
 
-        Publish("x", routingKey).Published.QueueCount.ShouldBe(fits ? 1 : 0);
+        Publish("x", routingKey).Published.QueueCount.ShouldBe(matches ? 1 : 0);
     }
 
     [Theory]
@@ -89,7 +90,7 @@ public sealed class RouterTests
     [InlineData("all", "red", 6L, false)]
     [InlineData("any", "red", 6L, true)]
     [InlineData("any", "blue", 6L, false)]
-    public void A_headers_exchange_compares_headers(string match, string colour, long size, bool fits)
+    public void A_headers_exchange_compares_headers(string match, string colour, long size, bool matches)
     {
         Exchange("x", ExchangeType.Headers);
         var arguments = FieldTable.Of(new Dictionary<string, object?> { ["x-match"] = match, ["colour"] = "red", ["size"] = 5L });
@@ -100,7 +101,7 @@ public sealed class RouterTests
         {
             Properties = new MessageProperties { Headers = headers }.Encode(),
         };
-        _engine.Do(new Publish(content)).Published.QueueCount.ShouldBe(fits ? 1 : 0);
+        _engine.Do(new Publish(content)).Published.QueueCount.ShouldBe(matches ? 1 : 0);
     }
 
     [Fact]

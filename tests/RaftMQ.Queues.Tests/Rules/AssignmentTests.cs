@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -12,7 +13,7 @@ public sealed class AssignmentTests
     public void A_publish_reaches_a_free_consumer_in_the_same_entry()
     {
         _engine.Declare("a");
-        ulong consumer = _engine.Subscribe("a", consumer: 1, credit: 2);
+        ulong consumer = _engine.Subscribe("a", consumer: 1, prefetch: 2);
 
         _engine.Publish("a", "1");
 
@@ -24,14 +25,14 @@ public sealed class AssignmentTests
     {
         _engine.Declare("a");
         PublishMany("a", 5);
-        _engine.Subscribe("a", consumer: 1, credit: 2);
+        _engine.Subscribe("a", consumer: 1, prefetch: 2);
         _engine.Delivered().ShouldBe(["0", "1"]);
 
         Delivery first = _engine.Results.Deliveries[0];
         _engine.Settle(first, SettleOutcome.Accept);
         _engine.Delivered().ShouldBe(["2"]);
 
-        _engine.Do(new Credit(1, 4));
+        _engine.Do(new SetPrefetch(1, 4));
         _engine.Delivered().ShouldBe(["3", "4"]);
     }
 
@@ -39,9 +40,9 @@ public sealed class AssignmentTests
     public void Consumers_take_turns_and_a_higher_priority_goes_first()
     {
         _engine.Declare("a");
-        ulong low = _engine.Subscribe("a", consumer: 1, credit: 10);
-        ulong one = _engine.Subscribe("a", consumer: 2, credit: 2, priority: 1);
-        ulong other = _engine.Subscribe("a", consumer: 3, credit: 2, priority: 1);
+        ulong low = _engine.Subscribe("a", consumer: 1, prefetch: 10);
+        ulong one = _engine.Subscribe("a", consumer: 2, prefetch: 2, priority: 1);
+        ulong other = _engine.Subscribe("a", consumer: 3, prefetch: 2, priority: 1);
 
         _engine.DoTogether([
             .. Enumerable.Range(0, 6).Select(i => RaftMQ.Queues.Entries.Request.Encode(TestEngine.Message("a", $"{i}"))),
@@ -59,7 +60,7 @@ public sealed class AssignmentTests
             _engine.Do(TestEngine.Message("a", $"{priority}") with { Priority = priority });
         }
 
-        _engine.Take("a", max: 9);
+        _engine.Receive("a", max: 9);
 
         _engine.Delivered().ShouldBe(["9", "5", "1", "0"], "9 is lowered to 5, and was published earlier");
     }
@@ -72,7 +73,7 @@ public sealed class AssignmentTests
         for (uint attempt = 1; _engine.Queue("a").Counters.Accepted < 9; attempt++)
         {
             attempt.ShouldBeLessThan(50U);
-            _engine.Subscribe("a", consumer: attempt, credit: 10, session: attempt);
+            _engine.Subscribe("a", consumer: attempt, prefetch: 10, session: attempt);
             Work(attempt);
         }
 
@@ -108,9 +109,9 @@ public sealed class AssignmentTests
     {
         _engine.Declare("a", new QueueSettings { MaxFailures = 2, RetryDelayMs = 0 });
         _engine.Publish("a", "suspect");
-        Delivery delivery = _engine.Take("a").Single();
+        Delivery delivery = _engine.Receive("a").Single();
         _engine.Publish("a", "other");
-        _engine.Subscribe("a", consumer: 1, credit: 5);
+        _engine.Subscribe("a", consumer: 1, prefetch: 5);
         _engine.Settle(delivery, SettleOutcome.Fail);
         _engine.Queue("a").Isolated.ShouldBe(1, "the consumer is busy with the other one");
 
@@ -124,13 +125,13 @@ public sealed class AssignmentTests
     {
         _engine.Declare("a", new QueueSettings { MaxFailures = 2, RetryDelayMs = 0 });
         _engine.Publish("a", "suspect");
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Fail);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Fail);
         _engine.Publish("a", "other");
 
         _engine.Wait(3 * EngineLimits.IsolationMs);
 
         _engine.Queue("a").Isolated.ShouldBe(1);
-        _engine.Take("a", 5).Length.ShouldBe(1);
+        _engine.Receive("a", 5).Length.ShouldBe(1);
         _engine.Queue("a").Isolated.ShouldBe(0);
         _engine.Queue("a").Ready.ShouldBe(1);
     }
@@ -139,12 +140,12 @@ public sealed class AssignmentTests
     public void The_next_active_consumer_waits_until_the_first_has_settled()
     {
         _engine.Declare("a", new QueueSettings { SingleActiveConsumer = true });
-        ulong first = _engine.Subscribe("a", consumer: 1, credit: 1);
-        ulong second = _engine.Subscribe("a", consumer: 2, credit: 5, session: 2);
+        ulong first = _engine.Subscribe("a", consumer: 1, prefetch: 1);
+        ulong second = _engine.Subscribe("a", consumer: 2, prefetch: 5, session: 2);
         PublishMany("a", 3);
         Delivery held = _engine.Engine.Messages(QueueName.Of("a")).Where(message => message.Holder == first)
             .Select(message => new Delivery(first, 1, message.Position, message.Message)).Single();
-        _engine.Subscribe("a", consumer: 3, credit: 5, session: 3, priority: 1);
+        _engine.Subscribe("a", consumer: 3, prefetch: 5, session: 3, priority: 1);
         _engine.Delivered().ShouldBeEmpty("the old one still holds a message");
 
         _engine.Settle(held, SettleOutcome.Accept);
@@ -158,7 +159,7 @@ public sealed class AssignmentTests
     {
         _engine.Declare("a", new QueueSettings { MaxFailures = 10 });
         PublishMany("a", 10);
-        _engine.Subscribe("a", consumer: 1, credit: 10);
+        _engine.Subscribe("a", consumer: 1, prefetch: 10);
         Delivery[] held = [.. _engine.Results.Deliveries];
 
         _engine.Do(new Cancel(1, ReturnHeld: false));
@@ -169,7 +170,7 @@ public sealed class AssignmentTests
                 ReceiptList.Of([.. held.Skip(6).Select(delivery => TestEngine.ReceiptOf(delivery))])));
         _engine.Do(new EndSession(1, Lost: true));
 
-        _engine.Take("a", max: 10);
+        _engine.Receive("a", max: 10);
         _engine.Delivered().ShouldBe(Enumerable.Range(0, 10).Select(i => $"{i}"));
         _engine.Results.Deliveries.Select(delivery => delivery.Message.Failures).ShouldBe([1, 1, 1, 1, 1, 1, 0, 0, 0, 0]);
     }
@@ -179,10 +180,10 @@ public sealed class AssignmentTests
     {
         _engine.Declare("a");
         PublishMany("a", 6);
-        _engine.Subscribe("a", consumer: 1, credit: 1);
+        _engine.Subscribe("a", consumer: 1, prefetch: 1);
         Delivery first = _engine.Results.Deliveries.Single();
         _engine.Do(new Cancel(1, ReturnHeld: false));
-        ulong next = _engine.Subscribe("a", consumer: 2, credit: 2);
+        ulong next = _engine.Subscribe("a", consumer: 2, prefetch: 2);
         Delivery[] others = [.. _engine.Results.Deliveries];
 
         _engine.Do(
@@ -211,9 +212,9 @@ public sealed class AssignmentTests
         _engine.Declare("b");
         PublishMany("a", 10);
         PublishMany("b", 10);
-        _engine.Subscribe("a", consumer: 1, credit: 10);
+        _engine.Subscribe("a", consumer: 1, prefetch: 10);
         _engine.Delivered().Length.ShouldBe(3);
-        _engine.Subscribe("b", consumer: 2, credit: 10);
+        _engine.Subscribe("b", consumer: 2, prefetch: 10);
         _engine.Engine.NextAdvanceMs.ShouldBe(0);
 
         _engine.Wait(0);
@@ -229,8 +230,8 @@ public sealed class AssignmentTests
         PublishMany("a", 5);
         uint length = _engine.Engine.Messages(QueueName.Of("a")).First().Message.Length;
 
-        _engine.Do(new Take(QueueName.Of("a"), 5, 1_000) { MaxBytes = 1 }).Received.DeliveryCount.ShouldBe(1);
-        _engine.Do(new Take(QueueName.Of("a"), 5, 1_000) { MaxBytes = 2 * length }).Received.DeliveryCount.ShouldBe(2);
+        _engine.Do(new Receive(QueueName.Of("a"), 5, 1_000) { MaxBytes = 1 }).Received.DeliveryCount.ShouldBe(1);
+        _engine.Do(new Receive(QueueName.Of("a"), 5, 1_000) { MaxBytes = 2 * length }).Received.DeliveryCount.ShouldBe(2);
     }
 
     [Fact]
@@ -238,7 +239,7 @@ public sealed class AssignmentTests
     {
         _engine.Declare("a");
         PublishMany("a", 1);
-        _engine.Do(new Take(QueueName.Of("a"), 1, 0) { Consumer = 1, Session = 4 }).Received.DeliveryCount.ShouldBe(1);
+        _engine.Do(new Receive(QueueName.Of("a"), 1, 0) { Consumer = 1, Session = 4 }).Received.DeliveryCount.ShouldBe(1);
         _engine.Queue("a").Consumers.ShouldBe(1);
 
         _engine.Do(new EndSession(4, Lost: false));

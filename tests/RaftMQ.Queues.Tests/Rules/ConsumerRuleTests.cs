@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -15,9 +16,9 @@ public sealed class ConsumerRuleTests
     public void Priorities_of_any_size_differ()
     {
         Declare(QueueType.Classic);
-        _engine.Subscribe("a", 1, credit: 1, priority: long.MinValue);
-        _engine.Subscribe("a", 2, credit: 1, priority: 1_000);
-        _engine.Subscribe("a", 3, credit: 1, priority: 1_001);
+        _engine.Subscribe("a", 1, prefetch: 1, priority: long.MinValue);
+        _engine.Subscribe("a", 2, prefetch: 1, priority: 1_000);
+        _engine.Subscribe("a", 3, prefetch: 1, priority: 1_001);
 
         (Publish(), Publish(), Publish()).ShouldBe((3u, 2u, 1u));
     }
@@ -26,11 +27,11 @@ public sealed class ConsumerRuleTests
     public void A_new_consumer_joins_the_end_of_the_round_robin()
     {
         Declare(QueueType.Classic);
-        _engine.Subscribe("a", 1, credit: 9);
-        _engine.Subscribe("a", 2, credit: 9);
+        _engine.Subscribe("a", 1, prefetch: 9);
+        _engine.Subscribe("a", 2, prefetch: 9);
         Publish().ShouldBe(1u);
 
-        _engine.Subscribe("a", 3, credit: 9);
+        _engine.Subscribe("a", 3, prefetch: 9);
 
         (Publish(), Publish(), Publish()).ShouldBe((2u, 1u, 3u));
     }
@@ -41,10 +42,10 @@ public sealed class ConsumerRuleTests
     public void A_consumer_that_was_full_loses_its_place_only_in_a_quorum_queue(QueueType type, uint next)
     {
         Declare(type);
-        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Subscribe("a", 1, prefetch: 1);
         Publish();
         Delivery held = _engine.Results.Deliveries[0];
-        _engine.Subscribe("a", 2, credit: 1);
+        _engine.Subscribe("a", 2, prefetch: 1);
 
         _engine.Settle(held, SettleOutcome.Accept);
 
@@ -54,23 +55,23 @@ public sealed class ConsumerRuleTests
     [Theory]
     [InlineData(QueueType.Classic, 1u, Refusal.None, Refusal.ExclusiveConsumer)]
     [InlineData(QueueType.Quorum, 2u, Refusal.SingleActiveConsumer, Refusal.None)]
-    public void The_single_active_consumer_follows_the_type(QueueType type, uint active, Refusal ofTake, Refusal ofExclusive)
+    public void The_single_active_consumer_follows_the_type(QueueType type, uint active, Refusal ofReceive, Refusal ofExclusive)
     {
         Declare(type, singleActive: true);
         _engine.Do(new Subscribe(Name, 9, 1, 1) { Exclusive = true, Priority = -1 }).Refusal.ShouldBe(ofExclusive);
-        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Subscribe("a", 1, prefetch: 1);
 
-        _engine.Subscribe("a", 2, credit: 1, priority: 5);
+        _engine.Subscribe("a", 2, prefetch: 1, priority: 5);
 
         Publish().ShouldBe(active);
-        _engine.Do(new Take(Name, 1, 1_000)).Refusal.ShouldBe(ofTake);
+        _engine.Do(new Receive(Name, 1, 1_000)).Refusal.ShouldBe(ofReceive);
     }
 
     [Fact]
     public void An_auto_delete_queue_goes_when_its_last_consumer_is_cancelled_with_unacknowledged_messages()
     {
         Declare(QueueType.Classic, autoDelete: true);
-        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Subscribe("a", 1, prefetch: 1);
         Publish();
 
         _engine.Do(new Cancel(1, ReturnHeld: false));
@@ -85,7 +86,7 @@ public sealed class ConsumerRuleTests
     public void An_auto_delete_queue_outlives_a_lost_node_if_a_client_has_declared_it_again(bool declares, bool subscribes)
     {
         Declare(QueueType.Classic, autoDelete: true);
-        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Subscribe("a", 1, prefetch: 1);
         uint lost = _engine.Run;
         _engine.Run = _engine.OpenRun(node: 2, former: 0);
         if (declares)
@@ -97,7 +98,7 @@ public sealed class ConsumerRuleTests
         (_engine.Engine.FindQueue(Name) is not null).ShouldBe(declares);
         if (subscribes)
         {
-            _engine.Subscribe("a", 1, credit: 1);
+            _engine.Subscribe("a", 1, prefetch: 1);
         }
 
         _engine.Wait(EngineLimits.SubscribeGraceMs);
@@ -110,7 +111,7 @@ public sealed class ConsumerRuleTests
     public void An_unacknowledged_message_keeps_only_a_quorum_queue_from_expiring(QueueType type, bool stays)
     {
         Declare(type, expiresMs: 1_000);
-        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Subscribe("a", 1, prefetch: 1);
         Publish();
         _engine.Do(new Cancel(1, ReturnHeld: false));
 
@@ -126,7 +127,7 @@ public sealed class ConsumerRuleTests
         Publish fleeting = TestEngine.Message("a", "m") with { TimeToLiveMs = 0 };
         _engine.Do(fleeting);
         _engine.Queue("a").Ready.ShouldBe(0);
-        _engine.Subscribe("a", 1, credit: 1);
+        _engine.Subscribe("a", 1, prefetch: 1);
         _engine.Do(fleeting);
 
         _engine.Settle(_engine.Results.Deliveries.ShouldHaveSingleItem(), SettleOutcome.Release);

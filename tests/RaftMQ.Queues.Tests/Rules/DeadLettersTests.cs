@@ -1,5 +1,6 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -17,10 +18,10 @@ public sealed class DeadLettersTests
         _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "1");
 
-        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject).ShouldBe(SettleResult.Done);
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject).ShouldBe(SettleResult.Done);
 
         (_engine.Queue("work").Counters.Moved, _engine.Queue("work").Bytes).ShouldBe((1, 0));
-        Delivery delivery = _engine.Take("dead").ShouldHaveSingleItem();
+        Delivery delivery = _engine.Receive("dead").ShouldHaveSingleItem();
         _engine.BodyOf(delivery.Message).ShouldBe("1");
         Death death = delivery.Origin!.Deaths.ShouldHaveSingleItem();
         (death.Queue.ToString(), death.Reason, death.Count).ShouldBe(("work", DeathReason.Rejected, 1));
@@ -33,7 +34,7 @@ public sealed class DeadLettersTests
         _engine.Declare("work", new QueueSettings { MaxFailures = 1, DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "1");
 
-        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Fail);
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Fail);
 
         (_engine.Queue("work").Parked, _engine.Queue("dead").Ready).ShouldBe((0, 1));
     }
@@ -60,13 +61,13 @@ public sealed class DeadLettersTests
         _engine.Publish("work", "1");
         for (int i = 1; i <= 3; i++)
         {
-            _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+            _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
             _engine.Queue("retry").Ready.ShouldBe(1);
             _engine.Wait(1_001);
             _engine.Queue("work").Ready.ShouldBe(1);
         }
 
-        Origin origin = _engine.Take("work").Single().Origin!;
+        Origin origin = _engine.Receive("work").Single().Origin!;
         origin.Deaths.Select(death => (death.Queue.ToString(), death.Count)).ShouldBe([("retry", 3), ("work", 3)]);
     }
 
@@ -93,11 +94,11 @@ public sealed class DeadLettersTests
         _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue(target) });
         _engine.Publish("work", "1");
 
-        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Discard);
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Discard);
 
         _engine.Queue("work").Parked.ShouldBe(1);
         _engine.Do(new RedriveQueue(QueueName.Of("work"))).Purged.Messages.ShouldBe(1);
-        _engine.Take("work").ShouldHaveSingleItem();
+        _engine.Receive("work").ShouldHaveSingleItem();
     }
 
     [Fact]
@@ -111,9 +112,9 @@ public sealed class DeadLettersTests
             new Publish(new MessageContent(Encoding.UTF8.GetBytes("amq.direct"), Encoding.UTF8.GetBytes("orders.new"), default)))
             .Published.QueueCount.ShouldBe(1);
 
-        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
 
-        _engine.Take("dead").Single().Origin!.RoutingKey.ToString().ShouldBe("orders.new");
+        _engine.Receive("dead").Single().Origin!.RoutingKey.ToString().ShouldBe("orders.new");
     }
 
     [Fact]
@@ -129,8 +130,8 @@ public sealed class DeadLettersTests
         _engine.Publish("work", "1");
         _engine.Publish("work", "2");
 
-        _engine.BodyOf(_engine.Take("old").Single().Message).ShouldBe("1");
-        _engine.BodyOf(_engine.Take("work").Single().Message).ShouldBe("2");
+        _engine.BodyOf(_engine.Receive("old").Single().Message).ShouldBe("1");
+        _engine.BodyOf(_engine.Receive("work").Single().Message).ShouldBe("2");
     }
 
     /// <summary>Interleaving 11: two queues that send each other what they cannot keep.</summary>
@@ -163,10 +164,10 @@ public sealed class DeadLettersTests
         _engine.Declare("dead");
         _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "1");
-        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
-        Origin origin = _engine.Take("dead", key: "key").Single().Origin.ShouldNotBeNull();
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
+        Origin origin = _engine.Receive("dead", key: "key").Single().Origin.ShouldNotBeNull();
 
-        _engine.Take("dead", key: "key").Single().Origin.ShouldBe(origin);
+        _engine.Receive("dead", key: "key").Single().Origin.ShouldBe(origin);
     }
 
     [Fact]
@@ -180,7 +181,7 @@ public sealed class DeadLettersTests
         for (int i = 0; i < 3; i++)
         {
             _engine.Publish("work", $"{i}");
-            _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+            _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
         }
 
         var redrive = new RedriveQueue(QueueName.Of("dead")) { ToSource = true };
@@ -188,14 +189,14 @@ public sealed class DeadLettersTests
         result.Purged.Messages.ShouldBe(1);
         redrive = redrive with
         {
-            Number = result.Purged.QueueId,
+            QueueId = result.Purged.QueueId,
             Below = result.Purged.ContinueBelow,
             From = result.Purged.ContinueFrom,
         };
         _engine.Do(redrive).ShouldBe(new RequestResult { Purged = new(result.Purged.QueueId, 2) });
 
         (_engine.Queue("dead").Ready, _engine.Queue("work").Ready).ShouldBe((1, 3));
-        Delivery delivery = _engine.Take("work").Single();
+        Delivery delivery = _engine.Receive("work").Single();
         (_engine.BodyOf(delivery.Message), delivery.Origin).ShouldBe(("0", null));
     }
 
@@ -213,13 +214,13 @@ public sealed class DeadLettersTests
             DeadLetters = DeadLetterTarget.Queue("dead"),
         });
         _engine.Publish("work", "old");
-        _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
         _engine.Publish("work", "new");
 
         _engine.Do(new RedriveQueue(QueueName.Of("dead")) { ToSource = true }).Purged.Messages.ShouldBe(0);
 
-        _engine.BodyOf(_engine.Take("work").Single().Message).ShouldBe("new");
-        _engine.BodyOf(_engine.Take("dead").Single().Message).ShouldBe("old");
+        _engine.BodyOf(_engine.Receive("work").Single().Message).ShouldBe("new");
+        _engine.BodyOf(_engine.Receive("dead").Single().Message).ShouldBe("old");
     }
 
     [Theory]
@@ -231,7 +232,7 @@ public sealed class DeadLettersTests
         for (int i = 0; i < 3; i++)
         {
             _engine.Publish("work", $"{i}");
-            _engine.Settle(_engine.Take("work").Single(), SettleOutcome.Reject);
+            _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
         }
 
         _engine.Publish("work", "new");
@@ -239,7 +240,7 @@ public sealed class DeadLettersTests
         _engine.Do(new RedriveQueue(QueueName.Of("work"))).Purged.Messages.ShouldBe(1);
 
         _engine.Queue("work").Parked.ShouldBe(2);
-        _engine.Take("work", max: 3);
+        _engine.Receive("work", max: 3);
         _engine.Delivered().ShouldBe(["0", "new"]);
     }
 
@@ -248,9 +249,9 @@ public sealed class DeadLettersTests
     {
         uint work = _engine.Declare("work", new QueueSettings { MaxMessages = 1 });
         _engine.Publish("work", "in");
-        Delivery taken = _engine.Take("work").Single();
+        Delivery received = _engine.Receive("work").Single();
         _engine.Publish("work", "next");
-        Transaction transaction = Replace(work, taken, TestEngine.Message("work", "out"));
+        Transaction transaction = Replace(work, received, TestEngine.Message("work", "out"));
 
         RequestResult result = _engine.Do(transaction, "key");
 
@@ -269,9 +270,9 @@ public sealed class DeadLettersTests
         uint work = _engine.Declare("work", new QueueSettings { RetryDelayMs = 0 });
         _engine.Declare("out");
         _engine.Publish("work", "1");
-        Delivery late = _engine.Take("work", leaseMs: 1_000).Single();
+        Delivery late = _engine.Receive("work", leaseMs: 1_000).Single();
         _engine.Wait(1_000);
-        _engine.Take("work").ShouldHaveSingleItem();
+        _engine.Receive("work").ShouldHaveSingleItem();
 
         _engine.Do(Replace(work, late, TestEngine.Message("out", "1"))).Refusal.ShouldBe(Refusal.StaleReceipt);
 
@@ -279,6 +280,6 @@ public sealed class DeadLettersTests
         _engine.Queue("work").Held.ShouldBe(1);
     }
 
-    private static Transaction Replace(uint queue, in Delivery taken, Publish publish) =>
-        new([new Settle(queue, SettleOutcome.Accept, ReceiptList.Of(TestEngine.ReceiptOf(taken)))], [publish]);
+    private static Transaction Replace(uint queue, in Delivery received, Publish publish) =>
+        new([new Settle(queue, SettleOutcome.Accept, ReceiptList.Of(TestEngine.ReceiptOf(received)))], [publish]);
 }

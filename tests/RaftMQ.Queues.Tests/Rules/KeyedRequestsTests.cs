@@ -1,5 +1,6 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -34,11 +35,11 @@ public sealed class KeyedRequestsTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        _engine.Subscribe("a", consumer: 1, credit: 1);
+        _engine.Subscribe("a", consumer: 1, prefetch: 1);
         uint ended = _engine.Run;
         uint other = _engine.OpenRun(node: 2, former: 0);
         _engine.Run = other;
-        ulong next = _engine.Subscribe("a", consumer: 1, credit: 1);
+        ulong next = _engine.Subscribe("a", consumer: 1, prefetch: 1);
 
         _engine.EndRun(ended);
 
@@ -63,7 +64,7 @@ public sealed class KeyedRequestsTests
         }
 
         _engine.Queue("a").Ready.ShouldBe(0);
-        _engine.Engine.LiveRuns.ShouldHaveSingleItem().Number.ShouldBe(current);
+        _engine.Engine.LiveRuns.ShouldHaveSingleItem().Id.ShouldBe(current);
     }
 
     [Fact]
@@ -71,20 +72,20 @@ public sealed class KeyedRequestsTests
     {
         uint first = _engine.Run;
         uint second = _engine.OpenRun(node: 1, former: first);
-        _engine.Engine.LastRunOf(1)!.Value.Number.ShouldBe(second);
+        _engine.Engine.LastRunOf(1)!.Value.Id.ShouldBe(second);
 
         _engine.OpenRun(node: 1, former: first);
 
         _engine.Results.Requests[0].Refusal.ShouldBe(Refusal.NotLastRun);
-        _engine.Engine.LastRunOf(1)!.Value.Number.ShouldBe(second);
+        _engine.Engine.LastRunOf(1)!.Value.Id.ShouldBe(second);
     }
 
     [Fact]
     public void The_end_of_a_session_deletes_its_exclusive_queues_and_tells_nobody_of_it()
     {
         _engine.Declare("a", owner: 1);
-        _engine.Subscribe("a", consumer: 1, credit: 1, session: 1);
-        _engine.Do(new Take(QueueName.Of("a"), 1, 1_000)).Refusal.ShouldBe(Refusal.Locked);
+        _engine.Subscribe("a", consumer: 1, prefetch: 1, session: 1);
+        _engine.Do(new Receive(QueueName.Of("a"), 1, 1_000)).Refusal.ShouldBe(Refusal.Locked);
 
         _engine.Do(new EndSession(1, Lost: false));
 
@@ -96,13 +97,13 @@ public sealed class KeyedRequestsTests
     public void A_deleted_queue_ends_its_consumers()
     {
         _engine.Declare("a");
-        ulong consumer = _engine.Subscribe("a", consumer: 1, credit: 1);
+        ulong consumer = _engine.Subscribe("a", consumer: 1, prefetch: 1);
 
         _engine.Do(new DeleteQueue(QueueName.Of("a")) { IfUnused = true }).Refusal.ShouldBe(Refusal.InUse);
         _engine.Do(new DeleteQueue(QueueName.Of("a")));
 
         _engine.Results.EndedConsumers.ShouldBe([new ConsumerEnd(consumer, 1)]);
-        _engine.Do(new Credit(1, 5)).Refusal.ShouldBe(Refusal.NoSuchConsumer);
+        _engine.Do(new SetPrefetch(1, 5)).Refusal.ShouldBe(Refusal.NoSuchConsumer);
     }
 
     [Fact]
@@ -176,14 +177,14 @@ public sealed class KeyedRequestsTests
         _engine.Publish("a", "1");
         _engine.Publish("a", "2");
         _engine.Publish("a", "3");
-        Delivery[] first = _engine.Take("a", max: 2, key: "k");
+        Delivery[] first = _engine.Receive("a", max: 2, key: "k");
         _engine.Settle(first[0], SettleOutcome.Accept);
 
-        Delivery[] second = _engine.Take("a", max: 2, key: "k");
+        Delivery[] second = _engine.Receive("a", max: 2, key: "k");
 
         second.ShouldBe([first[1]]);
         _engine.Settle(first[1], SettleOutcome.Accept);
-        _engine.Take("a", max: 2, key: "k").ShouldHaveSingleItem("the key counts as new");
+        _engine.Receive("a", max: 2, key: "k").ShouldHaveSingleItem("the key counts as new");
         _engine.Delivered().ShouldBe(["3"]);
     }
 

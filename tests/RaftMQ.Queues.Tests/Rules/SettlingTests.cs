@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -17,7 +18,7 @@ public sealed class SettlingTests
         _engine.Declare("a");
         _engine.Publish("a", "1");
 
-        Delivery delivery = _engine.Take("a").ShouldHaveSingleItem();
+        Delivery delivery = _engine.Receive("a").ShouldHaveSingleItem();
         _engine.BodyOf(delivery.Message).ShouldBe("1");
         _engine.Settle(delivery, SettleOutcome.Accept).ShouldBe(SettleResult.Done);
 
@@ -30,7 +31,7 @@ public sealed class SettlingTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        Delivery delivery = _engine.Take("a", leaseMs: Lease).Single();
+        Delivery delivery = _engine.Receive("a", leaseMs: Lease).Single();
 
         _engine.Wait(Lease);
         _engine.Queue("a").Held.ShouldBe(0);
@@ -40,17 +41,17 @@ public sealed class SettlingTests
     }
 
     [Fact]
-    public void One_hand_out_counts_one_failure_at_most()
+    public void One_delivery_counts_one_failure_at_most()
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        Delivery delivery = _engine.Take("a", leaseMs: Lease).Single();
+        Delivery delivery = _engine.Receive("a", leaseMs: Lease).Single();
         _engine.Wait(Lease);
 
         _engine.Settle(delivery, SettleOutcome.Fail).ShouldBe(SettleResult.Stale);
 
         _engine.Wait(Lease);
-        _engine.Take("a").ShouldHaveSingleItem().Message.Failures.ShouldBe(1);
+        _engine.Receive("a").ShouldHaveSingleItem().Message.Failures.ShouldBe(1);
     }
 
     [Fact]
@@ -58,8 +59,8 @@ public sealed class SettlingTests
     {
         _engine.Declare("a", NoDelay);
         _engine.Publish("a", "1");
-        Delivery first = _engine.Take("a", leaseMs: Lease).Single();
-        _engine.Subscribe("a", consumer: 1, credit: 1);
+        Delivery first = _engine.Receive("a", leaseMs: Lease).Single();
+        _engine.Subscribe("a", consumer: 1, prefetch: 1);
 
         _engine.Wait(Lease);
         Delivery second = _engine.Results.Deliveries.ShouldHaveSingleItem(
@@ -75,7 +76,7 @@ public sealed class SettlingTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        Delivery delivery = _engine.Take("a").Single();
+        Delivery delivery = _engine.Receive("a").Single();
         _engine.Settle(delivery, SettleOutcome.Release).ShouldBe(SettleResult.Done);
 
         _engine.Settle(delivery, SettleOutcome.Extend, Lease).ShouldBe(SettleResult.Stale);
@@ -89,7 +90,7 @@ public sealed class SettlingTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        Delivery delivery = _engine.Take("a", leaseMs: Lease).Single();
+        Delivery delivery = _engine.Receive("a", leaseMs: Lease).Single();
         _engine.Wait(Lease - 1);
         _engine.Settle(delivery, SettleOutcome.Extend, Lease).ShouldBe(SettleResult.Done);
 
@@ -107,15 +108,15 @@ public sealed class SettlingTests
         _engine.Publish("a", "1");
         _engine.Publish("a", "2");
         _engine.Publish("a", "3");
-        Delivery[] taken = _engine.Take("a", max: 2);
-        _engine.Settle(taken[1], SettleOutcome.Release);
-        _engine.Settle(taken[0], SettleOutcome.Unseen);
+        Delivery[] received = _engine.Receive("a", max: 2);
+        _engine.Settle(received[1], SettleOutcome.Release);
+        _engine.Settle(received[0], SettleOutcome.Unseen);
 
-        _engine.Take("a", max: 3);
+        _engine.Receive("a", max: 3);
 
         _engine.Delivered().ShouldBe(["1", "2", "3"]);
         _engine.Results.Deliveries.Select(delivery => delivery.Message.IsRedelivered).ShouldBe([false, true, false]);
-        _engine.Results.Deliveries.Select(delivery => delivery.Message.HandOuts).ShouldBe([2, 2, 1]);
+        _engine.Results.Deliveries.Select(delivery => delivery.Message.DeliveryCount).ShouldBe([2, 2, 1]);
     }
 
     [Fact]
@@ -123,9 +124,9 @@ public sealed class SettlingTests
     {
         _engine.Declare("a", NoDelay);
         _engine.Publish("a", "1");
-        Delivery first = _engine.Take("a").Single();
+        Delivery first = _engine.Receive("a").Single();
         _engine.Settle(first, SettleOutcome.Unseen);
-        _engine.Take("a", leaseMs: Lease).ShouldHaveSingleItem();
+        _engine.Receive("a", leaseMs: Lease).ShouldHaveSingleItem();
         _engine.Wait(Lease);
 
         _engine.Settle(first, SettleOutcome.Accept).ShouldBe(SettleResult.Stale);
@@ -146,18 +147,18 @@ public sealed class SettlingTests
                 MaxRetryDelayMs = 5_000,
             });
         _engine.Publish("a", "1");
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Fail);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Fail);
         _engine.Queue("a").Delayed.ShouldBe(1);
         _engine.Wait(1_000);
 
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Fail);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Fail);
         _engine.Wait(1_000);
         _engine.Queue("a").Delayed.ShouldBe(1, "the second delay is longer");
         _engine.Wait(4_000);
 
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Fail);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Fail);
         _engine.Queue("a").Parked.ShouldBe(1);
-        _engine.Take("a").ShouldBeEmpty();
+        _engine.Receive("a").ShouldBeEmpty();
     }
 
     [Fact]
@@ -165,9 +166,9 @@ public sealed class SettlingTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Fail, delayMs: 0);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Fail, delayMs: 0);
 
-        _engine.Take("a").ShouldHaveSingleItem().Message.Failures.ShouldBe(1);
+        _engine.Receive("a").ShouldHaveSingleItem().Message.Failures.ShouldBe(1);
     }
 
     [Fact]
@@ -176,12 +177,12 @@ public sealed class SettlingTests
         _engine.Declare("a", NoDelay);
         _engine.Publish("a", "1");
         _engine.Publish("a", "2");
-        _engine.Settle(_engine.Take("a").Single(), SettleOutcome.Reject);
+        _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Reject);
         _engine.Queue("a").Parked.ShouldBe(1);
 
         _engine.Do(new RedriveQueue(QueueName.Of("a"))).Purged.Messages.ShouldBe(1);
 
-        _engine.Take("a", max: 2).Select(delivery => delivery.Message.Failures).ShouldBe([0, 0]);
+        _engine.Receive("a", max: 2).Select(delivery => delivery.Message.Failures).ShouldBe([0, 0]);
         _engine.Delivered().ShouldBe(["1", "2"]);
     }
 
@@ -202,12 +203,12 @@ public sealed class SettlingTests
         while (!result.Purged.IsComplete)
         {
             result = _engine.Do(
-                new PurgeQueue(QueueName.Of("a")) { Number = result.Purged.QueueId, Below = result.Purged.ContinueBelow });
+                new PurgeQueue(QueueName.Of("a")) { QueueId = result.Purged.QueueId, Below = result.Purged.ContinueBelow });
             purged += result.Purged.Messages;
         }
 
         purged.ShouldBe(5);
-        _engine.Take("a");
+        _engine.Receive("a");
         _engine.Delivered().ShouldBe(["new"]);
     }
 
@@ -216,11 +217,11 @@ public sealed class SettlingTests
     {
         _engine.Declare("a");
         _engine.Publish("a", "old");
-        Delivery old = _engine.Take("a").Single();
+        Delivery old = _engine.Receive("a").Single();
         _engine.Do(new DeleteQueue(QueueName.Of("a"))).QueueDeleted.Messages.ShouldBe(1);
         _engine.Declare("a");
         _engine.Publish("a", "new");
-        Delivery successor = _engine.Take("a").Single();
+        Delivery successor = _engine.Receive("a").Single();
         successor.Position.ShouldBe(old.Position);
 
         _engine.Settle(old, SettleOutcome.Accept).ShouldBe(SettleResult.Gone);
@@ -229,15 +230,15 @@ public sealed class SettlingTests
     }
 
     [Fact]
-    public void A_message_that_is_removed_at_its_deadline_is_never_handed_out_twice()
+    public void A_message_that_is_removed_at_its_deadline_is_never_delivered_twice()
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
-        _engine.Do(new Take(QueueName.Of("a"), 1, Lease) { RemoveAtDeadline = true }).Received.DeliveryCount.ShouldBe(1);
+        _engine.Do(new Receive(QueueName.Of("a"), 1, Lease) { RemoveAtDeadline = true }).Received.DeliveryCount.ShouldBe(1);
 
         _engine.Wait(Lease);
 
         _engine.Queue("a").Counters.Removed.ShouldBe(1);
-        _engine.Take("a").ShouldBeEmpty();
+        _engine.Receive("a").ShouldBeEmpty();
     }
 }

@@ -1,5 +1,7 @@
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Rules;
 
@@ -19,7 +21,7 @@ public sealed class TimeStepsTests
         _engine.Queue("a").Delayed.ShouldBe(1);
         _engine.Wait(1);
 
-        _engine.Take("a", max: 2);
+        _engine.Receive("a", max: 2);
         _engine.Delivered().ShouldBe(["delayed", "other"]);
     }
 
@@ -42,14 +44,14 @@ public sealed class TimeStepsTests
     }
 
     [Fact]
-    public void An_expired_message_is_never_handed_out_even_before_time_advances()
+    public void An_expired_message_is_never_delivered_even_before_time_advances()
     {
         _engine.Declare("a");
         _engine.Do(TestEngine.Message("a", "1") with { TimeToLiveMs = 100 });
         _engine.Publish("a", "2");
         _engine.Now += 101;
 
-        _engine.Take("a", max: 2);
+        _engine.Receive("a", max: 2);
 
         _engine.Delivered().ShouldBe(["2"]);
         _engine.Queue("a").Counters.Expired.ShouldBe(1);
@@ -59,7 +61,7 @@ public sealed class TimeStepsTests
     public void A_message_without_time_to_live_still_reaches_a_free_consumer()
     {
         _engine.Declare("a");
-        _engine.Subscribe("a", consumer: 1, credit: 1);
+        _engine.Subscribe("a", consumer: 1, prefetch: 1);
         _engine.Do(TestEngine.Message("a", "1") with { TimeToLiveMs = 0 });
         _engine.Delivered().ShouldBe(["1"]);
 
@@ -85,9 +87,9 @@ public sealed class TimeStepsTests
     public void An_unused_queue_is_deleted_and_a_declaration_counts_as_use()
     {
         var settings = new QueueSettings { ExpiresUnusedMs = 1_000 };
-        uint number = _engine.Declare("a", settings);
+        uint id = _engine.Declare("a", settings);
         _engine.Wait(900);
-        _engine.Declare("a", settings).ShouldBe(number);
+        _engine.Declare("a", settings).ShouldBe(id);
         _engine.Wait(999);
         _engine.Engine.FindQueue(QueueName.Of("a")).ShouldNotBeNull();
 
@@ -100,12 +102,12 @@ public sealed class TimeStepsTests
     {
         _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
         _engine.Publish("a", "1");
-        Delivery taken = _engine.Take("a", leaseMs: 1_000).Single();
+        Delivery received = _engine.Receive("a", leaseMs: 1_000).Single();
 
         for (int i = 0; i < 6; i++)
         {
             _engine.Wait(500);
-            _engine.Settle(taken, SettleOutcome.Extend, delayMs: 1_000).ShouldBe(SettleResult.Done);
+            _engine.Settle(received, SettleOutcome.Extend, delayMs: 1_000).ShouldBe(SettleResult.Done);
         }
 
         _engine.Queue("a").Held.ShouldBe(1);
@@ -118,12 +120,12 @@ public sealed class TimeStepsTests
     {
         _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
         _engine.Publish("a", "1");
-        Delivery taken = _engine.Take("a", leaseMs: isAccepted ? 30_000 : 1_000).Single();
+        Delivery received = _engine.Receive("a", leaseMs: isAccepted ? 30_000 : 1_000).Single();
 
         _engine.Wait(1_000);
         if (isAccepted)
         {
-            _engine.Settle(taken, SettleOutcome.Accept);
+            _engine.Settle(received, SettleOutcome.Accept);
         }
 
         ShouldExpireAfter(1_500);
@@ -154,8 +156,8 @@ public sealed class TimeStepsTests
     public void An_auto_delete_queue_is_deleted_with_its_last_consumer()
     {
         _engine.Declare("a", new QueueSettings { AutoDelete = true });
-        _engine.Subscribe("a", consumer: 1, credit: 1);
-        _engine.Subscribe("a", consumer: 2, credit: 1);
+        _engine.Subscribe("a", consumer: 1, prefetch: 1);
+        _engine.Subscribe("a", consumer: 2, prefetch: 1);
         _engine.Do(new Cancel(1, ReturnHeld: false));
         _engine.Engine.FindQueue(QueueName.Of("a")).ShouldNotBeNull();
 

@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using static RaftMQ.Queues.QueueType;
 
 namespace RaftMQ.Queues.Tests.Settings;

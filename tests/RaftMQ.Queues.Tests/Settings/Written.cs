@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Settings;
 

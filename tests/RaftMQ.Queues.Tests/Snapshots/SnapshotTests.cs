@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -20,9 +21,9 @@ public sealed class SnapshotTests
         engine.Do(new ChangeLimits(LimitChanges.To(new EngineLimits { WorkPerRequest = 0, WorkPerAdvance = 2 })));
         foreach (string queue in (string[])["a", "b"])
         {
-            uint number = engine.Declare(queue);
+            uint id = engine.Declare(queue);
             Enumerable.Range(0, 5).ToList().ForEach(_ => engine.Publish(queue, queue));
-            engine.Subscribe(queue, consumer: number, credit: 5);
+            engine.Subscribe(queue, consumer: id, prefetch: 5);
         }
 
         // Every third entry is followed by a restore, and the copy must give the same deliveries.
@@ -45,7 +46,7 @@ public sealed class SnapshotTests
         do
         {
             // Removes messages at the front, changes them, and adds others.
-            Send(engine, results, ++batch, new Take(Name, 500, 1_000));
+            Send(engine, results, ++batch, new Receive(Name, 500, 1_000));
             Receipt[] receipts =
             [
                 .. results.Deliveries.Where((_, i) => i % 3 == 0).Select(delivery => TestEngine.ReceiptOf(delivery)),
@@ -54,7 +55,7 @@ public sealed class SnapshotTests
                 engine,
                 results,
                 ++batch,
-                receipts.Length == 0 ? new Credit(1, 1) : new Settle(1, SettleOutcome.Accept, ReceiptList.Of(receipts)));
+                receipts.Length == 0 ? new SetPrefetch(1, 1) : new Settle(1, SettleOutcome.Accept, ReceiptList.Of(receipts)));
             Send(engine, results, ++batch, TestEngine.Message("a", "new"));
         }
         while (!writing.IsCompleted);
@@ -79,7 +80,7 @@ public sealed class SnapshotTests
         var engine = new TestEngine();
         engine.Declare("a");
         engine.Publish("a", "held");
-        engine.Take("a");
+        engine.Receive("a");
         engine.Publish("a", "ready");
 
         using EngineSnapshot snapshot = engine.Engine.Capture();
@@ -119,7 +120,7 @@ public sealed class SnapshotTests
         var engine = new TestEngine();
         engine.Declare("a", new QueueSettings { MaxFailures = 3 });
         engine.Publish("a", "1", key: "k");
-        engine.Subscribe("a", consumer: 1, credit: 1);
+        engine.Subscribe("a", consumer: 1, prefetch: 1);
         ulong hash = engine.Engine.ComputeStateHash();
         using EngineSnapshot snapshot = engine.Engine.Capture();
         byte[] bytes = [.. Encode(snapshot).SelectMany(chunk => chunk)];

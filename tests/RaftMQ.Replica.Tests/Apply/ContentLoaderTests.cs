@@ -25,7 +25,7 @@ public sealed class ContentLoaderTests
     [Fact]
     public void Messages_in_memory_need_no_disk()
     {
-        TextsOf(_contents.TryLoad(TakeOf(InMemory("first"), InMemory("second"))).ShouldNotBeNull()).ShouldBe(["first", "second"]);
+        TextsOf(_contents.TryLoad(ReceiveOf(InMemory("first"), InMemory("second"))).ShouldNotBeNull()).ShouldBe(["first", "second"]);
 
         _contents.IsBusy.ShouldBeFalse();
     }
@@ -36,7 +36,7 @@ public sealed class ContentLoaderTests
         LogEntry entry = _node.Apply(
             Ask.Publish("orders", "small"u8), Ask.Publish("orders", new byte[10_000]), Ask.Pop("orders"), Ask.Pop("orders"));
 
-        TakenMessage[] messages = _contents.TryLoad(TakeOf([.. _node.Results.Deliveries])).ShouldNotBeNull();
+        ReceivedMessage[] messages = _contents.TryLoad(ReceiveOf([.. _node.Results.Deliveries])).ShouldNotBeNull();
 
         byte[]?[] arrays = [.. messages.Select(message => ArrayOf(message.Content.Body))];
         arrays[0]!.Length.ShouldBeLessThan(100);
@@ -47,16 +47,16 @@ public sealed class ContentLoaderTests
     public void Only_the_messages_that_are_not_in_memory_are_read()
     {
         (Delivery onDisk, ReadOnlyMemory<byte> content) = OnDisk(entry: 900, "second");
-        PendingOperation take = TakeOf(InMemory("first"), onDisk, InMemory("third"));
+        PendingOperation receive = ReceiveOf(InMemory("first"), onDisk, InMemory("third"));
 
-        _contents.TryLoad(take).ShouldBeNull();
+        _contents.TryLoad(receive).ShouldBeNull();
         _contents.LoadNext();
         _node.Work.ShouldHaveSingleItem().ShouldBeOfType<ContentLoad>().Messages.ShouldBe([onDisk.Message]);
 
-        (IContentRequest loaded, TakenMessage[] messages) = _contents.OnLoaded([content]).ShouldHaveSingleItem();
-        loaded.ShouldBe(take);
+        (IContentRequest loaded, ReceivedMessage[] messages) = _contents.OnLoaded([content]).ShouldHaveSingleItem();
+        loaded.ShouldBe(receive);
         TextsOf(messages).ShouldBe(["first", "second", "third"]);
-        messages.Select(message => message.Delivery).ShouldBe(take.Taken);
+        messages.Select(message => message.Delivery).ShouldBe(receive.Received);
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class ContentLoaderTests
     {
         (Delivery eight, ReadOnlyMemory<byte> contentOfEight) = OnDisk(entry: 908, "eight");
         (Delivery five, ReadOnlyMemory<byte> contentOfFive) = OnDisk(entry: 905, "five");
-        (PendingOperation later, PendingOperation earlier) = (TakeOf(eight), TakeOf(five));
+        (PendingOperation later, PendingOperation earlier) = (ReceiveOf(eight), ReceiveOf(five));
         _contents.TryLoad(later).ShouldBeNull();
         _contents.TryLoad(earlier).ShouldBeNull();
         _contents.LoadNext();
@@ -79,11 +79,11 @@ public sealed class ContentLoaderTests
     public void A_take_that_ended_meanwhile_gets_no_message()
     {
         (Delivery delivery, ReadOnlyMemory<byte> content) = OnDisk(entry: 905, "for nobody");
-        PendingOperation take = TakeOf(delivery);
-        _contents.TryLoad(take).ShouldBeNull();
+        PendingOperation receive = ReceiveOf(delivery);
+        _contents.TryLoad(receive).ShouldBeNull();
         _contents.LoadNext();
 
-        take.Refuse(RequestOutcome.OutcomeUnknown, leader: null);
+        receive.Refuse(RequestOutcome.OutcomeUnknown, leader: null);
 
         _contents.OnLoaded([content]).ShouldBeEmpty();
         _contents.IsBusy.ShouldBeFalse();
@@ -92,7 +92,7 @@ public sealed class ContentLoaderTests
     [Fact]
     public void A_message_is_waited_for_until_the_disk_was_asked_for_it()
     {
-        _contents.TryLoad(TakeOf(OnDisk(entry: 905, "waits").Delivery)).ShouldBeNull();
+        _contents.TryLoad(ReceiveOf(OnDisk(entry: 905, "waits").Delivery)).ShouldBeNull();
         _contents.IsWaitingUpTo(new LogIndex(999)).ShouldBeFalse();
         _contents.IsWaitingUpTo(new LogIndex(1_000)).ShouldBeTrue();
 
@@ -121,15 +121,15 @@ public sealed class ContentLoaderTests
         return (delivery, payload.AsMemory((int)delivery.Message.Offset, (int)delivery.Message.Length));
     }
 
-    private static PendingOperation TakeOf(params Delivery[] deliveries) => new(Ask.Pop("orders"))
+    private static PendingOperation ReceiveOf(params Delivery[] deliveries) => new(Ask.Pop("orders"))
     {
-        Taken = deliveries,
+        Received = deliveries,
         Applied = (default, new LogIndex(1_000)),
     };
 
     private static byte[]? ArrayOf(ReadOnlyMemory<byte> memory) =>
         MemoryMarshal.TryGetArray(memory, out ArraySegment<byte> segment) ? segment.Array : null;
 
-    private static string[] TextsOf(TakenMessage[] messages) =>
+    private static string[] TextsOf(ReceivedMessage[] messages) =>
         [.. messages.Select(message => Encoding.UTF8.GetString(message.Content.Body.Span))];
 }

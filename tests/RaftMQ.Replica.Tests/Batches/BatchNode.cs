@@ -39,7 +39,7 @@ internal sealed class BatchNode
 
     public bool IsIdle => !Sender.HasSent && Sender.Waiting.Count == 0 && _openRun != 0;
 
-    public uint? LiveRunOf(uint node) => Engine.LastRunOf(node) is { HasEnded: false } run ? run.Number : null;
+    public uint? LiveRunOf(uint node) => Engine.LastRunOf(node) is { HasEnded: false } run ? run.Id : null;
 
     public void Publish(int bytes)
     {
@@ -127,7 +127,7 @@ internal sealed class BatchNode
     {
         _run.Update(Engine.LastRunOf(Id));
         _run.IsReplaced.ShouldBeFalse();
-        if (_run.Number == _openRun)
+        if (_run.Id == _openRun)
         {
             return;
         }
@@ -137,7 +137,7 @@ internal sealed class BatchNode
             Sender.End();
         }
 
-        _openRun = _run.Number;
+        _openRun = _run.Id;
         if (_openRun != 0)
         {
             Sender.Begin(_openRun);

@@ -81,7 +81,7 @@ public sealed class LostBatchTests
     }
 
     [Fact]
-    public void Requests_that_an_isolated_leader_appended_are_carried_out_once_by_the_next_leader()
+    public void Requests_that_an_isolated_leader_appended_are_executed_once_by_the_next_leader()
     {
         TestCluster cluster = WithQueue(seed: 7);
         TestNode former = cluster.Leader!;
@@ -98,7 +98,7 @@ public sealed class LostBatchTests
     }
 
     [Fact]
-    public void Requests_of_a_run_that_was_ended_are_carried_out_in_the_next_run()
+    public void Requests_of_a_run_that_was_ended_are_executed_in_the_next_run()
     {
         TestCluster cluster = WithQueue(seed: 25);
         (TestNode leader, TestNode follower) = (cluster.Leader!, cluster.Follower);
@@ -224,7 +224,7 @@ public sealed class LostBatchTests
     {
         TestCluster cluster = WithQueue(seed: 39);
         (TestNode leader, TestNode node) = (cluster.Leader!, cluster.Follower);
-        uint run = node.Replica.Machine.LastRunOf(node.Id)!.Value.Number;
+        uint run = node.Replica.Machine.LastRunOf(node.Id)!.Value.Id;
         ReadOnlyMemory<byte> ofCopy = BatchWriter.Alone(new OpenRun(node.Id, run, Nonce: 1));
 
         leader.Handle(new PeerMessageInput(
@@ -264,5 +264,5 @@ public sealed class LostBatchTests
         return request;
     }
 
-    private static uint RunOf(TestNode leader, TestNode node) => leader.Replica.Machine.LastRunOf(node.Id)!.Value.Number;
+    private static uint RunOf(TestNode leader, TestNode node) => leader.Replica.Machine.LastRunOf(node.Id)!.Value.Id;
 }

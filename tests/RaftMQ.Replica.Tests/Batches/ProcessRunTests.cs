@@ -14,24 +14,24 @@ public sealed class ProcessRunTests
     [Fact]
     public void A_process_replaces_the_run_of_the_process_before_it()
     {
-        RunInfo former = Run(number: 4, nonce: 11);
+        RunInfo former = Run(id: 4, nonce: 11);
         _run.Update(former);
-        _run.Number.ShouldBe(0U);
+        _run.Id.ShouldBe(0U);
         _run.Proposal(former).ShouldBe(new OpenRun(Node, Former: 4, Nonce: 77));
 
-        _run.Update(Run(number: 9, nonce: 77));
-        _run.Number.ShouldBe(9U);
+        _run.Update(Run(id: 9, nonce: 77));
+        _run.Id.ShouldBe(9U);
         _run.IsReplaced.ShouldBeFalse();
     }
 
     [Fact]
     public void A_process_whose_run_was_ended_asks_for_another_one()
     {
-        _run.Update(Run(number: 9, nonce: 77));
-        RunInfo ended = Run(number: 9, nonce: 77) with { HasEnded = true };
+        _run.Update(Run(id: 9, nonce: 77));
+        RunInfo ended = Run(id: 9, nonce: 77) with { HasEnded = true };
         _run.Update(ended);
 
-        _run.Number.ShouldBe(0U);
+        _run.Id.ShouldBe(0U);
         _run.IsReplaced.ShouldBeFalse();
         _run.Proposal(ended).Former.ShouldBe(9U);
     }
@@ -39,12 +39,12 @@ public sealed class ProcessRunTests
     [Fact]
     public void A_process_notices_that_a_copy_of_its_folder_was_started()
     {
-        _run.Update(Run(number: 9, nonce: 77));
-        _run.Update(Run(number: 10, nonce: 12));
+        _run.Update(Run(id: 9, nonce: 77));
+        _run.Update(Run(id: 10, nonce: 12));
 
-        _run.Number.ShouldBe(0U);
+        _run.Id.ShouldBe(0U);
         _run.IsReplaced.ShouldBeTrue();
     }
 
-    private static RunInfo Run(uint number, ulong nonce) => new(Node, number, nonce, LastBatch: 0, HasEnded: false);
+    private static RunInfo Run(uint id, ulong nonce) => new(Node, id, nonce, LastBatch: 0, HasEnded: false);
 }

@@ -54,7 +54,7 @@ public sealed class SlowClientTests
         _cluster.Loss = 0;
 
         lists.ShouldAllBe(list => list.Result.Outcome == RequestOutcome.Replied && list.Result.Published.Count == 0);
-        _cluster.Do(_node, QueueRequest.Of(new Take(QueueName.Of("q7"), 1_000, 1_000))).Messages
+        _cluster.Do(_node, QueueRequest.Of(new Receive(QueueName.Of("q7"), 1_000, 1_000))).Messages
             .Select(message => BitConverter.ToInt32(message.Content.Body.Span)).ShouldBe(Enumerable.Range(0, 4 * ListLength));
     }
 

@@ -11,7 +11,7 @@ public sealed class LogWorkerTests
     private readonly SimulatedDisk _files = new(1);
     private readonly ReplicaFolder _folder;
     private readonly LogWorker _worker;
-    private readonly List<DiskAnswer> _answers = [];
+    private readonly List<DiskResult> _results = [];
 
     public LogWorkerTests()
     {
@@ -23,39 +23,39 @@ public sealed class LogWorkerTests
     [Fact]
     public void A_write_waits_until_a_spare_segment_is_left_for_the_next_start()
     {
-        _worker.Do([WriteOf(1, bytes: 100)], _answers);
-        _answers.Select(answer => answer.Message).ShouldBe([new SparesRequired(1)]);
-        _worker.Do([], _answers);
-        _answers.Count.ShouldBe(1, "it asks once");
+        _worker.Do([WriteOf(1, bytes: 100)], _results);
+        _results.Select(result => result.Message).ShouldBe([new SparesRequired(1)]);
+        _worker.Do([], _results);
+        _results.Count.ShouldBe(1, "it asks once");
 
-        _worker.Do(Spares(1), _answers);
+        _worker.Do(Spares(1), _results);
 
-        _answers[^1].Input.ShouldBeOfType<PersistedInput>().WriteId.ShouldBe(1UL);
+        _results[^1].Input.ShouldBeOfType<PersistedInput>().WriteId.ShouldBe(1UL);
     }
 
     [Fact]
     public void Entries_can_be_read_before_the_replica_hears_that_they_are_durable()
     {
-        _worker.Do([.. Spares(1), WriteOf(1, bytes: 100)], _answers);
+        _worker.Do([.. Spares(1), WriteOf(1, bytes: 100)], _results);
 
-        DiskAnswer[] answers = [.. _answers];
-        answers.Length.ShouldBe(2);
-        _folder.Log.Apply(answers[0].Message.ShouldBeOfType<LogWritten>().Update);
-        answers[1].Input.ShouldBeOfType<PersistedInput>();
+        DiskResult[] results = [.. _results];
+        results.Length.ShouldBe(2);
+        _folder.Log.Apply(results[0].Message.ShouldBeOfType<LogWritten>().Update);
+        results[1].Input.ShouldBeOfType<PersistedInput>();
         _folder.Log.LastIndex.ShouldBe(new LogIndex(1));
     }
 
     [Fact]
     public void The_end_of_the_log_is_marked_once_after_a_tick_without_writes()
     {
-        _worker.Do([.. Spares(1), WriteOf(1, bytes: 100)], _answers);
+        _worker.Do([.. Spares(1), WriteOf(1, bytes: 100)], _results);
         int syncs = _files.Operations;
-        _worker.WorkInBackground(isTick: true, _answers);
+        _worker.WorkInBackground(isTick: true, _results);
         _files.Operations.ShouldBe(syncs, "there was a write in this tick");
 
-        _worker.WorkInBackground(isTick: true, _answers);
+        _worker.WorkInBackground(isTick: true, _results);
         int marked = _files.Operations;
-        _worker.WorkInBackground(isTick: true, _answers);
+        _worker.WorkInBackground(isTick: true, _results);
 
         marked.ShouldBeGreaterThan(syncs);
         _files.Operations.ShouldBe(marked);

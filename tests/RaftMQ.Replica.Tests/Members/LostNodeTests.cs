@@ -86,7 +86,7 @@ public sealed class LostNodeTests
 
         _cluster.Until(() => RunOf(node).HasEnded, atMostTicks: AtOnceTicks);
         _cluster.Heal();
-        _cluster.Until(() => RunOf(node).Number > run.Number && publishes.All(publish => publish.HasEnded));
+        _cluster.Until(() => RunOf(node).Id > run.Id && publishes.All(publish => publish.HasEnded));
 
         publishes.ShouldAllBe(publish => publish.Result.IsDone());
         _cluster.Leader!.Replica.Machine.MessageCount.ShouldBe(publishes.Length);
@@ -101,7 +101,7 @@ public sealed class LostNodeTests
         node.Kill(isNoticed: false);
         node.Start();
 
-        _cluster.Until(() => RunOf(node).Number > run.Number, atMostTicks: 50);
+        _cluster.Until(() => RunOf(node).Id > run.Id, atMostTicks: 50);
     }
 
     [Fact]

@@ -77,7 +77,7 @@ public sealed class MembershipControllerTests
         _node.Commit();
         _node.Context.Core.OnLinkUp(Newcomer);
         _controller.OnTick();
-        _node.Context.Core.Membership!.IsJoint.ShouldBeFalse("it has not answered");
+        _node.Context.Core.Membership!.IsJoint.ShouldBeFalse("it has not responded");
 
         Acknowledge(Newcomer);
         _controller.OnTick();

@@ -104,13 +104,13 @@ public sealed class CutOffNodeTests
         TestCluster cluster = Started(nodes: 5);
         (TestNode leader, TestNode node) = (cluster.Leader!, cluster.Follower);
         bool IsOfMajority(ServerId server) => server.Node.Value != leader.Id && server.Node.Value != node.Id;
-        PeerMessage[] answers = [.. cluster.SentDuring(() => cluster.Pass(5))
+        PeerMessage[] responses = [.. cluster.SentDuring(() => cluster.Pass(5))
             .Where(sent => sent is RaftPeerMessage { Message: AppendEntriesResponse } && IsOfMajority(sent.From))];
         cluster.Changes = message => IsOfMajority(message.From) == IsOfMajority(message.To) ? [message] : [];
 
         MsUntil(cluster, () =>
         {
-            Array.ForEach(answers, answer => leader.Handle(new PeerMessageInput(leader.Replica.Identity.Cluster, answer)));
+            Array.ForEach(responses, response => leader.Handle(new PeerMessageInput(leader.Replica.Identity.Cluster, response)));
             return node.IsCutOff && leader.IsCutOff;
         }).ShouldBeLessThanOrEqualTo(CutOffMs);
 
@@ -264,7 +264,7 @@ public sealed class CutOffNodeTests
     {
         TestCluster cluster = Started();
         TestNode node = cluster.Follower;
-        PendingOperation poll = node.Submit(QueueRequest.Of(new Take(QueueName.Of("orders"), 1, 1_000)) with { WaitMs = 20_000 });
+        PendingOperation poll = node.Submit(QueueRequest.Of(new Receive(QueueName.Of("orders"), 1, 1_000)) with { WaitMs = 20_000 });
         cluster.Pass(10);
 
         cluster.Isolate(node.Id);

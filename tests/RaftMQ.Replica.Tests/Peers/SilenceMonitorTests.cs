@@ -3,7 +3,7 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Tests.Peers;
 
 /// <summary>
-/// A member that hangs keeps its links. Only its leader notices that it does not answer.
+/// A member that hangs keeps its links. Only its leader notices that it does not respond.
 /// </summary>
 public sealed class SilenceMonitorTests
 {

@@ -36,7 +36,7 @@ public sealed class ClientRequestsTests
         read.HasEnded.ShouldBeFalse();
 
         Pass(1);
-        ShouldHaveOneAnswer(read, RequestOutcome.NoLeader);
+        ShouldHaveOneResponse(read, RequestOutcome.NoLeader);
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class ClientRequestsTests
         Pass(LeaderWaitMs);
         Apply(5);
 
-        ShouldHaveOneAnswer(read, RequestOutcome.NotReady);
+        ShouldHaveOneResponse(read, RequestOutcome.NotReady);
     }
 
     [Fact]
@@ -56,12 +56,12 @@ public sealed class ClientRequestsTests
         PendingRead<int> read = StartConfirmedRead(index: 5);
 
         _requests.Cancel(read);
-        ShouldHaveOneAnswer(read, RequestOutcome.Cancelled);
+        ShouldHaveOneResponse(read, RequestOutcome.Cancelled);
 
         _requests.Cancel(read);
         Apply(5);
         Pass(LeaderWaitMs);
-        ShouldHaveOneAnswer(read, RequestOutcome.Cancelled);
+        ShouldHaveOneResponse(read, RequestOutcome.Cancelled);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class ClientRequestsTests
         Pass(LeaderWaitMs);
         _requests.EndAll(RequestOutcome.Stopping);
 
-        ShouldHaveOneAnswer(read, RequestOutcome.Replied);
+        ShouldHaveOneResponse(read, RequestOutcome.Replied);
         read.Result.Value.ShouldBe(42);
     }
 
@@ -83,7 +83,7 @@ public sealed class ClientRequestsTests
     {
         _node.Replica.IsStopping = true;
 
-        ShouldHaveOneAnswer(StartRead(), RequestOutcome.Stopping);
+        ShouldHaveOneResponse(StartRead(), RequestOutcome.Stopping);
     }
 
     [Fact]
@@ -129,7 +129,7 @@ public sealed class ClientRequestsTests
         _requests.OnTick();
     }
 
-    private void ShouldHaveOneAnswer(PendingRead<int> read, RequestOutcome outcome)
+    private void ShouldHaveOneResponse(PendingRead<int> read, RequestOutcome outcome)
     {
         _node.Completed.ShouldHaveSingleItem().ShouldBeSameAs(read);
         read.Result.Outcome.ShouldBe(outcome);

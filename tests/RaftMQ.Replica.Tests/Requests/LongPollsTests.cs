@@ -171,7 +171,7 @@ public sealed class LongPollsTests
         _cluster.Loss = 0;
         gone.Stage.ShouldBe(OperationStage.Sent);
         follower.Handle(new RequestGoneInput(gone));
-        uint run = leader.Replica.Machine.LastRunOf(follower.Id)!.Value.Number;
+        uint run = leader.Replica.Machine.LastRunOf(follower.Id)!.Value.Id;
         leader.Replica.Core.Propose(new LogTime(leader.Replica.Machine.LastTimeMs), BatchWriter.Alone(new EndRun(run)));
         _cluster.Until(() => next.HasEnded, atMostTicks: 500);
 

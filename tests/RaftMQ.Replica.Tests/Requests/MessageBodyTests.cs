@@ -162,7 +162,7 @@ public sealed class MessageBodyTests
 
     private sealed class NoMemory : IBodyReservation
     {
-        public static LimitReached Limit { get; } = new(NodeLimit.PoppedBytes, 5);
+        public static LimitReached Limit { get; } = new(NodeLimit.ReceivedBytes, 5);
 
         public LimitReached? Reserve(long bytes) => Limit;
     }

@@ -159,7 +159,7 @@ public sealed class RequestOutcomeTests
     }
 
     [Fact]
-    public void A_node_that_ends_says_which_requests_may_be_carried_out()
+    public void A_node_that_ends_says_which_requests_may_be_executed()
     {
         var cluster = new TestCluster(seed: 8, nodes: 3);
         TestNode leader = cluster.StartAndElect();
@@ -226,7 +226,7 @@ public sealed class RequestOutcomeTests
     }
 
     [Fact]
-    public void A_cancelled_request_that_was_not_sent_is_never_carried_out()
+    public void A_cancelled_request_that_was_not_sent_is_never_executed()
     {
         var cluster = new TestCluster(seed: 11, nodes: 3);
         cluster.StartAndElect();

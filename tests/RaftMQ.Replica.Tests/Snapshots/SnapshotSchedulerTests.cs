@@ -86,8 +86,8 @@ public sealed class SnapshotSchedulerTests
     public void No_snapshot_is_taken_while_a_client_waits_for_the_body_of_an_older_message()
     {
         var message = new Delivery(0, 0, 0, default);
-        var take = new PendingOperation(Ask.Pop("orders")) { Taken = [message] };
-        _contents.TryLoad(take).ShouldBeNull("it must be read from disk");
+        var receive = new PendingOperation(Ask.Pop("orders")) { Received = [message] };
+        _contents.TryLoad(receive).ShouldBeNull("it must be read from disk");
         Save();
         Saves().ShouldBeEmpty();
 
@@ -99,12 +99,12 @@ public sealed class SnapshotSchedulerTests
     [Fact]
     public void A_snapshot_on_a_full_disk_replaces_no_older_one_while_a_message_must_still_be_read()
     {
-        var take = new PendingOperation(Ask.Pop("orders"))
+        var receive = new PendingOperation(Ask.Pop("orders"))
         {
-            Taken = [new Delivery(0, 0, 0, default)],
+            Received = [new Delivery(0, 0, 0, default)],
             Applied = (default, _node.Context.Applied.Index),
         };
-        _contents.TryLoad(take).ShouldBeNull();
+        _contents.TryLoad(receive).ShouldBeNull();
         _capacity.OnDiskSpace(new DiskSpaceInput(WalSpace.ReserveOnly, 0));
 
         _snapshots.Update(isWanted: false);

@@ -57,10 +57,10 @@ public sealed class BackupCommandTests : IDisposable
     [Fact]
     public async Task An_interrupted_backup_leaves_no_file()
     {
-        Task answering = AnswerAsync(
+        Task responding = RespondAsync(
             "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 1000000\r\n\r\nRAFT");
         using Process backup = Shell.Start("backup", "--url", Url, BackupPath);
-        await answering;
+        await responding;
         File.Exists(PartPath).ShouldBeTrue();
 
         using Process kill = Process.Start("sh", ["-c", $"kill -INT {backup.Id}"]);
@@ -103,13 +103,13 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     /// <summary>Answers the requests on one connection and keeps the connection open.</summary>
-    private async Task AnswerAsync(params string[] answers)
+    private async Task RespondAsync(params string[] responses)
     {
         Socket caller = await _listener.AcceptSocketAsync(Cancelled);
-        foreach (string answer in answers)
+        foreach (string response in responses)
         {
             await caller.ReceiveAsync(new byte[4096], Cancelled);
-            await caller.SendAsync(Encoding.ASCII.GetBytes(answer), Cancelled);
+            await caller.SendAsync(Encoding.ASCII.GetBytes(response), Cancelled);
         }
     }
 

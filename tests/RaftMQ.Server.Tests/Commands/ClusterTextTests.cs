@@ -143,11 +143,11 @@ public sealed class ClusterTextTests
         ClusterText.Table(report).Split(Environment.NewLine)[2..].ShouldBe(
         [
             "1     leader    c:1                    p:1",
-            "2     voter     c:1                    p:1  has not answered for 45.2 s",
-            "3     voter     c:1                    p:1  has not answered for 0.3 s, 345 entries behind",
-            "4     learner   c:1                    p:1  has not answered for 5.0 s",
+            "2     voter     c:1                    p:1  has not responded for 45.2 s",
+            "3     voter     c:1                    p:1  has not responded for 0.3 s, 345 entries behind",
+            "4     learner   c:1                    p:1  has not responded for 5.0 s",
         ]);
-        ClusterText.Arrival(report, 4, "start it").ShouldBe("node 4 has not answered for 5.0 s: see that it runs");
+        ClusterText.Arrival(report, 4, "start it").ShouldBe("node 4 has not responded for 5.0 s: see that it runs");
     }
 
     [Theory]
@@ -254,7 +254,7 @@ public sealed class ClusterTextTests
             $"2     follower  c:1                    p:1  {Full}",
             $"3     learner   c:1                    p:1  receives a snapshot: 8 MiB so far  {Full}  replaces node 2",
             "4     voter     c:1                    p:1  no link with node 1",
-            "5     voter     c:1                    p:1  has not answered for 5.0 s",
+            "5     voter     c:1                    p:1  has not responded for 5.0 s",
         ]);
         ClusterText.Arrival(report, 3, "start it").ShouldBe($"node 3 receives a snapshot: 8 MiB so far; {Full}");
     }

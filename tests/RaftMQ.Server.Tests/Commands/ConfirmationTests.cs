@@ -11,11 +11,11 @@ public sealed class ConfirmationTests
     [Theory]
     [InlineData("y")]
     [InlineData(" Yes ")]
-    public void A_person_can_agree(string answer)
+    public void A_person_can_agree(string response)
     {
         var question = new StringWriter();
 
-        new Confirmation(new StringReader(answer), question).Require(Loss);
+        new Confirmation(new StringReader(response), question).Require(Loss);
 
         question.ToString().ShouldBe($"{Loss}. Continue? [y/N] ");
     }
@@ -25,8 +25,8 @@ public sealed class ConfirmationTests
     [InlineData("\n")]
     [InlineData("n")]
     [InlineData("yeah")]
-    public void Any_other_answer_keeps_everything(string answer) =>
+    public void Any_other_answer_keeps_everything(string response) =>
         Should.Throw<CommandFailedException>(
-            () => new Confirmation(new StringReader(answer), TextWriter.Null).Require(Loss))
+            () => new Confirmation(new StringReader(response), TextWriter.Null).Require(Loss))
             .Message.ShouldBe("not confirmed; nothing was done");
 }

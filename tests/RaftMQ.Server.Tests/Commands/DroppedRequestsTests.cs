@@ -24,7 +24,7 @@ public sealed class DroppedRequestsTests
         CommittedEntry[] later =
         [
             Entry(3, run: 1, batch: 2, ("alice", _publish), ("bob", new DeclareQueue(QueueName.Of("b"), QueueSettings.Default))),
-            Entry(4, run: 1, batch: 3, ("alice", _publish), ("bob", new Take(_orders, 1, 1_000)), ("bob", settle)),
+            Entry(4, run: 1, batch: 3, ("alice", _publish), ("bob", new Receive(_orders, 1, 1_000)), ("bob", settle)),
             Entry(5, run: 2, batch: 1, ("carol", _publish)),
         ];
 

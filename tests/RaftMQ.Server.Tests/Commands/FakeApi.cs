@@ -8,7 +8,7 @@ namespace RaftMQ.Server.Tests.Commands;
 internal sealed class FakeApi : IDisposable
 {
     private readonly HttpListener _listener = new();
-    private readonly ConcurrentDictionary<string, ConcurrentQueue<(int Status, string Json)>> _answers = new();
+    private readonly ConcurrentDictionary<string, ConcurrentQueue<(int Status, string Json)>> _responses = new();
     private readonly ConcurrentQueue<string> _requests = new();
 
     public FakeApi()
@@ -16,7 +16,7 @@ internal sealed class FakeApi : IDisposable
         Url = $"http://127.0.0.1:{FreePorts.Take()}/";
         _listener.Prefixes.Add(Url);
         _listener.Start();
-        _ = AnswerAllAsync();
+        _ = RespondToAllAsync();
     }
 
     public string Url { get; }
@@ -33,7 +33,7 @@ internal sealed class FakeApi : IDisposable
     /// <summary>Prepares an answer. The last one of a request is repeated.</summary>
     public FakeApi On(string request, string json, int status = 200)
     {
-        _answers.GetOrAdd(request, _ => new()).Enqueue((status, json));
+        _responses.GetOrAdd(request, _ => new()).Enqueue((status, json));
         return this;
     }
 
@@ -43,13 +43,13 @@ internal sealed class FakeApi : IDisposable
 
     public void Dispose() => _listener.Close();
 
-    private async Task AnswerAllAsync()
+    private async Task RespondToAllAsync()
     {
         while (_listener.IsListening)
         {
             try
             {
-                await AnswerAsync(await _listener.GetContextAsync());
+                await RespondAsync(await _listener.GetContextAsync());
             }
             catch (Exception closed) when (closed is HttpListenerException or ObjectDisposedException)
             {
@@ -58,16 +58,16 @@ internal sealed class FakeApi : IDisposable
         }
     }
 
-    private async Task AnswerAsync(HttpListenerContext context)
+    private async Task RespondAsync(HttpListenerContext context)
     {
         using var reader = new StreamReader(context.Request.InputStream, Encoding.UTF8);
         string request = $"{context.Request.HttpMethod} {context.Request.RawUrl}";
         Keys.Enqueue(context.Request.Headers["Idempotency-Key"]);
         Logins.Enqueue(context.Request.Headers["Authorization"]);
         _requests.Enqueue($"{request} {await reader.ReadToEndAsync()}".TrimEnd());
-        (int status, string json) = !_answers.TryGetValue(request, out var answers)
+        (int status, string json) = !_responses.TryGetValue(request, out var responses)
             ? (404, """{"title":"The path does not exist","status":404,"code":"not-found"}""")
-            : answers.Count > 1 && answers.TryDequeue(out (int, string) next) ? next : answers.First();
+            : responses.Count > 1 && responses.TryDequeue(out (int, string) next) ? next : responses.First();
         context.Response.StatusCode = status;
         if (status == 503)
         {

@@ -8,7 +8,7 @@ namespace RaftMQ.Server.Tests.Commands;
 /// <summary><c>raftmq top</c>.</summary>
 public sealed class TopCommandTests
 {
-    private const string Answer = """
+    private const string Response = """
         {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,
          "problems":[{"severity":"warning","code":"parked","text":"a\u001bb has 2 parked messages","advice":"look"}],
          "nodes":[{"node":1,"role":"leader","suffrage":"voter","client":"a:1","peer":"a:2","term":3,"lagEntries":0,
@@ -21,8 +21,8 @@ public sealed class TopCommandTests
     public async Task Without_a_terminal_it_prints_once_with_rates_and_skips_a_node_that_is_down()
     {
         using FakeApi api = new FakeApi()
-            .On("GET /v1/overview", Answer.Replace("RATES", "null", StringComparison.Ordinal))
-            .On("GET /v1/overview", Answer.Replace("RATES", """{"published":1200.4,"accepted":7}""", StringComparison.Ordinal));
+            .On("GET /v1/overview", Response.Replace("RATES", "null", StringComparison.Ordinal))
+            .On("GET /v1/overview", Response.Replace("RATES", """{"published":1200.4,"accepted":7}""", StringComparison.Ordinal));
 
         (await api.RunAsync("top", "--url", "http://127.0.0.1:1")).ShouldBe((0, """
             node 1 leads, term 3; as node 1 reports it at 1970-01-01 00:00:00 UTC
@@ -44,7 +44,7 @@ public sealed class TopCommandTests
     [Fact]
     public async Task In_a_terminal_it_replaces_the_screen_until_it_is_stopped_and_says_when_no_node_answers()
     {
-        string first = Answer.Replace("RATES", "null", StringComparison.Ordinal);
+        string first = Response.Replace("RATES", "null", StringComparison.Ordinal);
         using FakeApi api = new FakeApi()
             .On("GET /v1/overview", first)
             .On("GET /v1/overview", first.Replace("\"term\":3", "\"term\":4", StringComparison.Ordinal));

@@ -25,7 +25,7 @@ public sealed class MemorySharesTests
         long connection = Math.Max(20 * 1024, 2 * MemoryShares.BufferBytesOf(available));
         long connections = connection * MemoryShares.ConnectionsOf(available);
         const long Program = 32 * Megabyte;
-        long popped = MemoryShares.PoppedBytesOf(available);
+        long popped = MemoryShares.ReceivedBytesOf(available);
 
         // The node's own requests, those of other nodes, those on their way to other nodes, and the uncommitted end of the log
         // each have the same share.

@@ -130,12 +130,12 @@ public sealed class OpenApiTests : IAsyncLifetime
         JsonElement schema = Resolve(_document.GetProperty("paths").GetProperty(path).GetProperty("get").GetProperty("responses")
             .GetProperty("200").GetProperty("content").GetProperty("application/json").GetProperty("schema"));
 
-        Reply answer = await _service.Get(
+        Reply response = await _service.Get(
             path.Replace("{queue}", "jobs", StringComparison.Ordinal).Replace("{vhost}", "%2F", StringComparison.Ordinal));
 
-        answer.Status.ShouldBe(200);
+        response.Status.ShouldBe(200);
         schema.TryGetProperty("properties", out _).ShouldBeTrue();
-        ShouldFit(answer.Json, schema, path);
+        ShouldMatch(response.Json, schema, path);
     }
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class OpenApiTests : IAsyncLifetime
         JsonElement received = (await _service.Post("/v1/queues/jobs/receive")).Json;
 
         received.GetProperty("messages").GetArrayLength().ShouldBe(1);
-        ShouldFit(received, Resolve("#/components/schemas/ReceiveResponse"), "receive");
+        ShouldMatch(received, Resolve("#/components/schemas/ReceiveResponse"), "receive");
     }
 
     [Fact]
@@ -190,19 +190,19 @@ public sealed class OpenApiTests : IAsyncLifetime
     /// <summary>
     /// Requires that each field of a value is described, and each required field is there.
     /// </summary>
-    private void ShouldFit(JsonElement value, JsonElement schema, string place)
+    private void ShouldMatch(JsonElement value, JsonElement schema, string place)
     {
         schema = Resolve(schema);
         if (value.ValueKind == JsonValueKind.Array && schema.TryGetProperty("items", out JsonElement items))
         {
-            value.EnumerateArray().ToList().ForEach(item => ShouldFit(item, items, place + "[]"));
+            value.EnumerateArray().ToList().ForEach(item => ShouldMatch(item, items, place + "[]"));
         }
         else if (value.ValueKind == JsonValueKind.Object && schema.TryGetProperty("properties", out JsonElement properties))
         {
             foreach (JsonProperty field in value.EnumerateObject())
             {
                 properties.TryGetProperty(field.Name, out JsonElement described).ShouldBeTrue($"{place}.{field.Name}");
-                ShouldFit(field.Value, described, $"{place}.{field.Name}");
+                ShouldMatch(field.Value, described, $"{place}.{field.Name}");
             }
 
             if (schema.TryGetProperty("required", out JsonElement required))

@@ -20,10 +20,10 @@ public sealed class PlaygroundPageTests
     [InlineData("/playgrounds", HttpStatusCode.OK, null, "the API")]
     public async Task Files_come_from_the_archive(string path, HttpStatusCode status, string? type, string text)
     {
-        (HttpStatusCode Status, string? Type, string Text) answer = await GetAsync(path, Archive);
+        (HttpStatusCode Status, string? Type, string Text) response = await GetAsync(path, Archive);
 
-        (answer.Status, answer.Type).ShouldBe((status, type));
-        answer.Text.ShouldContain(text);
+        (response.Status, response.Type).ShouldBe((status, type));
+        response.Text.ShouldContain(text);
     }
 
     [Fact]
@@ -55,8 +55,8 @@ public sealed class PlaygroundPageTests
             },
             NullLoggerFactory.Instance);
         using var client = new HttpClient { BaseAddress = listener.Address };
-        using HttpResponseMessage answer = await client.GetAsync(path, TestContext.Current.CancellationToken);
-        string text = await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-        return (answer.StatusCode, answer.Content.Headers.ContentType?.MediaType, text);
+        using HttpResponseMessage response = await client.GetAsync(path, TestContext.Current.CancellationToken);
+        string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+        return (response.StatusCode, response.Content.Headers.ContentType?.MediaType, text);
     }
 }

@@ -31,7 +31,7 @@ public sealed class SharedPortTests : IAsyncLifetime
     {
         var connections = new ClientConnections(new HttpOptions { MaxConnections = MaxClients });
         var service = new HttpService(new MessageBroker(new FakeNode(new()), new(), NullLogger.Instance), connections);
-        var port = new SharedPort(connections, AnswerPeerAsync, NullLogger.Instance);
+        var port = new SharedPort(connections, RespondToPeerAsync, NullLogger.Instance);
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))], connections,
             app => HttpApi.Use(app, service, NullLogger.Instance), NullLoggerFactory.Instance, port.Route);
@@ -60,7 +60,7 @@ public sealed class SharedPortTests : IAsyncLifetime
             "half closed", pipes, pipes)
         { ConnectionClosed = new CancellationToken(canceled: true) };
         bool isHttp = false;
-        var port = new SharedPort(new ClientConnections(new HttpOptions()), AnswerPeerAsync, NullLogger.Instance);
+        var port = new SharedPort(new ClientConnections(new HttpOptions()), RespondToPeerAsync, NullLogger.Instance);
 
         await port.Route(_ => Task.FromResult(isHttp = true))(connection);
 
@@ -75,9 +75,9 @@ public sealed class SharedPortTests : IAsyncLifetime
 
         await peer.GetStream().WriteAsync(hello, Limit);
 
-        byte[] answer = new byte[4];
-        await peer.GetStream().ReadExactlyAsync(answer, Limit);
-        Encoding.ASCII.GetString(answer).ShouldBe("pong");
+        byte[] response = new byte[4];
+        await peer.GetStream().ReadExactlyAsync(response, Limit);
+        Encoding.ASCII.GetString(response).ShouldBe("pong");
         (await _peerSaid.Task.WaitAsync(Limit)).ShouldBe(Encoding.ASCII.GetString(hello));
     }
 
@@ -170,7 +170,7 @@ public sealed class SharedPortTests : IAsyncLifetime
         return client;
     }
 
-    private async Task AnswerPeerAsync(Stream stream, EndPoint? remote, CancellationToken cancellation)
+    private async Task RespondToPeerAsync(Stream stream, EndPoint? remote, CancellationToken cancellation)
     {
         byte[] hello = new byte[PeerNetwork.Magic.Length + "hello".Length];
         await stream.ReadExactlyAsync(hello, cancellation);

@@ -29,7 +29,7 @@ public sealed class BadRequestTests
 
         Reply reply = await RawRequest.SendAsync(service.Address, wrong.Request);
 
-        wrong.ShouldBeAnsweredBy(reply);
+        wrong.ShouldHaveResponseFrom(reply);
         service.Node.Submitted.ShouldBe(0);
     }
 

@@ -32,12 +32,12 @@ public sealed class ChangeRefusalTextTests
         (new NotAMember(_four), "node 4 is not a member of this cluster; see raftmq cluster status"),
         (new VersionNotSupported(_four, new ClusterVersions(1, 2), 3),
             "node 4 understands versions 1 to 2, and the cluster is at version 3: run a raftmq on it that supports this version"),
-        (new MajorityUnreachable(2), "of the 2 future voters, fewer than a majority answer at the moment"),
+        (new MajorityUnreachable(2), "of the 2 future voters, fewer than a majority respond at the moment"),
         (new NoOtherVoter(), "there is no other voter; add a node first: raftmq cluster add"),
         (new TransferTargetNotReady(_four),
-            "node 4 does not answer at the moment, or is far behind; see raftmq cluster status; ask again when it has caught up"),
+            "node 4 does not respond at the moment, or is far behind; see raftmq cluster status; ask again when it has caught up"),
         (new TransferTargetNotReady(Node: null),
-            "no other voter answers at the moment, or all are far behind; see raftmq cluster status; "
+            "no other voter responds at the moment, or all are far behind; see raftmq cluster status; "
             + "ask again when one has caught up"),
         (new TransferTimedOut(),
             "no node took over within an election timeout, and this node still leads; ask again, or name another node"),

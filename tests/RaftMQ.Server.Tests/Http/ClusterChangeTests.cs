@@ -50,8 +50,8 @@ public sealed class ClusterChangeTests
     }
 
     [Theory]
-    [InlineData("PUT", "/v1/cluster/members/0", Addresses, 400, "bad-member", "0 is not a node number")]
-    [InlineData("DELETE", "/v1/cluster/members/four", null, 400, "bad-member", "four is not a node number")]
+    [InlineData("PUT", "/v1/cluster/members/0", Addresses, 400, "bad-member", "0 is not a node id")]
+    [InlineData("DELETE", "/v1/cluster/members/four", null, 400, "bad-member", "four is not a node id")]
     [InlineData("PUT", Path, "", 400, "missing-field", "is missing. Send")]
     [InlineData("PUT", Path, """{"client": "10.0.0.4:8080"}""", 400, "missing-field", "is missing. Send")]
     [InlineData("PUT", Path, """{"client": "10.0.0.4:8080", "peer": "10.0.0.4"}""", 400, "bad-member", "has no port")]

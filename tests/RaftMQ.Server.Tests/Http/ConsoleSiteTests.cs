@@ -68,9 +68,9 @@ public sealed partial class ConsoleSiteTests
         using var browser = new HttpClient { BaseAddress = new Uri($"http://{service.Address}") };
         browser.DefaultRequestHeaders.Add("Origin", origin.Replace("{node}", $"{service.Address}", StringComparison.Ordinal));
 
-        using HttpResponseMessage answer = await browser.PutAsync("/v1/queues/jobs", null, Cancelled);
+        using HttpResponseMessage response = await browser.PutAsync("/v1/queues/jobs", null, Cancelled);
 
-        ((int)answer.StatusCode).ShouldBe(status);
+        ((int)response.StatusCode).ShouldBe(status);
     }
 
     [Theory]
@@ -91,10 +91,10 @@ public sealed partial class ConsoleSiteTests
             browser.DefaultRequestHeaders.Add(header[0], header[1]);
         }
 
-        using HttpResponseMessage answer = await browser.GetAsync("/message/jobs", Cancelled);
+        using HttpResponseMessage response = await browser.GetAsync("/message/jobs", Cancelled);
         using HttpResponseMessage list = await browser.GetAsync("/topic", Cancelled);
 
-        ((int)answer.StatusCode, (int)list.StatusCode).ShouldBe((status, 200));
+        ((int)response.StatusCode, (int)list.StatusCode).ShouldBe((status, 200));
         (await service.Get("/v1/queues/jobs")).Json.GetProperty("ready").GetInt32().ShouldBe(status == 200 ? 0 : 1);
     }
 

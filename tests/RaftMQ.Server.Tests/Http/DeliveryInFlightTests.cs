@@ -44,7 +44,7 @@ public sealed class DeliveryInFlightTests : IDisposable
         await using Service service = await Service.StartAsync();
         await service.Put(Jobs);
         await service.Post(Jobs + "/messages", """{"messages":[{"body":"one"},{"body":"two"}]}""");
-        service.Node.TakesForClientsThatAreGone = true;
+        service.Node.ReceivesForDisconnectedClients = true;
         using var client = new CancellationTokenSource();
         int before = service.Node.Submitted;
         Task<Reply> asking = service.Send(new HttpMethod(method), path, body, cancellation: client.Token);
@@ -56,8 +56,8 @@ public sealed class DeliveryInFlightTests : IDisposable
         // The take and its return.
         await UntilAsync(async () =>
             service.Node.Submitted == before + 2 && (await service.Get(Jobs)).Json.GetProperty("ready").GetInt32() == 2);
-        service.Node.TakenBytes.ShouldBe(0);
-        service.Node.TakesForClientsThatAreGone = false;
+        service.Node.ReceivedBytes.ShouldBe(0);
+        service.Node.ReceivesForDisconnectedClients = false;
         JsonElement message = (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0];
         message.GetProperty("body").GetString().ShouldBe("one");
         (message.GetProperty("failures").GetInt32(), message.GetProperty("redelivered").GetBoolean()).ShouldBe((0, false));

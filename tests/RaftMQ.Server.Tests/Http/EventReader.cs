@@ -11,8 +11,8 @@ internal sealed class EventReader(Stream stream) : IDisposable
     private readonly IAsyncEnumerator<SseItem<string>> _events = SseParser.Create(stream).EnumerateAsync().GetAsyncEnumerator();
 
     /// <summary>Skips events until one has this name and fits.</summary>
-    public Task<JsonElement> NextAsync(string name, Func<JsonElement, bool>? fits = null) =>
-        FindAsync(name, fits).WaitAsync(_patience);
+    public Task<JsonElement> NextAsync(string name, Func<JsonElement, bool>? matches = null) =>
+        FindAsync(name, matches).WaitAsync(_patience);
 
     /// <summary>The names of the next events.</summary>
     public async Task<List<string>> NamesAsync(int count)
@@ -34,13 +34,13 @@ internal sealed class EventReader(Stream stream) : IDisposable
 
     public void Dispose() => stream.Dispose();
 
-    private async Task<JsonElement> FindAsync(string name, Func<JsonElement, bool>? fits)
+    private async Task<JsonElement> FindAsync(string name, Func<JsonElement, bool>? matches)
     {
         while (true)
         {
             (await _events.MoveNextAsync()).ShouldBeTrue($"the stream has ended before the event {name}");
             var data = JsonElement.Parse(_events.Current.Data);
-            if (_events.Current.EventType == name && (fits?.Invoke(data) ?? true))
+            if (_events.Current.EventType == name && (matches?.Invoke(data) ?? true))
             {
                 return data;
             }

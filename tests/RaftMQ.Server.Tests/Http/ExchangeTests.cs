@@ -11,12 +11,12 @@ public sealed class ExchangeTests
     public async Task A_message_reaches_the_queues_whose_bindings_match()
     {
         await using Service service = await Service.StartAsync();
-        (await service.Put(News, """{"type":"topic"}""")).ShouldAnswer(201, """{"exchange":"news","created":true}""");
+        (await service.Put(News, """{"type":"topic"}""")).ShouldRespond(201, """{"exchange":"news","created":true}""");
         (await service.Put(News, """{"type":"topic"}""")).Status.ShouldBe(200);
         (await service.Put(News, """{"type":"fanout"}""")).Reason.ShouldBe("exchange-differs");
         await service.Put("/v1/queues/a");
         (await service.Post(News + "/bindings", """{"queue":"a","routingKey":"sport.*"}"""))
-            .ShouldAnswer(201, """{"id":1,"created":true}""");
+            .ShouldRespond(201, """{"id":1,"created":true}""");
         (await service.Post(News + "/bindings", """{"queue":"b"}""")).Reason.ShouldBe("no-such-queue");
 
         JsonElement published = (await service.Post(News + "/messages", """{"body":"1:0","routingKey":"sport.chess"}""")).Json;
@@ -42,12 +42,12 @@ public sealed class ExchangeTests
         const string Binding =
             """{"bindings":[{"id":1,"exchange":"news","queue":"a","routingKey":"","headers":{"size":5,"new":true}"""
             + ""","match":"any"}]}""";
-        (await service.Get(News + "/bindings")).ShouldAnswer(200, Binding);
-        (await service.Get("/v1/queues/a/bindings")).ShouldAnswer(200, Binding);
+        (await service.Get(News + "/bindings")).ShouldRespond(200, Binding);
+        (await service.Get("/v1/queues/a/bindings")).ShouldRespond(200, Binding);
         (await DeleteAsync(service, News + "?ifUnused=true")).Reason.ShouldBe("exchange-in-use");
-        (await DeleteAsync(service, "/v1/bindings/1")).ShouldAnswer(200, "{}");
+        (await DeleteAsync(service, "/v1/bindings/1")).ShouldRespond(200, "{}");
         (await DeleteAsync(service, "/v1/bindings/1")).Reason.ShouldBe("no-such-binding");
-        (await DeleteAsync(service, News)).ShouldAnswer(200, """{"bindings":0}""");
+        (await DeleteAsync(service, News)).ShouldRespond(200, """{"bindings":0}""");
         (await service.Get(News)).Reason.ShouldBe("no-such-exchange");
     }
 
@@ -143,7 +143,7 @@ public sealed class ExchangeTests
         await using Service service = await Service.StartAsync();
         await service.Put(News, """{"type":"fanout","alternateExchange":"rest","autoDelete":true}""");
 
-        (await service.Get("/v1/exchanges?search=news")).ShouldAnswer(
+        (await service.Get("/v1/exchanges?search=news")).ShouldRespond(
             200,
             """{"exchanges":[{"exchange":"news","type":"fanout","alternateExchange":"rest","autoDelete":true"""
             + ""","internal":false}],"next":null}""");
@@ -162,9 +162,9 @@ public sealed class ExchangeTests
         queue.GetProperty("policy").GetString().ShouldBe("limits");
         queue.GetProperty("settings").GetProperty("maxMessages").GetInt32().ShouldBe(7);
         const string Policy = """{"policy":"limits","pattern":"orders.*","priority":0,"settings":{"maxMessages":7}}""";
-        (await service.Get("/v1/policies/limits")).ShouldAnswer(200, Policy);
-        (await service.Get("/v1/policies")).ShouldAnswer(200, $$"""{"policies":[{{Policy}}]}""");
-        (await DeleteAsync(service, "/v1/policies/limits")).ShouldAnswer(200, "{}");
+        (await service.Get("/v1/policies/limits")).ShouldRespond(200, Policy);
+        (await service.Get("/v1/policies")).ShouldRespond(200, $$"""{"policies":[{{Policy}}]}""");
+        (await DeleteAsync(service, "/v1/policies/limits")).ShouldRespond(200, "{}");
         (await service.Get("/v1/policies/limits")).Reason.ShouldBe("no-such-policy");
     }
 
@@ -206,12 +206,12 @@ public sealed class ExchangeTests
         await TwiceAsync(HttpMethod.Delete, "/v1/policies/p", null, "{}");
         await TwiceAsync(HttpMethod.Delete, News, null, """{"bindings":1}""");
 
-        async Task TwiceAsync(HttpMethod method, string path, string? body, string answer)
+        async Task TwiceAsync(HttpMethod method, string path, string? body, string response)
         {
             string key = $"{method}:{path}";
             Reply first = await service.Send(method, path, body, key, TestContext.Current.CancellationToken);
             Reply second = await service.Send(method, path, body, key, TestContext.Current.CancellationToken);
-            (first.Body, second.Body, second.Status).ShouldBe((answer, answer, first.Status));
+            (first.Body, second.Body, second.Status).ShouldBe((response, response, first.Status));
         }
     }
 

@@ -34,14 +34,14 @@ internal sealed class FakeNode : IQueueService
     public void Prescribe(RequestResult reply) =>
         Prescribed = new OperationResult(RequestOutcome.Replied, null) { Reply = reply, Index = 42 };
 
-    /// <summary>The requests up to this number are carried out all the same.</summary>
+    /// <summary>The requests up to this number are executed all the same.</summary>
     public int PrescribedAfter { get; set; }
 
     /// <summary>Whether requests wait until their client goes away.</summary>
     public bool Holds { get; set; }
 
     /// <summary>
-    /// What requests wait for before they are carried out, as for a leader or a commit.
+    /// What requests wait for before they are executed, as for a leader or a commit.
     /// </summary>
     public Task Ready { get; set; } = Task.CompletedTask;
 
@@ -64,9 +64,9 @@ internal sealed class FakeNode : IQueueService
     public int Submitted { get; private set; }
 
     /// <summary>
-    /// Whether takes are carried out only when their client has gone.
+    /// Whether takes are executed only when their client has gone.
     /// </summary>
-    public bool TakesForClientsThatAreGone { get; set; }
+    public bool ReceivesForDisconnectedClients { get; set; }
 
     public NodeStatus Status { get; set; } = new()
     {
@@ -125,7 +125,7 @@ internal sealed class FakeNode : IQueueService
             return new OperationResult(RequestOutcome.Cancelled, null);
         }
 
-        if (TakesForClientsThatAreGone && request.Kind == OperationKind.Take)
+        if (ReceivesForDisconnectedClients && request.Kind == OperationKind.Receive)
         {
             await HoldAsync(cancellation);
         }
@@ -147,9 +147,9 @@ internal sealed class FakeNode : IQueueService
     public void EndReplies(Utf8Text name) => throw new NotSupportedException("HTTP has no direct replies");
 
     /// <summary>Bytes of messages that were taken and are not released yet.</summary>
-    public int TakenBytes { get; private set; }
+    public int ReceivedBytes { get; private set; }
 
-    public void Release(in OperationResult result) => TakenBytes -= BytesOf(result);
+    public void Release(in OperationResult result) => ReceivedBytes -= BytesOf(result);
 
     /// <summary>What reads wait for.</summary>
     public Task ReadyToRead { get; set; } = Task.CompletedTask;
@@ -188,9 +188,9 @@ internal sealed class FakeNode : IQueueService
         }
     }
 
-    public ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
+    public ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
-        ReadAsync<IReadOnlyList<TakenMessage>>(queues => [.. find(queues).Select(Queues.MessageOf)], cancellation);
+        ReadAsync<IReadOnlyList<ReceivedMessage>>(queues => [.. find(queues).Select(Queues.MessageOf)], cancellation);
 
     /// <summary>The hash of the state, and the index of its last entry.</summary>
     public (ulong Hash, ulong Index) State
@@ -223,9 +223,9 @@ internal sealed class FakeNode : IQueueService
         {
             (OperationResult result, Task changed) = Apply(request);
             long waitMs = until - Environment.TickCount64;
-            bool isEmptyTake =
-                request.Kind == OperationKind.Take && result.Reply.Refusal == Refusal.None && result.Messages.Count == 0;
-            if (!isEmptyTake || waitMs <= 0)
+            bool isEmptyReceive =
+                request.Kind == OperationKind.Receive && result.Reply.Refusal == Refusal.None && result.Messages.Count == 0;
+            if (!isEmptyReceive || waitMs <= 0)
             {
                 return result;
             }
@@ -252,7 +252,7 @@ internal sealed class FakeNode : IQueueService
                 Accounts = Lags ? Status.Accounts : Queues.Read(queues => queues.Accounts),
                 VirtualHosts = Queues.Read(queues => queues.VirtualHosts()),
             };
-            TakenBytes += BytesOf(result);
+            ReceivedBytes += BytesOf(result);
             return (result, Queues.Changed);
         }
     }

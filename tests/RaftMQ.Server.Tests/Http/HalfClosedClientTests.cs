@@ -26,9 +26,9 @@ public sealed class HalfClosedClientTests
     {
         await using Service service = await ServiceWithMessageAsync();
 
-        string answer = await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(request), closesSending: true);
+        string response = await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(request), closesSending: true);
 
-        RawRequest.Parse(answer).Status.ShouldBe(200);
+        RawRequest.Parse(response).Status.ShouldBe(200);
     }
 
     [Fact]
@@ -37,10 +37,10 @@ public sealed class HalfClosedClientTests
         await using Service service = await ServiceWithMessageAsync();
         byte[] body = Encoding.ASCII.GetBytes($"{Message}{new string(' ', BadRequestTable.MaxMessageBytes)}");
 
-        string answer = await RawRequest.ExchangeAsync(
+        string response = await RawRequest.ExchangeAsync(
             service.Address, RawRequest.Bytes("PUT /message", body, "Content-Type: application/json"), closesSending: true);
 
-        RawRequest.Parse(answer).Status.ShouldBe(200);
+        RawRequest.Parse(response).Status.ShouldBe(200);
     }
 
     [Fact]
@@ -51,10 +51,10 @@ public sealed class HalfClosedClientTests
             string.Concat(Enumerable.Repeat("GET /topic HTTP/1.1\r\nHost: t\r\n\r\n", 20))
             + "GET /message/orders HTTP/1.1\r\nHost: t\r\n\r\n";
 
-        string answers = await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(requests), closesSending: true);
+        string responses = await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(requests), closesSending: true);
 
-        answers.Split("HTTP/1.1 200 OK").Length.ShouldBe(22);
-        answers.ShouldEndWith("\"message\":\"m0\"}");
+        responses.Split("HTTP/1.1 200 OK").Length.ShouldBe(22);
+        responses.ShouldEndWith("\"message\":\"m0\"}");
     }
 
     [Fact]
@@ -78,9 +78,9 @@ public sealed class HalfClosedClientTests
         await stream.ReadExactlyAsync(early, Limit);
         leader.SetResult();
         using var reader = new StreamReader(stream);
-        string answers = Encoding.ASCII.GetString(early) + await reader.ReadToEndAsync(Limit);
-        answers.ShouldStartWith("HTTP/1.1 200 OK\r\n");
-        answers.ShouldContain("\"message\":\"m0\"}HTTP/1.1 404 Not Found\r\n");
+        string responses = Encoding.ASCII.GetString(early) + await reader.ReadToEndAsync(Limit);
+        responses.ShouldStartWith("HTTP/1.1 200 OK\r\n");
+        responses.ShouldContain("\"message\":\"m0\"}HTTP/1.1 404 Not Found\r\n");
     }
 
     [Fact]
@@ -90,9 +90,9 @@ public sealed class HalfClosedClientTests
         int before = service.Node.Submitted;
         byte[] whole = RawRequest.Bytes("PUT /message", Encoding.ASCII.GetBytes(Message), "Content-Type: application/json");
 
-        string answer = await RawRequest.ExchangeAsync(service.Address, whole.AsMemory()[..^1], closesSending: true);
+        string response = await RawRequest.ExchangeAsync(service.Address, whole.AsMemory()[..^1], closesSending: true);
 
-        answer.ShouldNotContain("HTTP/1.1 200");
+        response.ShouldNotContain("HTTP/1.1 200");
         service.Node.Submitted.ShouldBe(before);
     }
 

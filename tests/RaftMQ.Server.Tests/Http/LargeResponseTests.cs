@@ -54,8 +54,8 @@ public sealed class LargeResponseTests
             await service.PutTopic(JsonSerializer.Serialize(new { topic }));
         }
 
-        JsonElement answer = JsonDocument.Parse((await service.Get("/topic")).Body).RootElement;
-        answer.GetProperty("topics").Deserialize<string[]>().ShouldBe(topics);
+        JsonElement response = JsonDocument.Parse((await service.Get("/topic")).Body).RootElement;
+        response.GetProperty("topics").Deserialize<string[]>().ShouldBe(topics);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class LargeResponseTests
             await client.ConnectAsync(service.Address, Limit);
             await client.GetStream().WriteAsync("GET /message/orders HTTP/1.1\r\nHost: t\r\n\r\n"u8.ToArray(), Limit);
             await client.GetStream().ReadExactlyAsync(new byte[1_000], Limit);
-            service.Node.TakenBytes.ShouldBe(Bytes);
+            service.Node.ReceivedBytes.ShouldBe(Bytes);
         }
 
         await UntilReleasedAsync(service);
@@ -79,7 +79,7 @@ public sealed class LargeResponseTests
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         using var look = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (service.Node.TakenBytes != 0)
+        while (service.Node.ReceivedBytes != 0)
         {
             await look.WaitForNextTickAsync(patience.Token);
         }

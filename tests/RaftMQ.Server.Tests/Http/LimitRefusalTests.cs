@@ -242,9 +242,9 @@ public sealed partial class LimitRefusalTests
         var client = new TcpClient();
         await client.ConnectAsync(service.Address, cancellation);
         await client.GetStream().WriteAsync("GET /status HTTP/1.1\r\nHost: t\r\n\r\n"u8.ToArray(), cancellation);
-        byte[] answer = new byte[1_000];
-        (await client.GetStream().ReadAsync(answer, cancellation)).ShouldBePositive();
-        Encoding.ASCII.GetString(answer).ShouldStartWith("HTTP/1.1 200");
+        byte[] response = new byte[1_000];
+        (await client.GetStream().ReadAsync(response, cancellation)).ShouldBePositive();
+        Encoding.ASCII.GetString(response).ShouldStartWith("HTTP/1.1 200");
         return client;
     }
 

@@ -22,7 +22,7 @@ public sealed class ManagementApiTests
 
         service.Login = "guest:guest";
         (await service.Get("/api/overview")).Status.ShouldBe(200);
-        (await service.Get("/api/whoami")).ShouldAnswer(200, """{"name":"guest","tags":["administrator"]}""");
+        (await service.Get("/api/whoami")).ShouldRespond(200, """{"name":"guest","tags":["administrator"]}""");
     }
 
     [Theory]
@@ -36,9 +36,9 @@ public sealed class ManagementApiTests
         browser.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("guest:guest"u8));
         browser.DefaultRequestHeaders.Add("Sec-Fetch-Site", site);
 
-        using HttpResponseMessage answer = await browser.GetAsync("/api/whoami", TestContext.Current.CancellationToken);
+        using HttpResponseMessage response = await browser.GetAsync("/api/whoami", TestContext.Current.CancellationToken);
 
-        ((int)answer.StatusCode).ShouldBe(status);
+        ((int)response.StatusCode).ShouldBe(status);
     }
 
     [Theory]
@@ -51,9 +51,9 @@ public sealed class ManagementApiTests
         using var request = new HttpRequestMessage(new HttpMethod(method), path);
         request.Headers.Add("Sec-Fetch-Site", "cross-site");
 
-        using HttpResponseMessage answer = await browser.SendAsync(request, TestContext.Current.CancellationToken);
+        using HttpResponseMessage response = await browser.SendAsync(request, TestContext.Current.CancellationToken);
 
-        ((int)answer.StatusCode).ShouldBe(403);
+        ((int)response.StatusCode).ShouldBe(403);
     }
 
     [Fact]
@@ -62,8 +62,8 @@ public sealed class ManagementApiTests
         await using Service service = await StartAsync();
         const string Settings =
             """{"durable":true,"arguments":{"x-message-ttl":60000,"x-max-length":5,"x-queue-type":"quorum"}}""";
-        (await service.Put(Queue, Settings)).ShouldAnswer(201, "");
-        (await service.Put(Queue, Settings)).ShouldAnswer(204, "");
+        (await service.Put(Queue, Settings)).ShouldRespond(201, "");
+        (await service.Put(Queue, Settings)).ShouldRespond(204, "");
         Reply differs = await service.Put(Queue, "{}");
         (differs.Status, differs.Json.GetProperty("error").GetString()).ShouldBe((400, "bad_request"));
 
@@ -75,7 +75,7 @@ public sealed class ManagementApiTests
         (await service.Put(Queue, Settings.Replace("true", "false", StringComparison.Ordinal))).Status.ShouldBe(400);
         queue.GetProperty("effective_policy_definition").ValueKind.ShouldBe(JsonValueKind.Object);
 
-        (await Delete(service, Queue)).ShouldAnswer(204, "");
+        (await Delete(service, Queue)).ShouldRespond(204, "");
         Reply missing = await Delete(service, Queue);
         (missing.Status, missing.Json.GetProperty("error").GetString()).ShouldBe((404, "not_found"));
         (await service.Get("/api/queues/nope/jobs")).Status.ShouldBe(404);
@@ -97,13 +97,13 @@ public sealed class ManagementApiTests
             {"properties":{"delivery_mode":2,"headers":{"size":1,"tags":[1,"x"]}},
             "routing_key":"jobs","payload":"/wE=","payload_encoding":"base64"}
             """;
-        (await service.Post("/api/exchanges/%2F/amq.default/publish", Message)).ShouldAnswer(200, """{"routed":true}""");
+        (await service.Post("/api/exchanges/%2F/amq.default/publish", Message)).ShouldRespond(200, """{"routed":true}""");
         (await service.Post("/api/exchanges/%2F/amq.default/publish", Message.Replace("jobs", "none", StringComparison.Ordinal)))
-            .ShouldAnswer(200, """{"routed":false}""");
+            .ShouldRespond(200, """{"routed":false}""");
 
         Reply got = await service.Post(Queue + "/get", $$"""{"count":5,"ackmode":"{{mode}}","encoding":"auto"}""");
 
-        got.ShouldAnswer(
+        got.ShouldRespond(
             200,
             """[{"payload_bytes":2,"redelivered":false,"exchange":"","routing_key":"jobs","message_count":0,"properties":"""
             + """{"headers":{"size":1,"tags":[1,"x"]},"delivery_mode":2},"payload":"/wE=","payload_encoding":"base64"}]""");
@@ -142,10 +142,10 @@ public sealed class ManagementApiTests
 
         await service.Post("/api/exchanges/%2F/amq.default/publish", """{"routing_key":"a","payload":"1"}""");
 
-        (await service.Get("/api/queues?columns=name")).ShouldAnswer(200, """[{"name":"a"},{"name":"ab"},{"name":"b"}]""");
+        (await service.Get("/api/queues?columns=name")).ShouldRespond(200, """[{"name":"a"},{"name":"ab"},{"name":"b"}]""");
         (await service.Get("/api/queues?columns=name,message_stats.publish&sort=messages&sort_reverse=true")).Json[0].GetRawText()
             .ShouldBe("""{"name":"a","message_stats":{"publish":1}}""");
-        (await service.Get("/api/queues/%2F?page=2&page_size=1&name=%5Ea&use_regex=true&columns=name")).ShouldAnswer(
+        (await service.Get("/api/queues/%2F?page=2&page_size=1&name=%5Ea&use_regex=true&columns=name")).ShouldRespond(
             200,
             """{"filtered_count":2,"item_count":1,"page":2,"page_count":2,"page_size":1,"total_count":3"""
             + ""","items":[{"name":"ab"}]}""");
@@ -189,7 +189,7 @@ public sealed class ManagementApiTests
         await service.Put("/api/queues/%2F/other");
 
         (await service.Get($"/api/queues?columns=name&use_regex=true&name={Uri.EscapeDataString(pattern)}"))
-            .ShouldAnswer(200, """[{"name":"shard-07"}]""");
+            .ShouldRespond(200, """[{"name":"shard-07"}]""");
     }
 
     [Fact]
@@ -225,14 +225,14 @@ public sealed class ManagementApiTests
         (await service.Post(Between, """{"routing_key":"a.*"}""")).Header("Location").ShouldBe("jobs/a.%252A");
         await service.Post(Between, """{"routing_key":"b","arguments":{"size":1}}""");
 
-        (await service.Get(Between + "/a.%252A")).ShouldAnswer(
+        (await service.Get(Between + "/a.%252A")).ShouldRespond(
             200,
             """{"source":"news","vhost":"/","destination":"jobs","destination_type":"queue","routing_key":"a.*","arguments":{}"""
             + ""","properties_key":"a.%2A"}""");
         (await Delete(service, Between + "/a.%2A")).Status.ShouldBe(204);
-        (await service.Get(Between + "?columns=routing_key,arguments")).ShouldAnswer(
+        (await service.Get(Between + "?columns=routing_key,arguments")).ShouldRespond(
             200, """[{"routing_key":"b","arguments":{"size":1}}]""");
-        (await service.Get(Queue + "/bindings?columns=source")).ShouldAnswer(200, """[{"source":""},{"source":"news"}]""");
+        (await service.Get(Queue + "/bindings?columns=source")).ShouldRespond(200, """[{"source":""},{"source":"news"}]""");
     }
 
     [Fact]
@@ -251,7 +251,7 @@ public sealed class ManagementApiTests
         JsonElement queue = (await service.Get(Queue)).Json;
         (queue.GetProperty("policy").GetString(), queue.GetProperty("delivery_limit").GetInt32()).ShouldBe(("unlimited", -1));
         queue.GetProperty("effective_policy_definition").GetRawText().ShouldBe("""{"delivery-limit":-1}""");
-        (await service.Get("/api/policies")).ShouldAnswer(
+        (await service.Get("/api/policies")).ShouldRespond(
             200,
             """[{"vhost":"/","name":"unlimited","pattern":"^jobs$","apply-to":"quorum_queues","definition":"""
             + """{"delivery-limit":-1},"priority":100}]""");
@@ -277,11 +277,11 @@ public sealed class ManagementApiTests
         (await service.Put("/api/permissions/test/guest", """{"configure":".*","write":".*","read":".*"}"""))
             .Status.ShouldBe(204);
         await service.Put("/api/queues/test/jobs");
-        (await service.Get("/api/queues/%2F")).ShouldAnswer(200, "[]");
+        (await service.Get("/api/queues/%2F")).ShouldRespond(200, "[]");
 
         (await Delete(service, "/api/vhosts/test")).Status.ShouldBe(204);
 
-        (await service.Get("/api/vhosts?columns=name")).ShouldAnswer(200, """[{"name":"/"}]""");
+        (await service.Get("/api/vhosts?columns=name")).ShouldRespond(200, """[{"name":"/"}]""");
         (await Delete(service, "/api/vhosts/%2F")).Status.ShouldBe(400);
     }
 
@@ -324,7 +324,7 @@ public sealed class ManagementApiTests
             .ShouldBe("""{"name":"raftmq@1","running":true}""");
         (await service.Get("/api/aliveness-test/%2F")).Status.ShouldBe(503);
         service.Node.Status = service.Node.Status with { IsCaughtUp = true };
-        (await service.Get("/api/aliveness-test/%2F")).ShouldAnswer(200, """{"status":"ok"}""");
+        (await service.Get("/api/aliveness-test/%2F")).ShouldRespond(200, """{"status":"ok"}""");
     }
 
     private static async Task<Service> StartAsync(EngineLimits? limits = null)

@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
@@ -55,9 +56,9 @@ internal sealed class MemoryQueues
     /// <summary>Carries out a request. A take from an empty queue leaves no entry.</summary>
     public OperationResult Apply(in QueueRequest request)
     {
-        if (request.TakesFrom is { } queue && _engine.FindQueue(queue) is { } info && !_engine.CanTakeFrom(queue))
+        if (request.ReceivesFrom is { } queue && _engine.FindQueue(queue) is { } info && !_engine.CanReceiveFrom(queue))
         {
-            return ResultOf(new RequestResult { Received = new(info.Number) });
+            return ResultOf(new RequestResult { Received = new(info.Id) });
         }
 
         _writer.TryAdd(request.Encoded.Span).ShouldBeTrue();
@@ -66,7 +67,7 @@ internal sealed class MemoryQueues
         bool isDone = reply.Refusal == Refusal.None;
         return ResultOf(reply) with
         {
-            Messages = isDone && request.Kind == OperationKind.Take
+            Messages = isDone && request.Kind == OperationKind.Receive
                 ? [.. _results.Deliveries.Take(reply.Received.Deliveries).Select(MessageOf)] : [],
             Settled = isDone && request.Kind == OperationKind.Settle
                 ? [.. _results.Settled.Take(reply.Settled.Receipts)] : [],
@@ -89,6 +90,6 @@ internal sealed class MemoryQueues
         new(RequestOutcome.Replied, new NodeId(1)) { Reply = reply, Index = _engine.LastIndex };
 
     /// <summary>A message with its content.</summary>
-    public TakenMessage MessageOf(Delivery delivery) =>
+    public ReceivedMessage MessageOf(Delivery delivery) =>
         new(delivery, MessageContent.Of(_log[delivery.Message.Entry], delivery.Message));
 }

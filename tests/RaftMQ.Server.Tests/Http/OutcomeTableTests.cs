@@ -8,7 +8,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// Every outcome has one status and one reason. If a retry helps, the answer says when to try
+/// Every outcome has one status and one reason. If a retry helps, the response says when to try
 /// again.
 /// </summary>
 public sealed class OutcomeTableTests

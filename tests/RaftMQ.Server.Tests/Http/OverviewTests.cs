@@ -139,7 +139,7 @@ public sealed class OverviewTests
         await service.Put("/v1/queues/late");
         foreach ((int index, string queue) in new[] { "slow", "hung", "idle", "late" }.Index())
         {
-            await SubmitAsync(service, new Subscribe(QueueName.Of(queue), (uint)index + 1, Session: 1, Credit: 5));
+            await SubmitAsync(service, new Subscribe(QueueName.Of(queue), (uint)index + 1, Session: 1, Prefetch: 5));
         }
 
         service.Node.Advance(299_000);
@@ -161,7 +161,7 @@ public sealed class OverviewTests
         await using Service service = await Service.StartAsync(new EngineLimits());
         await FillAsync(service, "unread", 1_000);
         await FillAsync(service, "hung", 1);
-        await SubmitAsync(service, new Subscribe(QueueName.Of("hung"), Consumer: 1, Session: 1, Credit: 5));
+        await SubmitAsync(service, new Subscribe(QueueName.Of("hung"), Consumer: 1, Session: 1, Prefetch: 5));
         long lastMs = (await service.Node.ReadLocalAsync(queues => queues.LastTimeMs, CancellationToken.None)).Value;
 
         service.Node.Status = service.Node.Status with { LogTimeOffsetMs = lastMs + 300_000 - Environment.TickCount64 };
@@ -239,8 +239,8 @@ public sealed class OverviewTests
     {
         ReadResult<Settle> settle = await service.Node.ReadLocalAsync(
             queues => new Settle(
-                queues.FindQueue(queue)!.Number, SettleOutcome.Accept,
-                ReceiptList.Of(new Receipt(queues.Messages(queue, MessageState.Held).First().Position, HandOut: 1))),
+                queues.FindQueue(queue)!.Id, SettleOutcome.Accept,
+                ReceiptList.Of(new Receipt(queues.Messages(queue, MessageState.Held).First().Position, DeliveryCount: 1))),
             CancellationToken.None);
         await SubmitAsync(service, settle.Value);
     }

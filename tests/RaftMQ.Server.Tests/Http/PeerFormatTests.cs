@@ -15,7 +15,7 @@ public sealed class PeerFormatTests
          "change":{"kind":"replace","node":4,"client":"d:1","peer":"d:2","replaces":3}}
         """;
 
-    private const string Answer = """
+    private const string Response = """
         {"facts":{
            "cluster":{"cluster":"0123456789abcdef0123456789abcdef","node":1,"clusterVersion":1,"leader":1,"term":3,
            "commitIndex":50,
@@ -49,10 +49,10 @@ public sealed class PeerFormatTests
     [Fact]
     public void The_answers_of_version_1_are_understood()
     {
-        PeerAnswer answer = JsonSerializer.Deserialize(Answer, PeerJson.Default.PeerAnswer)!;
+        PeerResponse response = JsonSerializer.Deserialize(Response, PeerJson.Default.PeerResponse)!;
 
-        (answer.Facts!.Cluster.Members[0].MatchIndex, answer.Facts.Gauges.FreeBytes).ShouldBe((47ul, 8L));
-        answer.Connections!.Connections.ShouldHaveSingleItem().Held.ShouldBe(3);
-        (answer.Closed, answer.Change!.Outcome).ShouldBe((true, ChangeOutcome.Busy));
+        (response.Facts!.Cluster.Members[0].MatchIndex, response.Facts.Gauges.FreeBytes).ShouldBe((47ul, 8L));
+        response.Connections!.Connections.ShouldHaveSingleItem().Held.ShouldBe(3);
+        (response.Closed, response.Change!.Outcome).ShouldBe((true, ChangeOutcome.Busy));
     }
 }

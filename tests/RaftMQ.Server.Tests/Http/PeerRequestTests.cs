@@ -40,7 +40,7 @@ public sealed class PeerRequestTests
 
         nodes.Follower.Broker.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));
 
-        (await nodes.Follower.Get("/v1/connections")).ShouldAnswer(200, """{"connections":[],"total":0,"unreachable":[1]}""");
+        (await nodes.Follower.Get("/v1/connections")).ShouldRespond(200, """{"connections":[],"total":0,"unreachable":[1]}""");
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).ShouldBeProblem(Reason.OutcomeUnknown, "node 1");
         (await nodes.Follower.Delete("/v1/cluster/members/3?forward=true")).Reason.ShouldBe(Reason.OutcomeUnknown.Token);
     }
@@ -58,12 +58,12 @@ public sealed class PeerRequestTests
     public async Task A_node_makes_two_lists_of_connections_at_a_time()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
-        var answer = new TaskCompletionSource<ReadOnlyMemory<byte>?>();
-        nodes.Follower.Broker.Peers.Connect((_, _, _) => answer.Task);
+        var response = new TaskCompletionSource<ReadOnlyMemory<byte>?>();
+        nodes.Follower.Broker.Peers.Connect((_, _, _) => response.Task);
         Task<Reply>[] lists = [.. Enumerable.Range(0, 3).Select(_ => nodes.Follower.Get("/v1/connections"))];
 
         await Task.WhenAny(lists).WaitAsync(TimeSpan.FromSeconds(15), TestContext.Current.CancellationToken);
-        answer.SetResult(null);
+        response.SetResult(null);
 
         (await Task.WhenAll(lists)).Select(reply => reply.Status).Order().ShouldBe([200, 200, 429]);
         (await nodes.Follower.Get("/v1/connections")).Status.ShouldBe(200);
@@ -79,9 +79,9 @@ public sealed class PeerRequestTests
     {
         await using Service service = await Service.StartAsync();
 
-        byte[] answer = await service.Broker.Peers.AnswerAsync(Encoding.UTF8.GetBytes(question));
+        byte[] response = await service.Broker.Peers.RespondAsync(Encoding.UTF8.GetBytes(question));
 
-        Encoding.UTF8.GetString(answer)
+        Encoding.UTF8.GetString(response)
             .ShouldBe("""{"facts":null,"connections":null,"count":null,"closed":null,"change":null}""");
         service.Node.Changes.ShouldBeEmpty();
     }

@@ -54,10 +54,10 @@ public sealed class RefusedUploadTests
         string publish = $"{Head}Content-Length: {Body.Length}\r\n";
 
         // The client sends the body without waiting for 100 Continue, as curl does after a second.
-        string answers = await RawRequest.ExchangeAsync(
+        string responses = await RawRequest.ExchangeAsync(
             service.Address, Encoding.ASCII.GetBytes($"{publish}\r\n{Body}{publish}Connection: close\r\n\r\n{Body}"));
 
-        answers.Split("HTTP/1.1 200 OK").Length.ShouldBe(3, answers);
+        responses.Split("HTTP/1.1 200 OK").Length.ShouldBe(3, responses);
     }
 
     [Fact]
@@ -68,10 +68,10 @@ public sealed class RefusedUploadTests
             "PUT /nothing HTTP/1.1\r\nHost: t\r\nContent-Length: 5\r\n\r\nhelloGET /status HTTP/1.1\r\nHost: t\r\nConnection: "
                 + "close\r\n\r\n";
 
-        string answers = await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(Requests));
+        string responses = await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(Requests));
 
-        answers.ShouldStartWith("HTTP/1.1 404 ");
-        answers.ShouldContain("HTTP/1.1 200 OK");
+        responses.ShouldStartWith("HTTP/1.1 404 ");
+        responses.ShouldContain("HTTP/1.1 200 OK");
     }
 
     private sealed class Upload : HttpContent

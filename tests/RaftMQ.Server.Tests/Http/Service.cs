@@ -56,13 +56,13 @@ internal sealed class Service : IAsyncDisposable
         new(node, new AccessOptions(), NullLogger.Instance) { Configuration = options };
 
     public static async Task<Service> StartAsync(
-        EngineLimits? limits, HttpOptions? http, Func<FakeNode, NodeOptions, MessageBroker> broker, uint number = 1)
+        EngineLimits? limits, HttpOptions? http, Func<FakeNode, NodeOptions, MessageBroker> broker, uint id = 1)
     {
         limits ??= SmallLimits;
         var node = new FakeNode(limits);
         var options = new NodeOptions
         {
-            Node = new(number),
+            Node = new(id),
             Members = [],
             Replica = ReplicaOptions.Default with { Limits = limits, MemoryBudgetBytes = 7_000_000 },
         };

@@ -147,7 +147,7 @@ public sealed class SettlementTests
         Reply reply = await SettleAsync(service, "release", "", old, current, old);
 
         reply.Json.GetProperty("results").GetRawText().ShouldBe("""["gone","done","gone"]""");
-        service.Node.Submitted.ShouldBe(before + 1, "a settle is carried out as a whole");
+        service.Node.Submitted.ShouldBe(before + 1, "a settle is executed as a whole");
     }
 
     /// <summary>Creates the queue with one message and receives it.</summary>

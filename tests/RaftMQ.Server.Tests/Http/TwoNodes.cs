@@ -11,8 +11,8 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
     public static async Task<TwoNodes> StartAsync()
     {
         var nodes = new TwoNodes(await StartAsync(1), await StartAsync(2));
-        nodes.Leader.Broker.Peers.Connect(async (_, question, _) => await nodes.Follower.Broker.Peers.AnswerAsync(question));
-        nodes.Follower.Broker.Peers.Connect(async (_, question, _) => await nodes.Leader.Broker.Peers.AnswerAsync(question));
+        nodes.Leader.Broker.Peers.Connect(async (_, question, _) => await nodes.Follower.Broker.Peers.RespondAsync(question));
+        nodes.Follower.Broker.Peers.Connect(async (_, question, _) => await nodes.Leader.Broker.Peers.RespondAsync(question));
         nodes.Follower.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(1));
         return nodes;
     }
@@ -23,15 +23,15 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
         await Follower.DisposeAsync();
     }
 
-    private static async Task<Service> StartAsync(uint number)
+    private static async Task<Service> StartAsync(uint id)
     {
-        Service service = await Service.StartAsync(new EngineLimits(), null, Service.CreateBroker, number);
+        Service service = await Service.StartAsync(new EngineLimits(), null, Service.CreateBroker, id);
         service.Node.Status = service.Node.Status with
         {
-            Role = number == 1 ? Role.Leader : Role.Follower,
-            Identity = new ServerIdentity(service.Node.Status.Cluster, new ServerId(new NodeId(number), 1)),
+            Role = id == 1 ? Role.Leader : Role.Follower,
+            Identity = new ServerIdentity(service.Node.Status.Cluster, new ServerId(new NodeId(id), 1)),
             IsCaughtUp = true,
-            UnderstoodByLinked = new Dictionary<NodeId, ClusterVersions> { [new(3 - number)] = ClusterVersions.OfThisProgram },
+            UnderstoodByLinked = new Dictionary<NodeId, ClusterVersions> { [new(3 - id)] = ClusterVersions.OfThisProgram },
         };
         return service;
     }

@@ -58,6 +58,6 @@ public sealed class UnreadableQueueTests : IAsyncLifetime
         _service.Node.ServesLocalReads = hangs ? _serves.Task : Task.FromResult(false);
 
         (await _service.Get("/v1/connections").WaitAsync(_patience, TestContext.Current.CancellationToken))
-            .ShouldAnswer(200, """{"connections":[],"total":0,"unreachable":[1,2]}""");
+            .ShouldRespond(200, """{"connections":[],"total":0,"unreachable":[1,2]}""");
     }
 }

@@ -10,14 +10,14 @@ public sealed class VirtualHostTests
     {
         await using Service service = await Service.StartAsync();
 
-        (await service.Put("/v1/vhosts/a%2Fb")).ShouldAnswer(201, """{"vhost":"a/b","created":true}""");
-        (await service.Put("/v1/vhosts/a%2Fb")).ShouldAnswer(200, """{"vhost":"a/b","created":false}""");
+        (await service.Put("/v1/vhosts/a%2Fb")).ShouldRespond(201, """{"vhost":"a/b","created":true}""");
+        (await service.Put("/v1/vhosts/a%2Fb")).ShouldRespond(200, """{"vhost":"a/b","created":false}""");
         await service.Put("/v1/queues/jobs" + Host);
         (await service.Get("/v1/vhosts"))
-            .ShouldAnswer(200, """{"vhosts":[{"vhost":"/","queues":0},{"vhost":"a/b","queues":1}]}""");
+            .ShouldRespond(200, """{"vhosts":[{"vhost":"/","queues":0},{"vhost":"a/b","queues":1}]}""");
 
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb?ifEmpty=true")).Reason.ShouldBe("vhost-not-empty");
-        (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).ShouldAnswer(200, """{"queues":1}""");
+        (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).ShouldRespond(200, """{"queues":1}""");
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).Reason.ShouldBe("no-such-vhost");
         (await DeleteAsync(service, "/v1/vhosts/%2F")).Reason.ShouldBe("bad-value");
         (await service.Put("/v1/vhosts/%01")).Reason.ShouldBe("bad-value");
@@ -39,7 +39,7 @@ public sealed class VirtualHostTests
                 .GetProperty("receipt").GetString()!;
         string settle = $$"""{"outcome":"accept","receipts":["{{receipt}}"]}""";
         (await service.Post("/v1/queues/jobs/settle", settle)).Reason.ShouldBe("bad-receipt");
-        (await service.Post("/v1/queues/jobs/settle" + Host, settle)).ShouldAnswer(200, """{"results":["done"]}""");
+        (await service.Post("/v1/queues/jobs/settle" + Host, settle)).ShouldRespond(200, """{"results":["done"]}""");
     }
 
     [Fact]

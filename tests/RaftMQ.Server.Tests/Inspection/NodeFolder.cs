@@ -3,6 +3,7 @@ using System.Numerics;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Server.Tests.Commands;
 using RaftMQ.Storage.Bodies;
@@ -43,7 +44,7 @@ internal sealed class NodeFolder : IDisposable
         Append(log, null, null, 2, EntryKind.Command, Requests(1, new DeclareQueue(Orders, QueueSettings.Default)));
         Append(log, null, null, 3, EntryKind.Command, WithKey(2, PublishOf("one"u8)));
         Append(log, null, null, 4, EntryKind.Command, Requests(3, PublishOf("lost"u8)));
-        Append(log, null, 4, 4, EntryKind.Command, Requests(3, new Take(Orders, 1, 1)));
+        Append(log, null, 4, 4, EntryKind.Command, Requests(3, new Receive(Orders, 1, 1)));
         log.WorkInBackground(idle: true);
     }
 
@@ -135,7 +136,7 @@ internal sealed class NodeFolder : IDisposable
         LogEntry[] entries = [.. Enumerable.Range((int)log.LastIndex.Value + 1, 2_000)
             .Select(index => new LogEntry(
                 new LogIndex((ulong)index), new Term(1), EntryKind.Command, new LogTime(1_700_000_000_000),
-                Requests(3, new Take(Orders, 1, 1))))];
+                Requests(3, new Receive(Orders, 1, 1))))];
         log.Append(new WalWrite(null, null, entries));
         log.Sync();
     }

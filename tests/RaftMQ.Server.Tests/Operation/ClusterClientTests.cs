@@ -94,7 +94,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         + "node 1 has no link with node 2, and 2 of 2 voters are needed to elect a leader: start the missing nodes; "
         + "if nodes have moved, write the new addresses of all members into the configuration file of one node, and restart "
             + "that node")]
-    [InlineData(true, "the cluster has not answered; repeat the command to try again")]
+    [InlineData(true, "the cluster has not responded; repeat the command to try again")]
     public async Task A_change_is_retried_until_the_timeout_and_the_first_refusal_is_reported(bool isSilent, string last)
     {
         Say(_one, node: 1, leader: null);
@@ -164,7 +164,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
         await cluster.Api.TransferLeadershipAsync(2, Cancelled);
 
-        _heard.ShouldHaveSingleItem().ShouldContain("node 2 does not answer at the moment");
+        _heard.ShouldHaveSingleItem().ShouldContain("node 2 does not respond at the moment");
         _one.Node.Changes.Count.ShouldBe(2);
     }
 
@@ -187,11 +187,11 @@ public sealed class ClusterClientTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// A machine with a suspended process accepts connections and does not answer. With a full
+    /// A machine with a suspended process accepts connections and does not respond. With a full
     /// backlog or without power, it does not even accept them.
     /// </summary>
     [Theory]
-    [InlineData(false, "no answer within 5 s; name another")]
+    [InlineData(false, "no response within 5 s; name another")]
     [InlineData(true, "it accepts no connection within 2 s; name another")]
     public async Task A_silent_node_is_skipped_after_the_request_timeout(bool isFull, string words)
     {
@@ -220,8 +220,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(2u, "node 1 says that node 2 leads, which does not answer at http://")]
-    [InlineData(null, "node 1 does not lead, and another does not answer at http://")]
+    [InlineData(2u, "node 1 says that node 2 leads, which does not respond at http://")]
+    [InlineData(null, "node 1 does not lead, and another does not respond at http://")]
     public async Task Silent_nodes_are_named_when_another_node_answered(uint? leader, string who)
     {
         using Socket silent = ListenInSilence();

@@ -72,12 +72,12 @@ public sealed class NodeTrustTests : IDisposable
     [Theory]
     [InlineData("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n", "refuses the client certificate of \"anna\"")]
     [InlineData("", "the node does that if the client certificate is expired or from another authority")]
-    public async Task A_refused_client_certificate_is_named(string answer, string words)
+    public async Task A_refused_client_certificate_is_named(string response, string words)
     {
         X509Certificate2 own = Issue(Authority, isServer: false);
         WriteFolder(own, own);
 
-        (ApiReply reply, string heard) = await AskAsync(Issue(Authority), LoginWithFolder(), answer);
+        (ApiReply reply, string heard) = await AskAsync(Issue(Authority), LoginWithFolder(), response);
 
         heard.ShouldStartWith("CN=anna");
         reply.Problem.ShouldContain(words);
@@ -134,9 +134,9 @@ public sealed class NodeTrustTests : IDisposable
     }
 
     private async Task<(ApiReply Reply, string Heard)> AskAsync(
-        X509Certificate2 certificate, ClientCredentials credentials, string answer = Ok)
+        X509Certificate2 certificate, ClientCredentials credentials, string response = Ok)
     {
-        Task<string> heard = AnswerAsync(certificate, answer);
+        Task<string> heard = RespondAsync(certificate, response);
         using var api = new ApiClient([new Uri($"https://{_listener.LocalEndpoint}")], credentials, _ => { });
 
         // With content, HttpClient does not open a second connection after the first has ended.
@@ -145,7 +145,7 @@ public sealed class NodeTrustTests : IDisposable
     }
 
     /// <returns>The subject of the client certificate, and the request.</returns>
-    private async Task<string> AnswerAsync(X509Certificate2 certificate, string answer)
+    private async Task<string> RespondAsync(X509Certificate2 certificate, string response)
     {
         using TcpClient caller = await _listener.AcceptTcpClientAsync(Cancelled);
         await using var tls = new SslStream(caller.GetStream(), false, (_, _, _, _) => true);
@@ -156,7 +156,7 @@ public sealed class NodeTrustTests : IDisposable
                 Cancelled);
             byte[] request = new byte[4096];
             int count = await tls.ReadAsync(request, Cancelled);
-            await tls.WriteAsync(Encoding.ASCII.GetBytes(answer), Cancelled);
+            await tls.WriteAsync(Encoding.ASCII.GetBytes(response), Cancelled);
             return tls.RemoteCertificate?.Subject + Encoding.ASCII.GetString(request, 0, count);
         }
         catch (Exception refused) when (refused is IOException or AuthenticationException)

@@ -45,7 +45,7 @@ public sealed class ChangedClientHelloTests : NodeProcessTests
         for (int i = 0; i < inputs; i++)
         {
             byte[] input = Changed(hellos[random.Next(hellos.Length)], random);
-            continued += FirstByteOfAnswer(Ports[i % Ports.Length], input) == HandshakeRecord ? 1 : 0;
+            continued += FirstByteOfResponse(Ports[i % Ports.Length], input) == HandshakeRecord ? 1 : 0;
         }
 
         node.Refresh();
@@ -97,7 +97,7 @@ public sealed class ChangedClientHelloTests : NodeProcessTests
     }
 
     /// <summary>Sends the input and nothing more, and reads until the node closes.</summary>
-    private static int FirstByteOfAnswer(int port, byte[] input)
+    private static int FirstByteOfResponse(int port, byte[] input)
     {
         using var client = new TcpClient(AddressFamily.InterNetwork) { ReceiveTimeout = (int)Limit.TotalMilliseconds };
         client.Connect(IPAddress.Loopback, port);

@@ -136,10 +136,10 @@ public sealed class LoginLimitTests
         await using SecuredService node = await StartAsync(options => options with { Guest = GuestAccess.Loopback });
         using var browser = new HttpClient { DefaultRequestHeaders = { Host = host } };
 
-        using HttpResponseMessage answer =
+        using HttpResponseMessage response =
             await browser.GetAsync($"http://{node.Http.Address}/v1/whoami", TestContext.Current.CancellationToken);
 
-        ((int)answer.StatusCode).ShouldBe(status);
+        ((int)response.StatusCode).ShouldBe(status);
     }
 
     [Fact]

@@ -51,7 +51,7 @@ public sealed class OpenIdLoginTests : IAsyncLifetime
     {
         string token = Token();
 
-        (await _node.With(token).Get("/v1/whoami")).ShouldAnswer(200, """{"user":"ada","role":"monitor"}""");
+        (await _node.With(token).Get("/v1/whoami")).ShouldRespond(200, """{"user":"ada","role":"monitor"}""");
         (await _node.TryAsync("192.0.2.1", "", token)).ShouldBe("ok");
         _node.Clock.AdvanceTo(TimeSpan.FromMinutes(11));
         (await _node.With(token).Get("/v1/whoami")).Status.ShouldBe(401);

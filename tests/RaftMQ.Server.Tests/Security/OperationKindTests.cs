@@ -1,7 +1,9 @@
 using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Server.Tests.Security;
@@ -22,9 +24,9 @@ public sealed class OperationKindTests
 
     private static readonly IOperation[] _examples =
     [
-        new Publish(MessageContent.For(_queue, new byte[1])), new Take(_queue, 1, 1),
+        new Publish(MessageContent.For(_queue, new byte[1])), new Receive(_queue, 1, 1),
         new Settle(1, SettleOutcome.Accept, ReceiptList.Of(new Receipt(1, 1))), new Transaction([], []),
-        new Subscribe(_queue, 1, 1, 1), new Credit(1, 1), new Cancel(1, true), new EndSession(1, true),
+        new Subscribe(_queue, 1, 1, 1), new SetPrefetch(1, 1), new Cancel(1, true), new EndSession(1, true),
         new DeclareQueue(_queue, QueueSettings.Default), new ChangeQueue(_queue, new SettingChanges()),
         new DeleteQueue(_queue), new PurgeQueue(_queue), new RedriveQueue(_queue),
         new DeclareExchange(0, _name, default), new DeleteExchange(0, _name), new Bind(0, _name, _name, _name),

@@ -27,7 +27,7 @@ public sealed class SecureCommandTests : IDisposable
         string password = File.ReadAllText((string)JsonNode.Parse(output)!["passwordFile"]!).TrimEnd();
         output.ShouldNotContain(password);
         await using var node = new NodeCertificates(Path.Combine(Secrets, "mq1"), null, NullLogger.Instance);
-        PasswordHash.Fits(password, node.AdminPasswordHash!).ShouldBeTrue();
+        PasswordHash.Matches(password, node.AdminPasswordHash!).ShouldBeTrue();
         HostsOf("mq1").ShouldBe(["mq1", "10.0.0.1", "localhost", "127.0.0.1", "::1"], ignoreOrder: true);
         foreach (string path in Directory.GetFileSystemEntries(_root, "*", SearchOption.AllDirectories))
         {

@@ -85,11 +85,11 @@ public sealed class TlsPortTests : IAsyncDisposable
         await StartAsync();
         using var http = new HttpClient();
 
-        using HttpResponseMessage answer = await http.GetAsync(
+        using HttpResponseMessage response = await http.GetAsync(
             $"http://127.0.0.1:{_listener!.Address.Port}/", TestContext.Current.CancellationToken);
 
-        answer.StatusCode.ShouldBe(HttpStatusCode.BadRequest);
-        (await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).ShouldContain("https://");
+        response.StatusCode.ShouldBe(HttpStatusCode.BadRequest);
+        (await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).ShouldContain("https://");
     }
 
     [Fact]
@@ -133,11 +133,11 @@ public sealed class TlsPortTests : IAsyncDisposable
         var connections = new ClientConnections(new HttpOptions { MaxConnections = maxConnections });
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, AnyPort, UsesTls: true)],
-            connections, app => app.Run(AnswerAsync), NullLoggerFactory.Instance,
+            connections, app => app.Run(RespondAsync), NullLoggerFactory.Instance,
             security: new PortSecurity(Plan.SecuredBy(_certificates), NullLogger.Instance));
         return connections;
 
-        static Task AnswerAsync(HttpContext context) => context.Response.WriteAsync(
+        static Task RespondAsync(HttpContext context) => context.Response.WriteAsync(
             context.Request.Scheme + context.Features.Get<CertificateLogin>() switch
             {
                 null => " nobody",
@@ -152,8 +152,8 @@ public sealed class TlsPortTests : IAsyncDisposable
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = options });
         try
         {
-            using HttpResponseMessage answer = await http.GetAsync($"https://127.0.0.1:{_listener!.Address.Port}/v1/node");
-            return await answer.Content.ReadAsStringAsync();
+            using HttpResponseMessage response = await http.GetAsync($"https://127.0.0.1:{_listener!.Address.Port}/v1/node");
+            return await response.Content.ReadAsStringAsync();
         }
         catch (HttpRequestException)
         {

@@ -19,15 +19,15 @@ public sealed class UserTests : IAsyncLifetime
     public async Task A_user_is_created_changed_and_deleted()
     {
         (await Admin.Put("/v1/users/shop", "{}"))
-            .ShouldAnswer(201, """{"user":"shop","role":"none","hasPassword":false,"permissions":[]}""");
+            .ShouldRespond(201, """{"user":"shop","role":"none","hasPassword":false,"permissions":[]}""");
         (await Admin.Put("/v1/users/shop", "{}")).ShouldBeProblem(Reason.UserExists, "shop");
         (await _node.As("shop", "").Get("/v1/whoami")).Status.ShouldBe(401);
         await Admin.Put("/v1/users/shop/permissions/%2F", """{"read": "^a"}""");
-        (await Admin.Patch("/v1/users/shop", """{"password": "pass:wörd 1"}""")).ShouldAnswer(200, """
+        (await Admin.Patch("/v1/users/shop", """{"password": "pass:wörd 1"}""")).ShouldRespond(200, """
             {"user":"shop","role":"none","hasPassword":true,"permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}]}
             """);
         await Admin.Patch("/v1/users/shop", """{"role": "monitor"}""");
-        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldAnswer(200, """{"user":"shop","role":"monitor"}""");
+        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldRespond(200, """{"user":"shop","role":"monitor"}""");
 
         await Admin.Patch("/v1/users/shop", """{"password": "password 2"}""");
         (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).Status.ShouldBe(401);
@@ -76,14 +76,14 @@ public sealed class UserTests : IAsyncLifetime
         (await Admin.Put("/api/users/ops", """{"password": "password 1", "tags": "management, monitoring"}"""))
             .Status.ShouldBe(201);
         (await Admin.Get("/api/users/ops"))
-            .ShouldAnswer(200, """{"name":"ops","tags":["management","monitoring"],"password_hash":"","limits":{}}""");
+            .ShouldRespond(200, """{"name":"ops","tags":["management","monitoring"],"password_hash":"","limits":{}}""");
         (await Admin.Put("/api/users/ops", """{"tags": ["policymaker"]}""")).Status.ShouldBe(204);
-        (await _node.As("ops", "password 1").Get("/api/whoami")).ShouldAnswer(200, """{"name":"ops","tags":["policymaker"]}""");
+        (await _node.As("ops", "password 1").Get("/api/whoami")).ShouldRespond(200, """{"name":"ops","tags":["policymaker"]}""");
         (await Admin.Put("/api/users/ops", """{"password_hash": "abc"}""")).Status.ShouldBe(400);
 
         (await Admin.Put("/api/permissions/%2F/ops", """{"configure": "a", "write": "b", "read": "c"}""")).Status.ShouldBe(201);
         (await Admin.Get("/api/permissions"))
-            .ShouldAnswer(200, """[{"user":"ops","vhost":"/","configure":"a","write":"b","read":"c"}]""");
+            .ShouldRespond(200, """[{"user":"ops","vhost":"/","configure":"a","write":"b","read":"c"}]""");
         (await Admin.Delete("/api/permissions/%2F/ops")).Status.ShouldBe(204);
         (await Admin.Get("/api/permissions/%2F/ops")).Status.ShouldBe(404);
     }
@@ -160,8 +160,8 @@ public sealed class UserTests : IAsyncLifetime
 
         hash.ShouldStartWith("pbkdf2-sha256$600000$");
         PasswordHash.OfNothing().ShouldStartWith("pbkdf2-sha256$600000$");
-        PasswordHash.Fits("password 1", hash).ShouldBeTrue();
-        PasswordHash.Fits("password 2", hash).ShouldBeFalse();
-        PasswordHash.Fits("", "").ShouldBeFalse();
+        PasswordHash.Matches("password 1", hash).ShouldBeTrue();
+        PasswordHash.Matches("password 2", hash).ShouldBeFalse();
+        PasswordHash.Matches("", "").ShouldBeFalse();
     }
 }

@@ -54,13 +54,13 @@ public sealed class DevFolderTests : IDisposable
         int first = FreePorts.Take();
         var plan = new DevPlan(first, [new DevNode(2, 7002, Joins: false)]);
 
-        plan.FreeNumber(_ => false).ShouldBe(1);
-        plan.FreeNumber(number => number <= 3).ShouldNotBe(3);
+        plan.FreeId(_ => false).ShouldBe(1);
+        plan.FreeId(number => number <= 3).ShouldNotBe(3);
         using Socket taken = Listen(first);
-        plan.FreeNumber(_ => false).ShouldNotBe(1);
-        (plan with { Nodes = [new DevNode(2, first + 2, Joins: false)] }).FreeNumber(_ => false)
+        plan.FreeId(_ => false).ShouldNotBe(1);
+        (plan with { Nodes = [new DevNode(2, first + 2, Joins: false)] }).FreeId(_ => false)
             .ShouldNotBe(3, "that is where node 2's peers reach it");
-        new DevPlan(65_535, [new DevNode(1, 7001, Joins: false)]).FreeNumber(_ => false).ShouldBeNull();
+        new DevPlan(65_535, [new DevNode(1, 7001, Joins: false)]).FreeId(_ => false).ShouldBeNull();
     }
 
     [Fact]

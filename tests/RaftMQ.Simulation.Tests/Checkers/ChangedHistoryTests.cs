@@ -22,13 +22,13 @@ public sealed class ChangedHistoryTests
     {
         ["two takes exchange their messages"] = (operations, _, random) =>
         {
-            Operation first = random.OneOf([.. Takes(operations)]);
-            Operation second = random.OneOf([.. Takes(operations).Where(other => other != first)]);
+            Operation first = random.OneOf([.. Receives(operations)]);
+            Operation second = random.OneOf([.. Receives(operations).Where(other => other != first)]);
             (first.Result, second.Result) = (first.Result with { Messages = second.Result.Messages },
                 second.Result with { Messages = first.Result.Messages });
         },
         ["a take gets one message less"] = (operations, _, random) =>
-            Change(random.OneOf([.. Takes(operations)]), result => result with { Messages = [.. result.Messages.Skip(1)] }),
+            Change(random.OneOf([.. Receives(operations)]), result => result with { Messages = [.. result.Messages.Skip(1)] }),
         ["a settle is told another result"] = (operations, _, random) =>
             Change(random.OneOf([.. Replied(operations, OperationKind.Settle)]), result => result with
             {
@@ -100,8 +100,8 @@ public sealed class ChangedHistoryTests
         operations.Where(operation => operation is { Ending: Ending.Replied, Result.Reply.Refusal: Refusal.None }
             && operation.Request?.Kind == kind);
 
-    private static IEnumerable<Operation> Takes(List<Operation> operations) =>
-        Replied(operations, OperationKind.Take).Where(take => take.Result.Messages.Count > 0);
+    private static IEnumerable<Operation> Receives(List<Operation> operations) =>
+        Replied(operations, OperationKind.Receive).Where(receive => receive.Result.Messages.Count > 0);
 
     private static IEnumerable<Operation> Transactions(List<Operation> operations) =>
         Replied(operations, OperationKind.Transaction).Where(transaction => transaction.Result.Published.Count > 0);

@@ -20,7 +20,7 @@ internal sealed partial class WrittenHistory
     private readonly List<CommittedEntry> _entries = [];
     private readonly Dictionary<string, QueueRequest> _requests = [];
     private readonly Dictionary<(ulong Index, string Request), OperationResult> _results = [];
-    private readonly Dictionary<string, TakenMessage> _taken = [];
+    private readonly Dictionary<string, ReceivedMessage> _taken = [];
     private readonly HashSet<string> _queues = [];
     private readonly HashSet<string> _otherQueues = [];
     private readonly QueueEngine _engine = new();
@@ -87,8 +87,8 @@ internal sealed partial class WrittenHistory
         writer.TryAdd(RequestOf(what).Encoded.Span);
         var entry = new CommittedEntry(index, timeMs, writer.Complete(1, ++_lastBatch));
         EngineResults results = Apply(entry);
-        TakenMessage[] messages = [.. results.Deliveries.Select(delivery => new TakenMessage(delivery, ContentOf(delivery)))];
-        foreach (TakenMessage message in messages)
+        ReceivedMessage[] messages = [.. results.Deliveries.Select(delivery => new ReceivedMessage(delivery, ContentOf(delivery)))];
+        foreach (ReceivedMessage message in messages)
         {
             _taken[Encoding.UTF8.GetString(message.Content.Body.Span)] = message;
         }
@@ -152,7 +152,7 @@ internal sealed partial class WrittenHistory
     {
         OperationResult result = _results.GetValueOrDefault(
             (operation.Index, what), new OperationResult(RequestOutcome.Replied, null) { Index = operation.Index });
-        if (operation.Request!.Value.Kind == OperationKind.Take)
+        if (operation.Request!.Value.Kind == OperationKind.Receive)
         {
             bool isRefused = Enum.TryParse(seen, out Refusal refusal);
             string[] bodies = isRefused || seen == "Empty" ? [] : seen.Split(',');
@@ -169,12 +169,12 @@ internal sealed partial class WrittenHistory
             : result with { Reply = new RequestResult { Refusal = seen == "Done" ? Refusal.None : Enum.Parse<Refusal>(seen) } };
     }
 
-    private TakenMessage MessageOf(string body, IReadOnlyList<TakenMessage> ofEntry)
+    private ReceivedMessage MessageOf(string body, IReadOnlyList<ReceivedMessage> ofEntry)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(body);
         return ofEntry.Concat(_taken.Values).FirstOrDefault(
             message => message.Content.Body.Span.SequenceEqual(bytes),
-            new TakenMessage(default, new MessageContent(default, default, bytes)));
+            new ReceivedMessage(default, new MessageContent(default, default, bytes)));
     }
 
     /// <summary>Equal words are the same request.</summary>
@@ -196,8 +196,8 @@ internal sealed partial class WrittenHistory
             "create" => QueueRequest.Of(new DeclareQueue(queue, QueueSettings.Default) { MustBeNew = true }, key),
             "publish" => QueueRequest.Of(
                 new Publish(MessageContent.For(queue, Encoding.UTF8.GetBytes(words[2]))) { MustRoute = true }, key),
-            "pop" => QueueRequest.Of(new Take(queue, 1, LeaseMs) { RemoveAtDeadline = true }, key),
-            "take" => QueueRequest.Of(new Take(queue, int.Parse(words[2], CultureInfo.InvariantCulture), LeaseMs), key),
+            "pop" => QueueRequest.Of(new Receive(queue, 1, LeaseMs) { RemoveAtDeadline = true }, key),
+            "take" => QueueRequest.Of(new Receive(queue, int.Parse(words[2], CultureInfo.InvariantCulture), LeaseMs), key),
             _ => QueueRequest.Of(new Settle(
                 1, Enum.Parse<SettleOutcome>(words[0], ignoreCase: true), ReceiptList.Of(_taken[words[2]].Receipt))),
         };

@@ -29,7 +29,7 @@ public sealed class CommandLineTests
     [InlineData("--seeds 1..3 --json no/such/folder/figures.json", "--json: no/such/folder/figures.json cannot be written")]
     public void Wrong_arguments_give_one_line_and_exit_code_2(string arguments, string message)
     {
-        (int exitCode, string output, string errors) = Session.Run(StubRuns.Passing, arguments);
+        (int exitCode, string output, string errors) = Session.Run(StubSimulations.Passing, arguments);
 
         exitCode.ShouldBe(2);
         output.ShouldBeEmpty();
@@ -41,7 +41,7 @@ public sealed class CommandLineTests
     [Fact]
     public void Help_lists_every_public_option()
     {
-        (int exitCode, string output, _) = Session.Run(StubRuns.Passing, "--help");
+        (int exitCode, string output, _) = Session.Run(StubSimulations.Passing, "--help");
 
         exitCode.ShouldBe(0);
         foreach (string option
@@ -63,7 +63,7 @@ public sealed class CommandLineTests
 
         Session.Run(
             options =>
-                { told.Add(options); return StubRuns.Passing(options); },
+                { told.Add(options); return StubSimulations.Passing(options); },
                 "--seeds 5..6 --events 700 --profile disks --without loss,PowerLoss --workers 1");
 
         told.Select(options => options.Seed).ShouldBe([5UL, 6UL]);
@@ -73,7 +73,7 @@ public sealed class CommandLineTests
 
     [Fact]
     public void The_largest_seed_can_be_run() =>
-        Session.Run(StubRuns.Passing, "--seeds 18446744073709551614..18446744073709551615").Output.ShouldContain("2   of 2");
+        Session.Run(StubSimulations.Passing, "--seeds 18446744073709551614..18446744073709551615").Output.ShouldContain("2   of 2");
 
     [Fact]
     public void New_seeds_are_consecutive_and_the_first_is_printed()
@@ -81,7 +81,7 @@ public sealed class CommandLineTests
         var told = new List<ulong>();
 
         (_, string output, _) = Session.Run(
-            options => { told.Add(options.Seed); return StubRuns.Passing(options); }, "--fresh 3 --workers 1");
+            options => { told.Add(options.Seed); return StubSimulations.Passing(options); }, "--fresh 3 --workers 1");
 
         told.ShouldBe([told[0], told[0] + 1, told[0] + 2]);
         output.ShouldStartWith($"new seeds from {told[0]} on; repeat them with --seeds {told[0]}..{told[0] + 2}");

@@ -18,7 +18,7 @@ public sealed class RegressionsTests : IDisposable
 
         (int exitCode, string output, _) = Session.Run(
             options =>
-                { told.Add((options.Seed, options.Events, options.Profile)); return StubRuns.Passing(options); },
+                { told.Add((options.Seed, options.Events, options.Profile)); return StubSimulations.Passing(options); },
                 $"--seeds 1..1 --events 30 --regressions {_path} --workers 1");
 
         exitCode.ShouldBe(0);
@@ -36,7 +36,7 @@ public sealed class RegressionsTests : IDisposable
     {
         File.WriteAllText(_path, "# for people\n" + line + "\n");
 
-        (int exitCode, _, string errors) = Session.Run(StubRuns.Passing, $"--regressions {_path}");
+        (int exitCode, _, string errors) = Session.Run(StubSimulations.Passing, $"--regressions {_path}");
 
         exitCode.ShouldBe(2);
         errors.ShouldContain($"{_path}:2: ");

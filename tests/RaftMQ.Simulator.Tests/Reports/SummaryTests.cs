@@ -9,7 +9,7 @@ public sealed class SummaryTests
     [Fact]
     public void Without_failures_the_program_prints_the_table_and_ends_with_exit_code_0()
     {
-        (int exitCode, string output, string errors) = Session.Run(StubRuns.Passing, "--seeds 1..10 --events 1000 --workers 1");
+        (int exitCode, string output, string errors) = Session.Run(StubSimulations.Passing, "--seeds 1..10 --events 1000 --workers 1");
 
         exitCode.ShouldBe(0);
         errors.ShouldBeEmpty();
@@ -29,7 +29,7 @@ public sealed class SummaryTests
     public void A_failure_is_printed_with_the_last_events_and_the_command_that_repeats_it()
     {
         (int exitCode, string output, _) = Session.Run(
-            StubRuns.FailingAt(4), "--seeds 1..10 --events 1000 --profile network --without Loss");
+            StubSimulations.FailingAt(4), "--seeds 1..10 --events 1000 --profile network --without Loss");
 
         exitCode.ShouldBe(1);
         Row(output, "runs").ShouldBe("10   of 10");
@@ -44,7 +44,7 @@ public sealed class SummaryTests
     [Fact]
     public void Only_the_first_failures_are_printed()
     {
-        (int exitCode, string output, _) = Session.Run(options => StubRuns.Failing(options), "--seeds 1..50");
+        (int exitCode, string output, _) = Session.Run(options => StubSimulations.Failing(options), "--seeds 1..50");
 
         exitCode.ShouldBe(1);
         Row(output, "failures").ShouldBe("50");
@@ -57,7 +57,7 @@ public sealed class SummaryTests
     public void An_exception_in_a_run_is_a_failure_of_that_run()
     {
         (int exitCode, string output, _) = Session.Run(
-            options => options.Seed == 2 ? throw new InvalidOperationException("oh") : StubRuns.Passing(options), "--seeds 1..3");
+            options => options.Seed == 2 ? throw new InvalidOperationException("oh") : StubSimulations.Passing(options), "--seeds 1..3");
 
         exitCode.ShouldBe(1);
         output.ShouldContain("FAILED  seed 2: defect: InvalidOperationException: oh");
@@ -67,7 +67,7 @@ public sealed class SummaryTests
     [Fact]
     public void No_run_starts_after_a_failure_with_stop_at_failure()
     {
-        (int exitCode, string output, _) = Session.Run(StubRuns.FailingAt(3), "--seeds 1..50 --workers 1 --stop-at-failure");
+        (int exitCode, string output, _) = Session.Run(StubSimulations.FailingAt(3), "--seeds 1..50 --workers 1 --stop-at-failure");
 
         exitCode.ShouldBe(1);
         Row(output, "runs").ShouldBe("3   of 50");
@@ -76,7 +76,7 @@ public sealed class SummaryTests
     [Fact]
     public void A_situation_that_is_reached_too_rarely_is_a_failure_only_with_minimums()
     {
-        static SimulationResult Hole(SimulationOptions options) => StubRuns.Passing(options) with
+        static SimulationResult Hole(SimulationOptions options) => StubSimulations.Passing(options) with
         {
             Operations = 0,
             Reached =
@@ -106,7 +106,7 @@ public sealed class SummaryTests
         string path = Path.GetTempFileName();
         try
         {
-            Session.Run(StubRuns.FailingAt(2), $"--seeds 1..4 --events 500 --json {path} --double 2");
+            Session.Run(StubSimulations.FailingAt(2), $"--seeds 1..4 --events 500 --json {path} --double 2");
 
             JsonNode json = JsonNode.Parse(File.ReadAllText(path))!;
             json["runs"]!.GetValue<int>().ShouldBe(4);

@@ -13,11 +13,11 @@ public sealed class RunnerTests
 
         together.TraceHash.ShouldBe(alone.TraceHash);
         together.Times.ShouldBe(alone.Times);
-        together.RunsThatReached.ShouldBe(alone.RunsThatReached);
+        together.SeedsThatReached.ShouldBe(alone.SeedsThatReached);
         together.Failures.Select(failure => failure.Options.Seed)
             .ShouldBe(alone.Failures.Select(failure => failure.Options.Seed));
-        (together with { Times = [], RunsThatReached = [], Failures = [] })
-            .ShouldBe(alone with { Times = [], RunsThatReached = [], Failures = [] });
+        (together with { Times = [], SeedsThatReached = [], Failures = [] })
+            .ShouldBe(alone with { Times = [], SeedsThatReached = [], Failures = [] });
     }
 
     [Fact]
@@ -27,7 +27,7 @@ public sealed class RunnerTests
 
         (int exitCode, _, _) = Session.Run(
             options =>
-                { bothAreThere.SignalAndWait(TestContext.Current.CancellationToken); return StubRuns.Passing(options); },
+                { bothAreThere.SignalAndWait(TestContext.Current.CancellationToken); return StubSimulations.Passing(options); },
                 "--seeds 1..10 --workers 2");
 
         exitCode.ShouldBe(0);
@@ -44,7 +44,7 @@ public sealed class RunnerTests
                 session!.Stop.Ask();
             }
 
-            return StubRuns.Passing(options);
+            return StubSimulations.Passing(options);
         });
 
         using (session)
@@ -73,7 +73,7 @@ public sealed class RunnerTests
         {
             session!.Stop.Ask();
             never.Wait();
-            return StubRuns.Passing(options);
+            return StubSimulations.Passing(options);
         });
 
         using (session)
@@ -87,7 +87,7 @@ public sealed class RunnerTests
     [Fact]
     public void Equal_results_of_two_processes_are_reported()
     {
-        (int exitCode, string output, _) = Session.Run(StubRuns.Passing, "--seeds 1..10 --events 300 --without Loss --double 5");
+        (int exitCode, string output, _) = Session.Run(StubSimulations.Passing, "--seeds 1..10 --events 300 --without Loss --double 5");
 
         exitCode.ShouldBe(0);
         output.ShouldContain("5   0 of them differ");
@@ -96,12 +96,12 @@ public sealed class RunnerTests
     [Fact]
     public void Different_counts_in_two_processes_are_a_failure()
     {
-        using var session = new Session(StubRuns.Passing);
+        using var session = new Session(StubSimulations.Passing);
         session.Elsewhere = arguments =>
         {
-            (_, string output, _) = Session.Run(options => StubRuns.Passing(options) with
+            (_, string output, _) = Session.Run(options => StubSimulations.Passing(options) with
             {
-                Checks = options.Seed == 2 ? 1 : StubRuns.Passing(options).Checks,
+                Checks = options.Seed == 2 ? 1 : StubSimulations.Passing(options).Checks,
             }, string.Join(' ', arguments));
             return output.Split('\n');
         };
@@ -115,7 +115,7 @@ public sealed class RunnerTests
     [Fact]
     public void Different_traces_in_two_processes_are_a_failure()
     {
-        using var session = new Session(StubRuns.Passing) { Elsewhere = _ => ["1 0000000000000001"] };
+        using var session = new Session(StubSimulations.Passing) { Elsewhere = _ => ["1 0000000000000001"] };
 
         session.Run("--seeds 1..2 --double 2").ShouldBe(1);
 
@@ -133,7 +133,7 @@ public sealed class RunnerTests
         SimulationOptions[] plan =
             [.. Enumerable.Range(1, Runs).Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 1_000 })];
         var runner = new Runner(
-            options => { left.Add(new byte[leftByARun]); return StubRuns.Passing(options); }, plan)
+            options => { left.Add(new byte[leftByARun]); return StubSimulations.Passing(options); }, plan)
         { Workers = 2 };
 
         runner.Run(TestContext.Current.CancellationToken, _ => { });
@@ -150,7 +150,7 @@ public sealed class RunnerTests
         SimulationOptions[] plan =
             [.. Enumerable.Range(1, 200).Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 1_000 + seed })];
         var runner = new Runner(
-            options => options.Seed % 3 == 0 ? StubRuns.Failing(options) : StubRuns.Passing(options), plan)
+            options => options.Seed % 3 == 0 ? StubSimulations.Failing(options) : StubSimulations.Passing(options), plan)
         { Workers = workers };
         runner.Run(TestContext.Current.CancellationToken, _ => { });
         return runner.Totals.Figures;

@@ -98,7 +98,7 @@ public sealed class AmqpCluster : IAsyncDisposable
         List<IPeerEvents> others = [.. _nodes.Ids.Where(id => id != follower).Select(id => _nodes[id])];
         NodeStatus status = _nodes[follower].Status;
         uint? LiveRun() => leader.ReadAsync(state => state.LastRunOf(follower), default).AsTask().Result.Value
-            is { HasEnded: false } run ? run.Number : null;
+            is { HasEnded: false } run ? run.Id : null;
         uint? before = LiveRun();
         others.ForEach(links => links.OnLinkDown(status.Identity.Server));
         others.ForEach(links => links.OnProcessEnded(status.Identity.Server));

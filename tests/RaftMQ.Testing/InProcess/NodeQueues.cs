@@ -76,7 +76,7 @@ public sealed class NodeQueues(RaftNode node) : IQueueService
     public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         node.ReadAsync(read, cancellation);
 
-    public async ValueTask<ReadResult<IReadOnlyList<TakenMessage>>> ReadMessagesAsync(
+    public async ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation)
     {
         await BeforeLoad();

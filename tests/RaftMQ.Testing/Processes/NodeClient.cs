@@ -6,7 +6,7 @@ using System.Text.Json.Nodes;
 namespace RaftMQ.Testing.Processes;
 
 /// <summary>A response of the course API.</summary>
-public sealed record Answer(HttpStatusCode Status, string Body, string? Reason, ulong Index, string? Leader)
+public sealed record NodeResponse(HttpStatusCode Status, string Body, string? Reason, ulong Index, string? Leader)
 {
     public bool IsDone => Status is HttpStatusCode.OK or HttpStatusCode.Created;
 
@@ -68,17 +68,17 @@ public sealed class NodeClient(int id, IPEndPoint address, HttpClient? http = nu
 
     public Uri Url { get; } = new($"{scheme}://{address}");
 
-    public Task<Answer> CreateAsync(string topic, string? key = null) => PutAsync("/topic", new { topic }, key);
+    public Task<NodeResponse> CreateAsync(string topic, string? key = null) => PutAsync("/topic", new { topic }, key);
 
-    public Task<Answer> PublishAsync(string topic, string message, string? key = null) =>
+    public Task<NodeResponse> PublishAsync(string topic, string message, string? key = null) =>
         PutAsync("/message", new { topic, message }, key);
 
-    public Task<Answer> PopAsync(string topic, string? key = null) =>
+    public Task<NodeResponse> PopAsync(string topic, string? key = null) =>
         SendAsync(HttpMethod.Get, "/message/" + Uri.EscapeDataString(topic), null, key);
 
-    public Task<Answer> TopicsAsync() => SendAsync(HttpMethod.Get, "/topic", null, null);
+    public Task<NodeResponse> TopicsAsync() => SendAsync(HttpMethod.Get, "/topic", null, null);
 
-    public Task<Answer> StatusAsync() => SendAsync(HttpMethod.Get, "/status", null, null);
+    public Task<NodeResponse> StatusAsync() => SendAsync(HttpMethod.Get, "/status", null, null);
 
     /// <summary>The report of the node, or null if the node does not respond.</summary>
     public Task<Report?> ReportAsync() => AskAsync<Report>("/v1/node");
@@ -103,7 +103,7 @@ public sealed class NodeClient(int id, IPEndPoint address, HttpClient? http = nu
         }
     }
 
-    public async Task<Answer> SendAsync(HttpMethod method, string path, HttpContent? content, string? key)
+    public async Task<NodeResponse> SendAsync(HttpMethod method, string path, HttpContent? content, string? key)
     {
         using var request = new HttpRequestMessage(method, new Uri(Url, path)) { Content = content };
         if (key is not null)
@@ -112,7 +112,7 @@ public sealed class NodeClient(int id, IPEndPoint address, HttpClient? http = nu
         }
 
         using HttpResponseMessage response = await _http.SendAsync(request);
-        return new Answer(
+        return new NodeResponse(
             response.StatusCode,
             await response.Content.ReadAsStringAsync(),
             Header(response, "RaftMQ-Reason"),
@@ -135,7 +135,7 @@ public sealed class NodeClient(int id, IPEndPoint address, HttpClient? http = nu
         }
     }
 
-    private async Task<Answer> PutAsync<T>(string path, T body, string? key)
+    private async Task<NodeResponse> PutAsync<T>(string path, T body, string? key)
     {
         using var content = JsonContent.Create(body);
         return await SendAsync(HttpMethod.Put, path, content, key);

@@ -12,7 +12,7 @@ public sealed record BadRequestCase(string Name, byte[] Request, Reason Reason, 
     public override string ToString() => Name;
 
     /// <summary>Checks the response to a malformed request.</summary>
-    public void ShouldBeAnsweredBy(Reply reply)
+    public void ShouldHaveResponseFrom(Reply reply)
     {
         string path = Encoding.UTF8.GetString(Request).Split(' ')[1];
         reply.Header("Content-Type").ShouldBe(

@@ -34,27 +34,27 @@ public static class RawRequest
             client.Client.Shutdown(SocketShutdown.Send);
         }
 
-        using var answer = new MemoryStream();
+        using var response = new MemoryStream();
         try
         {
-            await stream.CopyToAsync(answer, limit.Token);
+            await stream.CopyToAsync(response, limit.Token);
         }
-        catch (IOException) when (answer.Length > 0 || closesSending)
+        catch (IOException) when (response.Length > 0 || closesSending)
         {
             // The server closed the connection before the end of the request. Its response has already arrived.
         }
 
-        return Encoding.UTF8.GetString(answer.ToArray());
+        return Encoding.UTF8.GetString(response.ToArray());
     }
 
     /// <summary>Parses the first response in a text.</summary>
-    public static Reply Parse(string answer)
+    public static Reply Parse(string response)
     {
-        int end = answer.IndexOf("\r\n\r\n", StringComparison.Ordinal);
-        end.ShouldBePositive($"no answer, but: {answer}");
-        string[] lines = answer[..end].Split("\r\n");
+        int end = response.IndexOf("\r\n\r\n", StringComparison.Ordinal);
+        end.ShouldBePositive($"no answer, but: {response}");
+        string[] lines = response[..end].Split("\r\n");
         Dictionary<string, string> headers = lines.Skip(1).Select(line => line.Split(": ", 2))
             .ToDictionary(parts => parts[0], parts => parts[1], StringComparer.OrdinalIgnoreCase);
-        return new Reply(int.Parse(lines[0].Split(' ')[1], null), answer[(end + 4)..], headers);
+        return new Reply(int.Parse(lines[0].Split(' ')[1], null), response[(end + 4)..], headers);
     }
 }

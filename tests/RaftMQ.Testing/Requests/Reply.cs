@@ -38,7 +38,7 @@ public sealed record Reply(int Status, string Body, IReadOnlyDictionary<string, 
     }
 
     /// <summary>Requires a status and a body.</summary>
-    public void ShouldAnswer(int status, string body) => (Status, Body).ShouldBe((status, body));
+    public void ShouldRespond(int status, string body) => (Status, Body).ShouldBe((status, body));
 
     public string? Header(string name) => Headers.GetValueOrDefault(name);
 }

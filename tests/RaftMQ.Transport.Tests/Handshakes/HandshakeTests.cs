@@ -125,8 +125,8 @@ public sealed class HandshakeTests
 
         await peer.SendAsync(Frames.Of(Theirs, new StatusReport(TestNode.Id(2), node.Server, 1)));
 
-        HandshakeMessage answer = await peer.ReadHandshakeMessageAsync();
-        answer.Reason.ShouldBe(RefusalReason.OtherCluster);
+        HandshakeMessage response = await peer.ReadHandshakeMessageAsync();
+        response.Reason.ShouldBe(RefusalReason.OtherCluster);
         (await peer.IsClosedAsync()).ShouldBeTrue();
         node.Events.Messages.ShouldBeEmpty();
     }
@@ -143,10 +143,10 @@ public sealed class HandshakeTests
 
         await peer.SendAsync(Frames.Hello(new ServerIdentity(Ours, TestNode.Id(node)), TestNode.Id(expects)));
 
-        HandshakeMessage answer = await peer.ReadAnswerAsync();
-        answer.Type.ShouldBe(FrameType.Refusal);
-        answer.Reason.ShouldBe(reason);
-        answer.Identity.ShouldBe(acceptor.Self);
+        HandshakeMessage response = await peer.ReadResponseAsync();
+        response.Type.ShouldBe(FrameType.Refusal);
+        response.Reason.ShouldBe(reason);
+        response.Identity.ShouldBe(acceptor.Self);
         (await peer.IsClosedAsync()).ShouldBeTrue();
         string[] line = reason == RefusalReason.NotAMember
             ? [$"refused node {node} at", "not a member in this node's log", "its next attempt is accepted"]
@@ -165,7 +165,7 @@ public sealed class HandshakeTests
 
         await peer.SendAsync(hello);
 
-        (await peer.ReadAnswerAsync()).Reason.ShouldBe(RefusalReason.Version);
+        (await peer.ReadResponseAsync()).Reason.ShouldBe(RefusalReason.Version);
         (await peer.IsClosedAsync()).ShouldBeTrue();
         await node.Log.UntilLine(peer.Local.ToString()!, "version 2");
         node.Events.Of<RecordedEvents.Reported>().ShouldBeEmpty();
@@ -183,21 +183,21 @@ public sealed class HandshakeTests
         using (RawPeer refused = await RawPeer.ConnectAsync(ports[1]))
         {
             await refused.SendAsync(Frames.Hello(second, node.Server));
-            (await refused.ReadAnswerAsync()).Reason.ShouldBe(RefusalReason.OtherIncarnation);
+            (await refused.ReadResponseAsync()).Reason.ShouldBe(RefusalReason.OtherIncarnation);
         }
 
         await node.Events.UntilReported(second);
         connected.Dispose();
-        RefusalReason answer;
+        RefusalReason response;
         do
         {
             using RawPeer again = await RawPeer.ConnectAsync(ports[1]);
             await again.SendAsync(Frames.Hello(second, node.Server));
-            answer = (await again.ReadAnswerAsync()).Reason;
+            response = (await again.ReadResponseAsync()).Reason;
         }
-        while (answer == RefusalReason.OtherIncarnation);
+        while (response == RefusalReason.OtherIncarnation);
 
-        answer.ShouldBe(RefusalReason.None);
+        response.ShouldBe(RefusalReason.None);
     }
 
     [Fact]

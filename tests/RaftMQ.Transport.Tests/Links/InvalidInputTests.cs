@@ -141,7 +141,7 @@ public sealed class InvalidInputTests
 
         using RawPeer peer = await RawPeer.ConnectAsync(ports[1]);
         await peer.SendAsync(Frames.Hello(Two, One.Server));
-        (await peer.ReadAnswerAsync()).Type.ShouldBe(FrameType.Welcome);
+        (await peer.ReadResponseAsync()).Type.ShouldBe(FrameType.Welcome);
         (await await Task.WhenAny(closed.Where(task => task != first))).ShouldBeTrue();
         connections.ForEach(connection => connection.Dispose());
     }

@@ -209,7 +209,7 @@ public sealed class ReconnectTests
         using Socket listener = Listen(ports[2]);
         await using TestNode node = TestNode.Start(One, ports);
         using RawPeer dialled = await RawPeer.AcceptAsync(listener);
-        await dialled.ReadAnswerAsync();
+        await dialled.ReadResponseAsync();
 
         var third = new ServerIdentity(One.Cluster, TestNode.Id(3));
         await dialled.SendAsync(HandshakeMessage.Welcome(third, Frames.Version1).Encode(withPreamble: true));
@@ -299,7 +299,7 @@ public sealed class ReconnectTests
     private static async Task<RawPeer> WelcomeAsync(Socket listener)
     {
         RawPeer peer = await RawPeer.AcceptAsync(listener);
-        await peer.ReadAnswerAsync();
+        await peer.ReadResponseAsync();
         await peer.SendAsync(HandshakeMessage.Welcome(Two, Frames.Version1).Encode(withPreamble: true));
         return peer;
     }

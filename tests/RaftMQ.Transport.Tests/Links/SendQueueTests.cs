@@ -204,7 +204,7 @@ public sealed class SendQueueTests
             new ServerIdentity(One.Cluster, TestNode.Id(3)), ports.Where(pair => pair.Key != 2).ToDictionary());
         await node.Events.UntilUp(third.Server);
         using RawPeer slow = await RawPeer.AcceptAsync(listener);
-        await slow.ReadAnswerAsync();
+        await slow.ReadResponseAsync();
         await slow.SendAsync(HandshakeMessage.Welcome(Two, Frames.Version1).Encode(withPreamble: true));
         var large = new BatchMessage(One.Server, Two.Server, new byte[100_000]);
 
@@ -261,7 +261,7 @@ public sealed class SendQueueTests
         listener.Listen();
         await using TestNode node = TestNode.Start(One, ports);
         using RawPeer slow = await RawPeer.AcceptAsync(listener);
-        await slow.ReadAnswerAsync();
+        await slow.ReadResponseAsync();
         await slow.SendAsync(HandshakeMessage.Welcome(Two, Frames.Version1).Encode(withPreamble: true));
         for (int i = 0; i < Count;)
         {

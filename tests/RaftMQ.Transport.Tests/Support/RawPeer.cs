@@ -36,7 +36,7 @@ internal sealed class RawPeer : IDisposable
     {
         RawPeer peer = await ConnectAsync(port);
         await peer.SendAsync(Frames.Hello(self, expects));
-        (await peer.ReadAnswerAsync()).Type.ShouldBe(FrameType.Welcome);
+        (await peer.ReadResponseAsync()).Type.ShouldBe(FrameType.Welcome);
         return peer;
     }
 
@@ -45,7 +45,7 @@ internal sealed class RawPeer : IDisposable
 
     public async Task SendAsync(byte[] bytes) => await Stream.WriteAsync(bytes).AsTask().WaitAsync(Limit);
 
-    public async Task<HandshakeMessage> ReadAnswerAsync()
+    public async Task<HandshakeMessage> ReadResponseAsync()
     {
         byte[] preamble = new byte[Preamble.Size];
         await Stream.ReadExactlyAsync(preamble).AsTask().WaitAsync(Limit);

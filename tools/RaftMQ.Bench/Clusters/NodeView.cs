@@ -34,19 +34,19 @@ internal sealed record NodeView(
 
     public bool Leads => Role == "leader";
 
-    /// <summary>Asks a node; null if it does not answer.</summary>
+    /// <summary>Asks a node; null if it does not respond.</summary>
     public static NodeView? Ask(int port)
     {
         try
         {
             using var connection = new HttpConnection(port, Timeout);
-            HttpAnswer answer = connection.Exchange(HttpConnection.Request("GET", "/v1/node"));
-            if (answer.Status != 200)
+            ParsedResponse response = connection.Exchange(HttpConnection.Request("GET", "/v1/node"));
+            if (response.Status != 200)
             {
                 return null;
             }
 
-            using JsonDocument json = JsonDocument.Parse(answer.Body);
+            using JsonDocument json = JsonDocument.Parse(response.Body);
             JsonElement node = json.RootElement;
             return new NodeView(
                 port,

@@ -45,7 +45,7 @@ internal static class AmqpCommand
         command.SetAction(async (arguments, _) =>
         {
             var report = new Report($"amqp --seconds {arguments.GetValue(seconds)}");
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
             if (arguments.GetValue(tls))
             {

@@ -51,7 +51,7 @@ internal static class BacklogCommand
         command.SetAction(arguments =>
         {
             (int count, int size) = (arguments.GetValue(messages), arguments.GetValue(bytes));
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             FolderSize.RequireSpace(folder.Path, (double)arguments.GetValue(nodes) * count * (size + DiskBytesBeside));
             var report = new Report($"backlog --messages {count} --bytes {size} --nodes {arguments.GetValue(nodes)}");
             report.Add("data on", "fileSystem", new DriveInfo(folder.Path).DriveFormat);

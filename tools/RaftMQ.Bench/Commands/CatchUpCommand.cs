@@ -44,7 +44,7 @@ internal static class CatchUpCommand
         command.SetAction(arguments =>
         {
             (int missed, int size) = (arguments.GetValue(megabytes), arguments.GetValue(bytes));
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             FolderSize.RequireSpace(folder.Path, (Nodes + 1) * DiskShare * missed * Megabyte);
             var report = new Report($"catch-up --megabytes {missed} --bytes {size}");
             report.Add("data on", "fileSystem", new DriveInfo(folder.Path).DriveFormat);

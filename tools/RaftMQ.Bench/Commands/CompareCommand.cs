@@ -39,10 +39,10 @@ internal static class CompareCommand
                 + $"--backlog {arguments.GetValue(backlog)}";
             var report = new Report(line);
             var table = new ComparisonTable(report);
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             string machine = DescribeMachine(folder.Path);
             var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
-            var run = new CompareRun(table, folder.Path, duration, arguments.GetValue(kills), arguments.GetValue(backlog));
+            var run = new CompareBenchmark(table, folder.Path, duration, arguments.GetValue(kills), arguments.GetValue(backlog));
             var ours = new ComparedBroker(
                 "RaftMQ", "defaults, `limits` raised", home => Task.FromResult<IBrokerCluster>(new RaftMqCluster(raftMq, home)));
             var theirs = new ComparedBroker(

@@ -36,14 +36,14 @@ internal static class EchoCommand
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
         await using WebApplication app = builder.Build();
-        byte[] answer = """{"success":true}"""u8.ToArray();
+        byte[] response = """{"success":true}"""u8.ToArray();
         app.Run(async context =>
         {
             byte[] body = new byte[(int)(context.Request.ContentLength ?? 0)];
             await context.Request.Body.ReadExactlyAsync(body, context.RequestAborted);
             context.Response.ContentType = "application/json";
-            context.Response.ContentLength = answer.Length;
-            await context.Response.BodyWriter.WriteAsync(answer, context.RequestAborted);
+            context.Response.ContentLength = response.Length;
+            await context.Response.BodyWriter.WriteAsync(response, context.RequestAborted);
         });
         await app.StartAsync(cancellation);
         string address = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First();

@@ -76,7 +76,7 @@ internal static class FailoverCommand
             int writers = arguments.GetValue(connections);
             TimeSpan pace =
                 arguments.GetValue(rate) > 0 ? TimeSpan.FromSeconds((double)writers / arguments.GetValue(rate)) : TimeSpan.Zero;
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             using NodeSet set = NodeSet.Start(arguments.GetRequiredValue(server), arguments.GetValue(nodes), folder.Path);
             Way way =
                 arguments.GetValue(silent) ? Way.Silence

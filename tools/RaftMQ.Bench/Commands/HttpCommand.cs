@@ -62,7 +62,7 @@ internal static class HttpCommand
         };
         command.SetAction(async (arguments, _) =>
         {
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var report = new Report(
                 $"http --connections {arguments.GetValue(connections)} --target {arguments.GetValue(target)}");
             if (arguments.GetValue(tls))

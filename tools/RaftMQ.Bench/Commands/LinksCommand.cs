@@ -15,7 +15,7 @@ internal static class LinksCommand
 {
     private const int Window = 4_096;
     private const int PayloadBytes = 100;
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     public static Command Build()
     {
@@ -60,7 +60,7 @@ internal static class LinksCommand
         {
             long started = Stopwatch.GetTimestamp();
             pair.TrySend(new StatusReport(LinkPair.Near, LinkPair.Far, 0));
-            if (!back.Wait(AnswerTimeout))
+            if (!back.Wait(ResponseTimeout))
             {
                 throw new BenchFailedException("a message did not come back");
             }
@@ -84,7 +84,7 @@ internal static class LinksCommand
         long began = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(began) < duration)
         {
-            if (!room.Wait(AnswerTimeout) || !pair.TrySend(new BatchMessage(LinkPair.Near, LinkPair.Far, payload)))
+            if (!room.Wait(ResponseTimeout) || !pair.TrySend(new BatchMessage(LinkPair.Near, LinkPair.Far, payload)))
             {
                 throw new BenchFailedException("a message was dropped or did not come back");
             }

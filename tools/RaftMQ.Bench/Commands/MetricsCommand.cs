@@ -35,7 +35,7 @@ internal static class MetricsCommand
         };
         command.SetAction(arguments =>
         {
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var report = new Report(
                 $"metrics --pairs {arguments.GetValue(pairs)} --connections {arguments.GetValue(connections)}");
             using NodeSet on = Start(arguments.GetRequiredValue(server), folder, hasMetrics: true);
@@ -61,7 +61,7 @@ internal static class MetricsCommand
         return command;
     }
 
-    private static NodeSet Start(string server, RunFolder folder, bool hasMetrics)
+    private static NodeSet Start(string server, BenchmarkFolder folder, bool hasMetrics)
     {
         // The nodes inherit the variable.
         Environment.SetEnvironmentVariable(Switch, hasMetrics ? "true" : "false");
@@ -118,9 +118,9 @@ internal static class MetricsCommand
     private static long Scrape(int port, string query)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{port}/metrics{query}");
-        using HttpResponseMessage answer = _http.Send(request, HttpCompletionOption.ResponseHeadersRead);
-        using Stream body = answer.IsSuccessStatusCode ? answer.Content.ReadAsStream()
-            : throw new BenchFailedException($"GET /metrics{query} was answered with {(int)answer.StatusCode}");
+        using HttpResponseMessage response = _http.Send(request, HttpCompletionOption.ResponseHeadersRead);
+        using Stream body = response.IsSuccessStatusCode ? response.Content.ReadAsStream()
+            : throw new BenchFailedException($"GET /metrics{query} was answered with {(int)response.StatusCode}");
         (byte[] buffer, long bytes) = (new byte[64 * 1024], 0);
         while (body.Read(buffer) is > 0 and var read)
         {

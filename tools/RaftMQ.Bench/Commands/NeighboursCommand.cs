@@ -31,7 +31,7 @@ internal static class NeighboursCommand
         };
         command.SetAction(async arguments =>
         {
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var report = new Report($"neighbours --nodes {arguments.GetValue(nodes)} --heap {arguments.GetValue(heap)}");
 
             // The nodes inherit the limit. This process has read its own already.

@@ -26,11 +26,11 @@ internal static class QueuesCommand
         };
         command.SetAction(arguments =>
         {
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var report = new Report(
                 $"queues --connections {arguments.GetValue(connections)} --messages {arguments.GetValue(messages)}");
             using NodeSet nodes = NodeSet.Start(arguments.GetRequiredValue(server), 3, folder.Path);
-            var run = new QueuesRun(
+            var run = new QueuesBenchmark(
                 report,
                 nodes.Cluster.Leader().Port,
                 arguments.GetValue(connections),

@@ -54,7 +54,7 @@ internal static class RestartCommand
                 arguments.GetValue(passed),
                 arguments.GetValue(waiting),
                 arguments.GetValue(bytes));
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             FolderSize.RequireSpace(
                 folder.Path,
                 (double)arguments.GetValue(nodes) * ((double)through + stay) * (size + DiskBytesBeside));
@@ -95,7 +95,7 @@ internal static class RestartCommand
         var traffic = new Traffic(part.Plan with { Port = nodes.Cluster.Leader().Port });
         TrafficResult load = NodeLoad.Run(traffic, part.Key, part.Plan.Messages);
         NodeLoad.Add(report, part.Name, part.Key, load, part.Plan.Connections);
-        var answers = new List<TimeSpan>();
+        var responses = new List<TimeSpan>();
         var members = new List<TimeSpan>();
         var reads = new List<TimeSpan>();
         for (int kill = 0; kill < kills; kill++)
@@ -108,9 +108,9 @@ internal static class RestartCommand
             node.Kill();
             long began = Stopwatch.GetTimestamp();
             node.Start();
-            answers.Add(WaitUntil(node, began, () => IsAnswered(node.Port, "/status")));
+            responses.Add(WaitUntil(node, began, () => HasResponse(node.Port, "/status")));
             members.Add(WaitUntil(node, began, () => NodeView.Ask(node.Port) is { IsMember: true }));
-            reads.Add(WaitUntil(node, began, () => IsAnswered(node.Port, "/topic")));
+            reads.Add(WaitUntil(node, began, () => HasResponse(node.Port, "/topic")));
             foreach (string line in node.LinesAbout("recovered ", "snapshot"))
             {
                 report.Row("", line);
@@ -123,7 +123,7 @@ internal static class RestartCommand
             }
         }
 
-        Add(report, "  until it answers /status", $"{part.Key}AnswersSeconds", answers);
+        Add(report, "  until it answers /status", $"{part.Key}AnswersSeconds", responses);
         Add(report, "  until it is a member", $"{part.Key}MemberSeconds", members);
         Add(report, "  until it answers a read", $"{part.Key}ReadSeconds", reads);
         TimeSpan slowest = reads.Max();
@@ -160,7 +160,7 @@ internal static class RestartCommand
     /// Whether a GET succeeds. GET /topic is a linearizable read, so it needs a leader and a node
     /// that has caught up.
     /// </summary>
-    private static bool IsAnswered(int port, string target)
+    private static bool HasResponse(int port, string target)
     {
         try
         {

@@ -33,20 +33,20 @@ internal static class StartCommand
         };
         command.SetAction(arguments =>
         {
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var report = new Report($"start --runs {arguments.GetValue(runs)}");
             var empty = new LatencyHistogram();
-            var answers = new LatencyHistogram();
+            var responses = new LatencyHistogram();
             var leads = new LatencyHistogram();
             for (int run = 0; run < arguments.GetValue(runs); run++)
             {
                 StartEmpty(empty);
-                StartNode(arguments.GetRequiredValue(server), Path.Combine(folder.Path, $"run{run}"), answers, leads);
+                StartNode(arguments.GetRequiredValue(server), Path.Combine(folder.Path, $"run{run}"), responses, leads);
             }
 
             report.Add("empty app, until it answers", "empty", empty);
-            report.Add("node, until it answers", "answers", answers);
-            report.Add("  p50 / empty app", "ratio", answers.Percentile(0.5) / empty.Percentile(0.5), "times", "0.00");
+            report.Add("node, until it answers", "answers", responses);
+            report.Add("  p50 / empty app", "ratio", responses.Percentile(0.5) / empty.Percentile(0.5), "times", "0.00");
             report.Add("node alone, until it leads", "leads", leads);
             report.Save(arguments.GetValue(json));
         });
@@ -59,10 +59,10 @@ internal static class StartCommand
         long began = Stopwatch.GetTimestamp();
         using ChildProcess echo = Interruption.Undo(() =>
             new ChildProcess(Environment.ProcessPath!, ["echo", "--port", $"{port}"]));
-        histogram.Record(began, WaitUntil(echo, () => Answers(port)));
+        histogram.Record(began, WaitUntil(echo, () => Responds(port)));
     }
 
-    private static void StartNode(string server, string folder, LatencyHistogram answers, LatencyHistogram leads)
+    private static void StartNode(string server, string folder, LatencyHistogram responses, LatencyHistogram leads)
     {
         Directory.CreateDirectory(folder);
         int port = Cluster.FreePorts(2);
@@ -87,7 +87,7 @@ internal static class StartCommand
         // Starts the executable, as for the empty app. `dotnet raftmq.dll` would take longer.
         using ChildProcess node = Interruption.Undo(() =>
             new ChildProcess(Path.ChangeExtension(server, null), ["serve", "--config", configuration]));
-        answers.Record(began, WaitUntil(node, () => Answers(port)));
+        responses.Record(began, WaitUntil(node, () => Responds(port)));
         leads.Record(began, WaitUntil(node, () => NodeView.Ask(port) is { Leads: true }));
     }
 
@@ -98,7 +98,7 @@ internal static class StartCommand
         {
             if (process.HasExited || Stopwatch.GetElapsedTime(began) > Patience)
             {
-                throw new BenchFailedException($"the process did not answer; its last lines:\n{process.LastLines}");
+                throw new BenchFailedException($"the process did not respond; its last lines:\n{process.LastLines}");
             }
 
             Thread.Sleep(PollInterval);
@@ -107,7 +107,7 @@ internal static class StartCommand
         return Stopwatch.GetTimestamp();
     }
 
-    private static bool Answers(int port)
+    private static bool Responds(int port)
     {
         try
         {

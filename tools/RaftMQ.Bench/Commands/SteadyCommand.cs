@@ -40,12 +40,12 @@ internal static class SteadyCommand
         };
         command.SetAction(arguments =>
         {
-            var run = new SteadyRun(
+            var run = new SteadyBenchmark(
                 arguments.GetValue(gigabytes) * Gibibyte / arguments.GetValue(bytes),
                 (long)arguments.GetValue(backlog) * Megabyte / arguments.GetValue(bytes),
                 arguments.GetValue(bytes),
                 arguments.GetValue(connections));
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
 
             // In the worst case no disk space is freed.
             FolderSize.RequireSpace(
@@ -70,7 +70,7 @@ internal static class SteadyCommand
         return command;
     }
 
-    private static SizeSeries Measure(Report report, NodeSet nodes, SteadyRun run, string? csv)
+    private static SizeSeries Measure(Report report, NodeSet nodes, SteadyBenchmark run, string? csv)
     {
         nodes.Cluster.CreateTopic(NodeLoad.Topic);
         NodeView leader = nodes.Cluster.Leader();
@@ -141,5 +141,5 @@ internal static class SteadyCommand
     /// <param name="Waiting">How many wait meanwhile.</param>
     /// <param name="MessageBytes">The size of each.</param>
     /// <param name="Connections">How many requests are under way at a time.</param>
-    private sealed record SteadyRun(long Messages, long Waiting, int MessageBytes, int Connections);
+    private sealed record SteadyBenchmark(long Messages, long Waiting, int MessageBytes, int Connections);
 }

@@ -29,7 +29,7 @@ internal static class StreamsCommand
         };
         command.SetAction(arguments =>
         {
-            using RunFolder folder = Interruption.Undo(() => new RunFolder(arguments.GetRequiredValue(data)));
+            using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var report = new Report($"streams --pairs {arguments.GetValue(pairs)} --queues {arguments.GetValue(queues)}");
             string program = arguments.GetRequiredValue(server);
             using NodeSet first = Start(program, Path.Combine(folder.Path, "first"), arguments.GetValue(queues));

@@ -77,11 +77,11 @@ internal static class Drain
         byte[] request = HttpConnection.Request("GET", $"/message/{topic}");
         while (true)
         {
-            HttpAnswer answer = connection.Exchange(request);
-            switch (answer.Status)
+            ParsedResponse response = connection.Exchange(request);
+            switch (response.Status)
             {
                 case 200:
-                    using (JsonDocument json = JsonDocument.Parse(answer.Body))
+                    using (JsonDocument json = JsonDocument.Parse(response.Body))
                     {
                         popped(json.RootElement.GetProperty("message").GetString()!);
                     }
@@ -94,7 +94,7 @@ internal static class Drain
                     Thread.Sleep(5);
                     break;
                 default:
-                    throw new BenchFailedException($"GET /message was answered with {answer.Status}");
+                    throw new BenchFailedException($"GET /message was answered with {response.Status}");
             }
         }
     }

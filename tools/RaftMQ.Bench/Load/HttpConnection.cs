@@ -10,7 +10,7 @@ namespace RaftMQ.Bench.Load;
 /// An answer: its status, its body, and whether the server closes the connection after it. The body
 /// is valid until the next request.
 /// </summary>
-internal readonly record struct HttpAnswer(int Status, ReadOnlyMemory<byte> Body, bool IsLast);
+internal readonly record struct ParsedResponse(int Status, ReadOnlyMemory<byte> Body, bool IsLast);
 
 /// <summary>
 /// One HTTP/1.1 keep-alive connection with blocking calls. It parses only status line,
@@ -61,10 +61,10 @@ internal sealed class HttpConnection : IDisposable
     /// of the request is unknown.</exception>
     /// <exception cref="IOException">The other end closed the connection, or what it sent is not
     /// understood here.</exception>
-    public HttpAnswer Exchange(ReadOnlySpan<byte> request)
+    public ParsedResponse Exchange(ReadOnlySpan<byte> request)
     {
         Send(request);
-        return ReadAnswer();
+        return ReadResponse();
     }
 
     /// <summary>The first half of <see cref="Exchange"/>.</summary>
@@ -78,7 +78,7 @@ internal sealed class HttpConnection : IDisposable
     }
 
     /// <summary>The second half of <see cref="Exchange"/>.</summary>
-    public HttpAnswer ReadAnswer()
+    public ParsedResponse ReadResponse()
     {
         _end = 0;
         int headEnd = ReceiveHead();
@@ -95,7 +95,7 @@ internal sealed class HttpConnection : IDisposable
             Receive();
         }
 
-        return new HttpAnswer(
+        return new ParsedResponse(
             status,
             _buffer.AsMemory(headEnd, length),
             _buffer.AsSpan(0, headEnd).IndexOf("\r\nConnection: close\r\n"u8) >= 0);
@@ -128,8 +128,8 @@ internal sealed class HttpConnection : IDisposable
     {
         if (_end == _buffer.Length)
         {
-            const int LargestAnswer = 16 * 1024 * 1024;
-            if (_buffer.Length >= LargestAnswer)
+            const int LargestResponse = 16 * 1024 * 1024;
+            if (_buffer.Length >= LargestResponse)
             {
                 throw new IOException("the answer is too large");
             }

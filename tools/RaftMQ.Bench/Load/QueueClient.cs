@@ -41,12 +41,12 @@ internal sealed class QueueClient(int port) : IDisposable
     /// <summary>Receives messages. Their receipts are valid until the next call.</summary>
     public IReadOnlyList<string> Receive(string queue, int messages, int visibilityTimeoutMs = 60_000)
     {
-        ReadOnlyMemory<byte> answer = Send(HttpConnection.Request(
+        ReadOnlyMemory<byte> response = Send(HttpConnection.Request(
             "POST",
             $"/v1/queues/{queue}/receive",
             $$"""{"maxMessages":{{messages}},"visibilityTimeoutMs":{{visibilityTimeoutMs}}}"""));
         _receipts.Clear();
-        using JsonDocument json = JsonDocument.Parse(answer);
+        using JsonDocument json = JsonDocument.Parse(response);
         foreach (JsonElement message in json.RootElement.GetProperty("messages").EnumerateArray())
         {
             _receipts.Add(message.GetProperty("receipt").GetString()!);
@@ -77,11 +77,11 @@ internal sealed class QueueClient(int port) : IDisposable
     {
         try
         {
-            HttpAnswer answer = _connection.Exchange(request);
-            return answer.Status is >= 200 and < 300
-                ? answer.Body
+            ParsedResponse response = _connection.Exchange(request);
+            return response.Status is >= 200 and < 300
+                ? response.Body
                 : throw new BenchFailedException(
-                    $"{FirstLine(request)} was answered with {answer.Status}: {Encoding.UTF8.GetString(answer.Body.Span)}");
+                    $"{FirstLine(request)} was answered with {response.Status}: {Encoding.UTF8.GetString(response.Body.Span)}");
         }
         catch (Exception lost) when (lost is SocketException or IOException)
         {

@@ -38,7 +38,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
     {
         long started = Stopwatch.GetTimestamp();
         int epoch = plan.Epoch();
-        int status = UntilCarriedOut(_put);
+        int status = UntilExecuted(_put);
         if (status == 200)
         {
             (Measures.SnapshotWatch.Met(epoch, plan.Epoch()) ? Beside : Apart).Record(started, Stopwatch.GetTimestamp());
@@ -51,7 +51,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
     /// <summary>Pops one message, if one waits.</summary>
     public void Pop()
     {
-        int status = UntilCarriedOut(_pop);
+        int status = UntilExecuted(_pop);
         Popped += status switch
         {
             200 => 1,
@@ -66,7 +66,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
     /// The status of the answer; 0 if the outcome is unknown. After a temporary refusal the request
     /// is repeated.
     /// </summary>
-    private int UntilCarriedOut(byte[] request)
+    private int UntilExecuted(byte[] request)
     {
         long began = Stopwatch.GetTimestamp();
         while (true)

@@ -241,21 +241,21 @@ internal sealed class Writers : IDisposable
             int port = ports[_at % ports.Count];
             try
             {
-                HttpAnswer answer = _connection!.Exchange(request);
-                if (answer.IsLast)
+                ParsedResponse response = _connection!.Exchange(request);
+                if (response.IsLast)
                 {
                     TurnToNext();
                 }
 
                 // 504 is the one answer that says that the server does not know; all other refusals
                 // are definite.
-                WriteOutcome outcome = answer.Status switch
+                WriteOutcome outcome = response.Status switch
                 {
                     200 => WriteOutcome.Acknowledged,
                     504 or 500 => WriteOutcome.Unknown,
                     _ => WriteOutcome.Refused,
                 };
-                return (outcome, port, $"{answer.Status}");
+                return (outcome, port, $"{response.Status}");
             }
             catch (Exception lost) when (lost is SocketException or IOException)
             {

@@ -86,7 +86,7 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
 
         foreach (HttpConnection connection in turn)
         {
-            if (connection.ReadAnswer().Status is not 200 and var status)
+            if (connection.ReadResponse().Status is not 200 and var status)
             {
                 throw new BenchFailedException($"a publish was answered with {status}");
             }

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftMQ.Playground.Playbacks;
 using RaftMQ.Playground.Views;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica;
@@ -27,7 +28,7 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
     /// <summary>"idle", "receiving", "holding", "accepting" or "dead".</summary>
     public string State { get; private set; } = "idle";
 
-    public TakenMessage? Held { get; private set; }
+    public ReceivedMessage? Held { get; private set; }
 
     public string? Body => Held is { } held ? BodyOf(held) : null;
 
@@ -40,8 +41,8 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
         if (State is "idle" or "dead" && calls.Pick() is { } process)
         {
             (_process, _session, State) = (process, _session + 2, "receiving");
-            var take = new Take(Publisher.Queue, 1, 0) { Consumer = _session, Session = _session };
-            Send(QueueRequest.Of(take), "get", result => result.Messages is [var got] ? BodyOf(got) : "empty", OnReceived);
+            var receive = new Receive(Publisher.Queue, 1, 0) { Consumer = _session, Session = _session };
+            Send(QueueRequest.Of(receive), "get", result => result.Messages is [var got] ? BodyOf(got) : "empty", OnReceived);
         }
     }
 
@@ -71,7 +72,7 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
         }
     }
 
-    private static string BodyOf(in TakenMessage message) => Encoding.UTF8.GetString(message.Content.Body.Span);
+    private static string BodyOf(in ReceivedMessage message) => Encoding.UTF8.GetString(message.Content.Body.Span);
 
     private void Send(QueueRequest request, string label, Func<OperationResult, string> reply, Action<OperationResult> onReply)
     {

@@ -34,7 +34,7 @@ internal sealed class ManualPlayback : Playback
         Actions = new Actions(Cluster, Flights, Journal);
         (_address, _actions) = (address, [.. address.Actions]);
         _actions.ForEach(action => Actions.Parse(action.Text));
-        _player = new StoryPlayer(story, new Scene(Cluster, Actions, Flights), CarryOut) { LastStep = address.Step };
+        _player = new StoryPlayer(story, new Scene(Cluster, Actions, Flights), Execute) { LastStep = address.Step };
     }
 
     public Actions Actions { get; }
@@ -75,7 +75,7 @@ internal sealed class ManualPlayback : Playback
 
         while (Start is not null && _actionsDone < _actions.Count && _actions[_actionsDone].At <= Now)
         {
-            CarryOut(_actions[_actionsDone++].Text);
+            Execute(_actions[_actionsDone++].Text);
         }
     }
 
@@ -86,7 +86,7 @@ internal sealed class ManualPlayback : Playback
         return Cluster.Findings.First is null;
     }
 
-    private void CarryOut(string action)
+    private void Execute(string action)
     {
         Cluster.At(Now, Actions.Parse(action));
         HandleMoment();

@@ -100,7 +100,7 @@ internal abstract class Playback
         }
         catch (Exception e)
         {
-            ReportDefect(e);
+            ReportInternalError(e);
         }
 
         Flights.Update();
@@ -109,5 +109,5 @@ internal abstract class Playback
     }
 
     /// <summary>The simulator, too, counts an exception as a failure of the run.</summary>
-    protected void ReportDefect(Exception e) => Cluster.Findings.Report("defect", $"{e.GetType().Name}: {e.Message}");
+    protected void ReportInternalError(Exception e) => Cluster.Findings.Report("defect", $"{e.GetType().Name}: {e.Message}");
 }

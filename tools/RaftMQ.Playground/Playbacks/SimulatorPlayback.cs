@@ -44,7 +44,7 @@ internal sealed class SimulatorPlayback : Playback
         }
         catch (Exception e)
         {
-            ReportDefect(e);
+            ReportInternalError(e);
         }
     }
 

@@ -49,7 +49,7 @@ internal static class QueueStories
             .Watch(scene => scene.B.State == "holding")
             .Claim(
                 "B has the second delivery of m1",
-                scene => scene.B is { Body: "m1", Held.Delivery.Message: { HandOuts: 2, IsRedelivered: true } }),
+                scene => scene.B is { Body: "m1", Held.Delivery.Message: { DeliveryCount: 2, IsRedelivered: true } }),
         new Step("m1 leaves the queue only when B accepts it.")
             .Do("accept.B")
             .Watch(scene => scene.B.State == "idle")

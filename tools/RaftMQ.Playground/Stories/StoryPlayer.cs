@@ -5,8 +5,8 @@ namespace RaftMQ.Playground.Stories;
 /// <summary>Makes the moves of a story when their time has come.</summary>
 /// <param name="story">The story.</param>
 /// <param name="scene">The cluster.</param>
-/// <param name="carryOut">Carries out an action at the current time.</param>
-internal sealed class StoryPlayer(Story story, Scene scene, Action<string> carryOut)
+/// <param name="execute">Carries out an action at the current time.</param>
+internal sealed class StoryPlayer(Story story, Scene scene, Action<string> execute)
 {
     private const long LongestWaitUs = 20_000_000;
 
@@ -64,7 +64,7 @@ internal sealed class StoryPlayer(Story story, Scene scene, Action<string> carry
 
             if (move.Action is { } action)
             {
-                carryOut(action);
+                execute(action);
             }
 
             move.Read?.Invoke(scene);

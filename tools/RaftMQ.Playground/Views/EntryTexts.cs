@@ -1,6 +1,7 @@
 using System.Text;
 using RaftMQ.Consensus;
 using RaftMQ.Playground.Controls;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Simulation.Cluster;
@@ -67,8 +68,8 @@ internal sealed class EntryTexts(SimulatedCluster cluster)
     private (string Label, string Text) Describe(IOperation operation) => operation switch
     {
         Publish publish => NameOf(publish.Content.Body.Span) is { } name ? (name, $"publish {name}") : ("pub", "publish"),
-        Take take when cluster.Plan.Clients == 0 => ("get", $"give a message to consumer {Consumer.NameOf(take.Session)}"),
-        Take => ("get", "give out messages"),
+        Receive receive when cluster.Plan.Clients == 0 => ("get", $"give a message to consumer {Consumer.NameOf(receive.Session)}"),
+        Receive => ("get", "give out messages"),
         Settle settle => ("acc", settle.Outcome == SettleOutcome.Accept ? "accept" : $"settle: {settle.Outcome}"),
         DeclareQueue declare => ("new", $"create the queue {declare.Queue}"),
         EndSession => ("end", "a consumer's connection has ended"),

@@ -36,7 +36,7 @@ internal static class Failures
         "I15" => "A message has one holder at a time",
         "I16" => "A consumer gets each of its deliveries once and in order",
         "I17" => "Messages are delivered in order",
-        "I18" => "A request with an idempotency key is carried out once, and log time follows the leader's clock",
+        "I18" => "A request with an idempotency key is executed once, and log time follows the leader's clock",
         "I19" => "A majority without faults makes progress, and a leader without a majority steps down",
         "I20" => "A start loses no durable data without reporting it",
         "I21" => "Memory use is limited",

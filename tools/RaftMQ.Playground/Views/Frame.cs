@@ -37,7 +37,7 @@ internal sealed record Frame
 
     public StoryView? Story { get; init; }
 
-    public RunView? Run { get; init; }
+    public SimulationView? Run { get; init; }
 
     public FailureView? Failure { get; init; }
 
@@ -83,6 +83,6 @@ internal sealed record StoryView(string Name, int Step, int Steps, string Senten
 
 internal sealed record ClaimView(string Text, bool Holds);
 
-internal sealed record RunView(string Seed, long Events, int Clients, string Faults, string TraceHash);
+internal sealed record SimulationView(string Seed, long Events, int Clients, string Faults, string TraceHash);
 
 internal sealed record FailureView(string Invariant, string? Title, string Message, int[] Nodes);

@@ -54,7 +54,7 @@ internal static class FrameJson
 
     private static void Write(JsonText json, ClaimView claim) => json.Text("text", claim.Text).Flag("holds", claim.Holds);
 
-    private static void Write(JsonText json, RunView run) => json
+    private static void Write(JsonText json, SimulationView run) => json
         .Text("seed", run.Seed).Number("events", run.Events).Number("clients", run.Clients).Text("faults", run.Faults)
         .Text("traceHash", run.TraceHash);
 

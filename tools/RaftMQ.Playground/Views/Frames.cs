@@ -117,7 +117,7 @@ internal static class Frames
         [.. actions.Consumers.Select(consumer => new ClientView(consumer.Name, consumer.State, consumer.Body))],
         actions.Traffic.IsOn, actions.Members.CanAdd);
 
-    private static RunView RunOf(SimulatedCluster cluster, SimulationOptions run) => new(
+    private static SimulationView RunOf(SimulatedCluster cluster, SimulationOptions run) => new(
         $"{run.Seed}", cluster.Events, cluster.Plan.Clients,
         string.Join(", ", Enum.GetValues<FaultKind>().Where(cluster.Plan.IsOn)), $"{cluster.Trace.Hash:x16}");
 }

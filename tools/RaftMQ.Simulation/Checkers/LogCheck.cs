@@ -1,3 +1,4 @@
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
@@ -57,7 +58,7 @@ internal static class LogCheck
     private static Finding? CheckReadOfEmptyQueue(Replay replay, Operation operation, in QueueRequest request, Operation? earlier)
     {
         OperationResult result = operation.Result;
-        if (request.TakesFrom is not { } queue || result.Messages.Count > 0)
+        if (request.ReceivesFrom is not { } queue || result.Messages.Count > 0)
         {
             string there = string.Join(
                 " | ", replay.At(operation.Index).Select(applied => $"{applied.Operation} {applied.Reply}"));
@@ -65,7 +66,7 @@ internal static class LogCheck
             return Wrong(operation, $"the model says at this index: {there}; this had ended before: {before}");
         }
 
-        long? messages = replay.ForTakesAt(queue.ToString(), operation.Index);
+        long? messages = replay.ForReceivesAt(queue.ToString(), operation.Index);
         Refusal expected = messages is null ? Refusal.NoSuchQueue : Refusal.None;
         return StaleRead(operation, earlier)
             ?? (messages > 0 || result.Reply.Refusal != expected
@@ -80,7 +81,7 @@ internal static class LogCheck
             && result.Published.SequenceEqual(applied.Published)
             && result.Messages.Count == applied.Deliveries.Count
             && result.Messages.Zip(applied.Deliveries).All(pair =>
-                pair.First.Receipt == new Receipt(pair.Second.Message.Position, pair.Second.Message.HandOuts)
+                pair.First.Receipt == new Receipt(pair.Second.Message.Position, pair.Second.Message.DeliveryCount)
                 && pair.First.Content.Body.Span.SequenceEqual(replay.BodyOf(pair.Second.Message).Span));
     }
 
@@ -91,11 +92,11 @@ internal static class LogCheck
     /// </summary>
     private static Finding? CheckRequests(History history, Replay replay, RealTime realTime)
     {
-        HashSet<Operation?> answeredFromLog = [.. replay.Requests.Select(applied => applied.Attempt)];
+        HashSet<Operation?> servedFromLog = [.. replay.Requests.Select(applied => applied.Attempt)];
         var attempts = new Dictionary<RequestIdentity, (int Possible, long BeginsAt)>();
         foreach (Operation operation in history.Operations.Where(operation => operation.Request is not null))
         {
-            bool wasRead = operation.Ending == Ending.Replied && !answeredFromLog.Contains(operation);
+            bool wasRead = operation.Ending == Ending.Replied && !servedFromLog.Contains(operation);
             foreach (RequestIdentity identity in
                 RequestIdentity.ReadAll(operation.Request!.Value).Select(each => RequestIdentity.Of(each)))
             {
@@ -133,7 +134,7 @@ internal static class LogCheck
     {
         Ending.NotDone => false,
         Ending.Replied => operation is not
-        { Request.TakesFrom: not null, Result: { Reply.Refusal: Refusal.None, Messages.Count: 0 } },
+        { Request.ReceivesFrom: not null, Result: { Reply.Refusal: Refusal.None, Messages.Count: 0 } },
         _ => true,
     };
 
@@ -146,7 +147,7 @@ internal static class LogCheck
             or OperationKind.RouteDeadLetters
             or OperationKind.ChangeLimits)
         && applied is not { Operation: ChangeQueue { Changes.IsEmpty: true, Session: 0 }, HasKey: false }
-        && applied is not { Operation: Take, Reply.Refusal: Refusal.None, Deliveries.Count: 0 };
+        && applied is not { Operation: Receive, Reply.Refusal: Refusal.None, Deliveries.Count: 0 };
 
     private static Finding? StaleRead(Operation operation, Operation? earlier) =>
         earlier is not null && earlier.Index > operation.Index

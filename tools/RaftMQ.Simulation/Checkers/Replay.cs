@@ -16,7 +16,7 @@ internal sealed class Replay
     private readonly Dictionary<ulong, List<AppliedRequest>> _byIndex = [];
     private readonly List<AppliedRequest> _requests = [];
     private readonly List<(ulong Index, string[] Names)> _names = [(0, [])];
-    private readonly Dictionary<string, List<(ulong Index, long Messages)>> _forTakes = [];
+    private readonly Dictionary<string, List<(ulong Index, long Messages)>> _forReceives = [];
     private readonly List<(uint Run, ulong Batch)> _cuts = [];
     private readonly QueueEngine _engine = new();
     private readonly EngineResults _results = new();
@@ -60,8 +60,8 @@ internal sealed class Replay
     /// How many messages a take would find in a queue after everything up to this index was
     /// applied; null if there was no such queue.
     /// </summary>
-    public long? ForTakesAt(string queue, ulong index) => !NamesAt(index).Contains(queue) ? null
-        : _forTakes[queue].Last(count => count.Index <= index).Messages;
+    public long? ForReceivesAt(string queue, ulong index) => !NamesAt(index).Contains(queue) ? null
+        : _forReceives[queue].Last(count => count.Index <= index).Messages;
 
     /// <summary>The body of a message.</summary>
     public ReadOnlyMemory<byte> BodyOf(ModelMessage message)
@@ -106,7 +106,7 @@ internal sealed class Replay
             && _results.Settled.SequenceEqual(expected.Settled)
             && _results.Published.SequenceEqual(expected.Published)
             && _results.EndedConsumers.SequenceEqual(expected.EndedConsumers);
-        bool isCopyOrGap = expected.IsSkipped && Model.Runs.Exists(run => run.Number == _results.Run && !run.HasEnded)
+        bool isCopyOrGap = expected.IsSkipped && Model.Runs.Exists(run => run.Id == _results.Run && !run.HasEnded)
             && !_cuts.Exists(cut => cut.Run == _results.Run && _results.Batch - cut.Batch is > 0 and <= Batch.MaxInFlight);
         if (_results.IsCut)
         {
@@ -143,14 +143,14 @@ internal sealed class Replay
     private void Add(in CommittedEntry entry, in Request request, ModelResults expected, int place)
     {
         RequestResult reply = expected.Requests[place];
-        bool isTake = expected.Operations[place] is Queues.Operations.Take;
+        bool isReceive = expected.Operations[place] is Queues.Operations.Receive;
         bool isSettle = expected.Operations[place] is Queues.Operations.Settle;
         bool isTransaction = expected.Operations[place] is Queues.Operations.Transaction && reply.Refusal == Refusal.None;
         var applied = new AppliedRequest(
             entry.Index, entry.TimeMs, RequestIdentity.Of(request), request.ReadOperation(), Comparable(reply))
         {
             HasKey = !request.Key.IsEmpty,
-            Deliveries = isTake ? [.. expected.Deliveries.Take(reply.Received.Deliveries)] : [],
+            Deliveries = isReceive ? [.. expected.Deliveries.Take(reply.Received.Deliveries)] : [],
             Settled = isSettle ? [.. expected.Settled.Take(reply.Settled.Receipts)] : [],
             Published = isTransaction ? [.. expected.Published.Take(reply.Committed.Publishes)] : [],
         };
@@ -176,10 +176,10 @@ internal sealed class Replay
         {
             long messages = queue.HeldBy(0).Count() + queue.HeldBy(Holder.Isolated).Count();
             string name = queue.Name.ToString();
-            if (!_forTakes.TryGetValue(name, out List<(ulong Index, long Messages)>? counts))
+            if (!_forReceives.TryGetValue(name, out List<(ulong Index, long Messages)>? counts))
             {
                 counts = [];
-                _forTakes.Add(name, counts);
+                _forReceives.Add(name, counts);
             }
 
             if (counts.Count == 0 || counts[^1].Messages != messages)

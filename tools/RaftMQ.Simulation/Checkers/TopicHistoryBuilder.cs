@@ -1,4 +1,5 @@
 using System.Text;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Simulation.Histories;
@@ -52,8 +53,8 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
                     .Select(publish => publish.Publish),
             ],
             UnseenPops = replay.Requests.Count(
-                applied => applied is { Operation: Take take, Attempt: null, Deliveries.Count: > 0 }
-                    && take.Queue.ToString() == name && !_returned.Contains(Text(replay.BodyOf(applied.Deliveries[0].Message)))),
+                applied => applied is { Operation: Receive receive, Attempt: null, Deliveries.Count: > 0 }
+                    && receive.Queue.ToString() == name && !_returned.Contains(Text(replay.BodyOf(applied.Deliveries[0].Message)))),
             UnseenPopsBeginAt = _unseenPopsBeginAt,
             LastMoment = history.Operations.Select(LastMomentOf).DefaultIfEmpty(0).Max(),
         };
@@ -65,7 +66,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
     /// </summary>
     private static HashSet<string> ReturnedMessages(string name, Replay replay)
     {
-        uint? number = replay.Model.Queues.Find(queue => queue.Name.ToString() == name)?.Number;
+        uint? number = replay.Model.Queues.Find(queue => queue.Name.ToString() == name)?.Id;
         var positions = new HashSet<ulong>();
         foreach (AppliedRequest applied in replay.Requests)
         {
@@ -112,7 +113,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
             case Publish publish when Text(publish.Content.RoutingKey) == name:
                 AddPublish(operation, Text(publish.Content.Body));
                 break;
-            case Take take when take.Queue.ToString() == name:
+            case Receive receive when receive.Queue.ToString() == name:
                 AddPop(operation);
                 break;
             case DeclareQueue declare when declare.Queue.ToString() == name:

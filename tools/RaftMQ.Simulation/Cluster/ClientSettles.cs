@@ -37,21 +37,21 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
     }
 
     /// <summary>A take got messages. That of a topic is always accepted.</summary>
-    /// <param name="take">The take.</param>
+    /// <param name="receive">The take.</param>
     /// <param name="messages">At least one message.</param>
     /// <param name="nowMs">The log time of its node.</param>
-    public void Plan(in Take take, IReadOnlyList<TakenMessage> messages, long? nowMs)
+    public void Plan(in Receive receive, IReadOnlyList<ReceivedMessage> messages, long? nowMs)
     {
-        bool mustAccept = take.Queue == QueueName.Of(RequestMix.Topic) || cluster.Clients.Drain;
+        bool mustAccept = receive.Queue == QueueName.Of(RequestMix.Topic) || cluster.Clients.Drain;
         Receipt[] receipts = [.. messages.Where(_ => mustAccept || random.Percent(90)).Select(message => message.Receipt)];
         if (receipts.Length == 0 || (!mustAccept && random.Percent(10)))
         {
             return;
         }
 
-        foreach ((long waitMs, ClientRequest request) in Draw(mustAccept, take.LeaseMs, messages[0].Delivery.Queue, receipts))
+        foreach ((long waitMs, ClientRequest request) in Draw(mustAccept, receive.LeaseMs, messages[0].Delivery.Queue, receipts))
         {
-            _planned.Add((cluster.Now + (waitMs * 1_000), request with { LeaseEndsMs = nowMs + take.LeaseMs }));
+            _planned.Add((cluster.Now + (waitMs * 1_000), request with { LeaseEndsMs = nowMs + receive.LeaseMs }));
         }
     }
 

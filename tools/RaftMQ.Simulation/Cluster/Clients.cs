@@ -91,13 +91,13 @@ internal sealed partial class Clients
     /// Requires that a process that stopped normally answered every client. Its successor in the
     /// same process still answers some of them.
     /// </summary>
-    public void RequireAnswered(SimulatedNode node, int kept)
+    public void RequireResponse(SimulatedNode node, int kept)
     {
         _cluster.Findings.Checks++;
         int waiting = _clients.Count(client => client.WaitsFor == node.Id);
         if (waiting > kept)
         {
-            _cluster.Findings.Report("I22", $"node {node.Id} has ended in order and left {waiting} clients without an answer");
+            _cluster.Findings.Report("I22", $"node {node.Id} has ended in order and left {waiting} clients without a response");
         }
     }
 
@@ -166,9 +166,9 @@ internal sealed partial class Clients
         operation.Ending = ending;
         operation.EndedAt = ++_moment;
         _cluster.Trace.Record(
-            _cluster.Now, attempt.Node, TraceKind.Answer, operation.Number, (long)ending,
+            _cluster.Now, attempt.Node, TraceKind.Response, operation.Number, (long)ending,
             (long)operation.Result.Reply.Refusal, (long)operation.Index);
-        foreach (TakenMessage message in operation.Result.Messages ?? [])
+        foreach (ReceivedMessage message in operation.Result.Messages ?? [])
         {
             _cluster.Trace.Add(message.Content.Body);
         }

@@ -16,7 +16,7 @@ internal enum EventKind : byte
     DiskStep,
 
     /// <summary>The disk has finished its work.</summary>
-    DiskAnswer,
+    DiskResult,
 
     /// <summary>A node connects to another one.</summary>
     Dial,

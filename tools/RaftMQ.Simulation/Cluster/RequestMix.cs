@@ -4,6 +4,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Simulation.Runs;
 
@@ -82,7 +83,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         }
 
         ClientRequest request = kind < 45 ? ClientRequest.Of(DrawPublish(random, DrawName(random, queue), DrawBody(random)), key)
-            : kind < 82 ? new ClientRequest(DrawTake(random, DrawName(random, queue), key))
+            : kind < 82 ? new ClientRequest(DrawReceive(random, DrawName(random, queue), key))
             : ClientRequest.Names;
         if (request.HasKey)
         {
@@ -110,7 +111,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     /// </summary>
     public QueueName DrawWorkQueue(RandomSource random) => random.Below(100) switch
     {
-        < 15 when Reference?.FindVirtualHost(TopologyMix.Host) is { } host => QueueName.Of($"v{host.Number}", host.Number),
+        < 15 when Reference?.FindVirtualHost(TopologyMix.Host) is { } host => QueueName.Of($"v{host.Id}", host.Id),
 
         // The newest queue is often the temporary one of a session.
         >= 90 when Reference?.State.Queues.InOrder is [.., var newest] && newest.Name != _topic => newest.Name,
@@ -139,7 +140,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         [
             .. Reference!.Messages(queue.Name)
                 .Where(message => !Holder.IsNobody(message.Holder) && message.UntilMs == long.MaxValue)
-                .Select(message => new Receipt(message.Position, message.Message.HandOuts)),
+                .Select(message => new Receipt(message.Position, message.Message.DeliveryCount)),
         ];
 
         // A redriven message could expire and be parked again before a client gets it.
@@ -147,7 +148,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
         // A redrive leaves a message parked if the queue would drop it.
         bool staysParked = queue is { Parked: > 0, Settings: { Overflow: not QueueOverflow.Reject, MaxMessages: 0 } };
-        return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Number, ofConsumers)
+        return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Id, ofConsumers)
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
             : queue.Settings.Type != QueueType.Native && (HasDeadLetters(queue) || queue.Parked > 0)
@@ -202,7 +203,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
     /// <summary>Dead letters may wait for memory that only they occupy.</summary>
     private bool HasDeadLetters(QueueInfo queue) =>
-        Reference!.State.Queues.Find(queue.Number)!.Messages is { DeadLetters: > 0 } or { Retried: > 0 };
+        Reference!.State.Queues.Find(queue.Id)!.Messages is { DeadLetters: > 0 } or { Retried: > 0 };
 
     /// <summary>A publish that passes full queues, and may have further routing keys and a high priority.</summary>
     private Publish AsOfAmqp(RandomSource random, Publish publish)
@@ -239,10 +240,10 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         };
     }
 
-    private static QueueRequest DrawTake(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) => queue == _topic
+    private static QueueRequest DrawReceive(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) => queue == _topic
         ? Pop(queue)
         : QueueRequest.Of(
-            new Take(queue, (int)random.Between(1, 5), random.Between(20, random.Percent(50) ? 300 : 3_000))
+            new Receive(queue, (int)random.Between(1, 5), random.Between(20, random.Percent(50) ? 300 : 3_000))
             {
                 MaxBytes = random.Percent(20) ? random.Between(1, 1_000) : 0,
                 RemoveAtDeadline = random.Percent(10),
@@ -251,7 +252,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         { WaitMs = random.Percent(30) ? (int)random.Between(1, 1_000) : 0 };
 
     private static QueueRequest Pop(QueueName queue) =>
-        QueueRequest.Of(new Take(queue, 1, PopLeaseMs) { RemoveAtDeadline = true });
+        QueueRequest.Of(new Receive(queue, 1, PopLeaseMs) { RemoveAtDeadline = true });
 
     private static Publish PublishTo(QueueName queue, string body) =>
         new(MessageContent.For(queue, Encoding.UTF8.GetBytes(body))) { MustRoute = true, VirtualHost = queue.VirtualHost };

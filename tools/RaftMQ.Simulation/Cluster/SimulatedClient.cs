@@ -29,7 +29,7 @@ internal sealed class SimulatedClient
     private readonly int _attempts;
     private readonly ClientSettles _settles;
     private ClientRequest? _request;
-    private ClientRequest? _answered;
+    private ClientRequest? _responded;
     private Attempt? _underWay;
     private PendingGone? _pending;
     private SimulatedSession? _session;
@@ -95,8 +95,8 @@ internal sealed class SimulatedClient
         bool isDone = ending == Ending.Replied && _underWay!.Operation.Result.Reply.Refusal == Refusal.None;
         if (isDone && _underWay!.Operation.Result.Messages is { Count: > 0 } messages)
         {
-            var take = (Take)RequestIdentity.Read(_request!.Request!.Value.Encoded).ReadOperation();
-            _settles.Plan(take, messages, _cluster.Nodes[_underWay.Node].Replica?.Machine.LastTimeMs);
+            var receive = (Receive)RequestIdentity.Read(_request!.Request!.Value.Encoded).ReadOperation();
+            _settles.Plan(receive, messages, _cluster.Nodes[_underWay.Node].Replica?.Machine.LastTimeMs);
         }
 
         _session?.OnEnded(_request!, ending);
@@ -219,10 +219,10 @@ internal sealed class SimulatedClient
             return ofSession;
         }
 
-        bool comesLate = _misbehaves && _answered is not null && _random.Percent(8);
+        bool comesLate = _misbehaves && _responded is not null && _random.Percent(8);
         if (comesLate)
         {
-            return _answered;
+            return _responded;
         }
 
         if (_misbehaves && _random.Percent(3))
@@ -303,11 +303,11 @@ internal sealed class SimulatedClient
     {
         if (!_plan.Settings.HasShortKeyWindow)
         {
-            _answered = request;
+            _responded = request;
         }
         else if (isDone && request.Request?.Kind is not (OperationKind.Publish or OperationKind.Transaction))
         {
-            _answered ??= request;
+            _responded ??= request;
         }
     }
 

@@ -127,8 +127,8 @@ internal sealed class SimulatedCluster
             case EventKind.DiskStep:
                 Nodes[due.Node].ProcessOf(due)?.DiskThreads.Run(due);
                 break;
-            case EventKind.DiskAnswer:
-                Nodes[due.Node].ProcessOf(due)?.DiskThreads.Answer(due);
+            case EventKind.DiskResult:
+                Nodes[due.Node].ProcessOf(due)?.DiskThreads.Complete(due);
                 break;
             case EventKind.Dial:
                 Network.Dial(due);

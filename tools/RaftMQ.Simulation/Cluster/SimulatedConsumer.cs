@@ -5,12 +5,12 @@ using RaftMQ.Simulation.Invariants;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>A subscribed consumer. The replica gives it messages as it does for AMQP.</summary>
-internal sealed class SimulatedConsumer(uint number, uint session, SimulatedOutbox outbox) : IDeliveryTarget
+internal sealed class SimulatedConsumer(uint id, uint session, SimulatedOutbox outbox) : IDeliveryTarget
 {
     private readonly List<Delivery> _received = [];
     private int _checked;
 
-    public uint Number => number;
+    public uint Id => id;
 
     public uint Session => session;
 
@@ -38,7 +38,7 @@ internal sealed class SimulatedConsumer(uint number, uint session, SimulatedOutb
     public void RequireDeliveries(SimulatedCluster cluster, ulong applied)
     {
         cluster.Findings.Checks++;
-        IReadOnlyList<Lease> expected = cluster.Model.Cluster?.Reference.Leases.OfConsumer(number) ?? [];
+        IReadOnlyList<Lease> expected = cluster.Model.Cluster?.Reference.Leases.OfConsumer(id) ?? [];
         while (_checked < Math.Min(_received.Count, expected.Count) && _received[_checked] == expected[_checked].Delivery)
         {
             _checked++;
@@ -47,7 +47,7 @@ internal sealed class SimulatedConsumer(uint number, uint session, SimulatedOutb
         bool isMissing = _checked < expected.Count && expected[_checked].Index <= applied;
         if (_checked < _received.Count || (isMissing && HasSubscribed && End != SubscriptionEnd.Lost))
         {
-            cluster.Findings.Report("I16", $"delivery {_checked + 1} of consumer {number} is missing, or not that of the log");
+            cluster.Findings.Report("I16", $"delivery {_checked + 1} of consumer {id} is missing, or not that of the log");
         }
     }
 }

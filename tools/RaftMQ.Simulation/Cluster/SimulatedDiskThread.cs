@@ -26,7 +26,7 @@ internal sealed class SimulatedDiskThread(
 
     private readonly SimulatedNode _node = process.Node;
     private readonly List<DiskWork> _waiting = [];
-    private readonly List<DiskAnswer> _answers = [];
+    private readonly List<DiskResult> _results = [];
     private int _delivered;
     private ulong _nextEvent;
     private bool _isBusy;
@@ -37,7 +37,7 @@ internal sealed class SimulatedDiskThread(
     public List<DiskWork> Taken { get; } = [];
 
     /// <summary>The answers to it, which are not all delivered yet.</summary>
-    public IReadOnlyList<DiskAnswer> Answers => _answers;
+    public IReadOnlyList<DiskResult> Results => _results;
 
     /// <summary>When the thread last had work, in microseconds of virtual time.</summary>
     public long RestsSince { get; private set; }
@@ -74,7 +74,7 @@ internal sealed class SimulatedDiskThread(
     {
         if (_isBusy)
         {
-            AnswerIn(_node.SyncUs);
+            ResponseIn(_node.SyncUs);
         }
         else if (_wakesForWork)
         {
@@ -94,7 +94,7 @@ internal sealed class SimulatedDiskThread(
         Taken.Clear();
         Taken.AddRange(_waiting.GetRange(0, count));
         _waiting.RemoveRange(0, count);
-        worker.Do(Taken, _answers);
+        worker.Do(Taken, _results);
         bool isTick = cluster.Now >= _nextTickAt;
         if (isTick)
         {
@@ -102,49 +102,49 @@ internal sealed class SimulatedDiskThread(
             _nextTickAt = cluster.Now + (isShort ? random.Between(1, TickUs) : TickUs);
         }
 
-        bool hasMore = worker.WorkInBackground(isTick, _answers);
-        if (count == 0 && _answers.Count == 0)
+        bool hasMore = worker.WorkInBackground(isTick, _results);
+        if (count == 0 && _results.Count == 0)
         {
             WakeForNext(hasMore);
             return;
         }
 
         _isBusy = true;
-        AnswerIn(count == 0 ? 50 : 20 + random.Exponential(_node.SyncUs));
+        ResponseIn(count == 0 ? 50 : 20 + random.Exponential(_node.SyncUs));
     }
 
     /// <summary>
     /// Delivers the answers in order. Other threads may run between two of them, as in production.
     /// </summary>
     /// <param name="other">The thread of the other worker.</param>
-    public void Answer(SimulatedDiskThread other)
+    public void Complete(SimulatedDiskThread other)
     {
-        while (_delivered < _answers.Count)
+        while (_delivered < _results.Count)
         {
-            DiskAnswer answer = _answers[_delivered++];
-            if (answer.Input is { } input)
+            DiskResult result = _results[_delivered++];
+            if (result.Input is { } input)
             {
                 process.Post(input);
             }
             else
             {
-                other.Post(answer.Message!);
+                other.Post(result.Message!);
             }
 
-            if (_delivered < _answers.Count && random.Percent(10))
+            if (_delivered < _results.Count && random.Percent(10))
             {
-                AnswerIn(random.Between(1, LongestGapUs));
+                ResponseIn(random.Between(1, LongestGapUs));
                 return;
             }
         }
 
         (_isBusy, _delivered) = (false, 0);
-        _answers.Clear();
+        _results.Clear();
         RestsSince = cluster.Now;
         WakeForNext(hasMore: true);
     }
 
-    private void AnswerIn(long latency) => Plan(EventKind.DiskAnswer, cluster.Now + latency);
+    private void ResponseIn(long latency) => Plan(EventKind.DiskResult, cluster.Now + latency);
 
     private void WakeForNext(bool hasMore)
     {

@@ -67,12 +67,12 @@ internal sealed class SimulatedDiskThreads : IDisposable
         }
     }
 
-    public void Answer(in ScheduledEvent due)
+    public void Complete(in ScheduledEvent due)
     {
         SimulatedDiskThread thread = ThreadOf(due);
         if (thread.IsNext(due))
         {
-            thread.Answer(thread == _logThread ? _diskThread : _logThread);
+            thread.Complete(thread == _logThread ? _diskThread : _logThread);
         }
     }
 
@@ -116,13 +116,13 @@ internal sealed class SimulatedDiskThreads : IDisposable
     /// <summary>Tells the reference model what is durable now.</summary>
     private void ObserveLog(SimulatedDiskThread thread)
     {
-        foreach (DiskAnswer answer in thread.Answers)
+        foreach (DiskResult result in thread.Results)
         {
-            if (answer.Input is PersistedInput persisted)
+            if (result.Input is PersistedInput persisted)
             {
                 _cluster.Model.Disks.OnSynced(_process.Node, persisted.WriteId);
             }
-            else if (answer.Message is LogReplaced { Update: not null })
+            else if (result.Message is LogReplaced { Update: not null })
             {
                 var replacement = (LogReplacement)thread.Taken.Last(work => work is LogReplacement);
                 _cluster.Model.Disks.OnInstalled(_process.Node, replacement.Metadata.Last);

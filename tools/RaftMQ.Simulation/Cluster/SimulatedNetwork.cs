@@ -7,7 +7,7 @@ namespace RaftMQ.Simulation.Cluster;
 /// <summary>
 /// Messages between nodes. Raft messages can be lost, delayed, reordered and duplicated. A
 /// forwarded request is never duplicated, as on a TCP connection: it is a client's command, and
-/// only commands with a key may be carried out again.
+/// only commands with a key may be executed again.
 /// </summary>
 internal sealed partial class SimulatedNetwork
 {

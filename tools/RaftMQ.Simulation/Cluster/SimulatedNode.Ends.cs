@@ -76,7 +76,7 @@ internal sealed partial class SimulatedNode
         CrashAfterSteps(0);
         Process!.EndRequests();
         Refuse(Process.WaitingForReplica);
-        _cluster.Clients.RequireAnswered(this, kept: 0);
+        _cluster.Clients.RequireResponse(this, kept: 0);
         EndProcess();
         _cluster.Clients.OnNodeEnded(this);
         ScheduleRestart(powerIsLost: false);
@@ -96,7 +96,7 @@ internal sealed partial class SimulatedNode
         bool isStopping = Process.IsStopping;
         CrashAfterSteps(0);
         Process.EndRequests();
-        _cluster.Clients.RequireAnswered(this, kept: waiting.Count(input => SimulatedProcess.AttemptOf(input) is not null));
+        _cluster.Clients.RequireResponse(this, kept: waiting.Count(input => SimulatedProcess.AttemptOf(input) is not null));
         EndProcess();
         if (!Folder.TryEmpty(damage, out string? refusal))
         {

@@ -45,7 +45,7 @@ internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess
     /// <summary>
     /// A read has ended. If it was refused, the next <see cref="Send"/> repeats it.
     /// </summary>
-    public void OnLoaded(in ReadResult<IReadOnlyList<TakenMessage>> result)
+    public void OnLoaded(in ReadResult<IReadOnlyList<ReceivedMessage>> result)
     {
         if (result.Outcome == RequestOutcome.Replied)
         {

@@ -12,14 +12,14 @@ namespace RaftMQ.Simulation.Cluster;
 /// </summary>
 internal sealed class SimulatedSession
 {
-    private const int MaxCredit = 5;
+    private const int MaxPrefetch = 5;
     private const int MaxAttempts = 5;
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
     private readonly RandomSource _random;
     private readonly SimulatedOutbox _outbox;
-    private readonly uint _number;
+    private readonly uint _id;
     private readonly QueueName _queue;
     private readonly List<SimulatedConsumer> _consumers = [];
     private readonly List<Delivery> _unsettled = [];
@@ -31,14 +31,14 @@ internal sealed class SimulatedSession
     {
         (_cluster, _process, _random) = (cluster, process, random);
         _outbox = new SimulatedOutbox(cluster, process);
-        _number = NextNumber();
+        _id = NextId();
         RequestMix requests = cluster.Clients.Requests;
         bool hasOwnQueue = random.Percent(15);
-        _queue = hasOwnQueue ? QueueName.Of($"s{_number}") : requests.DrawWorkQueue(random);
+        _queue = hasOwnQueue ? QueueName.Of($"s{_id}") : requests.DrawWorkQueue(random);
         if (hasOwnQueue)
         {
-            _planned.Enqueue(ClientRequest.Of(requests.Topology.DrawTemporaryQueue(random, _queue, _number)));
-            _planned.Enqueue(ClientRequest.Of(ExchangeMix.DrawBinding(random, _queue) with { Session = _number }));
+            _planned.Enqueue(ClientRequest.Of(requests.Topology.DrawTemporaryQueue(random, _queue, _id)));
+            _planned.Enqueue(ClientRequest.Of(ExchangeMix.DrawBinding(random, _queue) with { Session = _id }));
         }
 
         PlanSubscribe();
@@ -57,7 +57,7 @@ internal sealed class SimulatedSession
         if (_planned.Count == 0)
         {
             _consumers.ForEach(consumer => consumer.RequireDeliveries(_cluster, _process.Replica.AppliedIndex.Value));
-            _unsettled.AddRange(_outbox.Send(_random.Below(MaxCredit)));
+            _unsettled.AddRange(_outbox.Send(_random.Below(MaxPrefetch)));
             Plan();
         }
 
@@ -96,11 +96,11 @@ internal sealed class SimulatedSession
         }
         else if (kind < 78 && Newest.End is null)
         {
-            _planned.Enqueue(ClientRequest.Of(new Credit(Newest.Number, _random.Below(MaxCredit))));
+            _planned.Enqueue(ClientRequest.Of(new SetPrefetch(Newest.Id, _random.Below(MaxPrefetch))));
         }
         else if (kind is >= 78 and < 82)
         {
-            _planned.Enqueue(ClientRequest.Of(new Take(_queue, 1, 0) { Consumer = NextNumber(), Session = _number }));
+            _planned.Enqueue(ClientRequest.Of(new Receive(_queue, 1, 0) { Consumer = NextId(), Session = _id }));
         }
         else if (kind < 92)
         {
@@ -115,8 +115,8 @@ internal sealed class SimulatedSession
 
     private void PlanSubscribe()
     {
-        _consumers.Add(new SimulatedConsumer(NextNumber(), _number, _outbox));
-        var subscribe = new Subscribe(_queue, Newest.Number, _number, _random.Below(MaxCredit))
+        _consumers.Add(new SimulatedConsumer(NextId(), _id, _outbox));
+        var subscribe = new Subscribe(_queue, Newest.Id, _id, _random.Below(MaxPrefetch))
         {
             Priority = _random.Below(2),
             Exclusive = _random.Percent(10),
@@ -125,13 +125,13 @@ internal sealed class SimulatedSession
     }
 
     private void PlanCancel(bool returnHeld) =>
-        _planned.Enqueue(ClientRequest.Of(new Cancel(Newest.Number, returnHeld)) with { Consumer = Newest });
+        _planned.Enqueue(ClientRequest.Of(new Cancel(Newest.Id, returnHeld)) with { Consumer = Newest });
 
     private void PlanSettles(IEnumerable<Delivery> deliveries, SettleOutcome outcome)
     {
         foreach (IGrouping<uint, Delivery> queue in deliveries.GroupBy(delivery => delivery.Queue))
         {
-            Receipt[] receipts = [.. queue.Select(delivery => new Receipt(delivery.Position, delivery.Message.HandOuts))];
+            Receipt[] receipts = [.. queue.Select(delivery => new Receipt(delivery.Position, delivery.Message.DeliveryCount))];
             _planned.Enqueue(ClientSettles.Settle(_random, outcome, queue.Key, receipts));
         }
     }
@@ -146,8 +146,8 @@ internal sealed class SimulatedSession
             PlanSettles(_outbox.Unsent, SettleOutcome.Unseen);
         }
 
-        _planned.Enqueue(ClientRequest.Of(new EndSession(_number, isLost)));
+        _planned.Enqueue(ClientRequest.Of(new EndSession(_id, isLost)));
     }
 
-    private uint NextNumber() => (uint)_cluster.Clients.NextNumber();
+    private uint NextId() => (uint)_cluster.Clients.NextNumber();
 }

@@ -30,24 +30,24 @@ internal sealed class BatchSituations(SituationCounts situations)
 
     public void OnReceived(QueueReplica replica, BatchMessage message)
     {
-        (uint number, ulong batch) = Batch.ReadHeader(message.Entry.Span);
+        (uint id, ulong batch) = Batch.ReadHeader(message.Entry.Span);
         Term term = replica.Core.CurrentTerm;
         if (replica.Core.Role != Role.Leader)
         {
             return;
         }
 
-        _received.Add((term, number, batch));
-        if (replica.Machine.FindRun(number) is not { } run)
+        _received.Add((term, id, batch));
+        if (replica.Machine.FindRun(id) is not { } run)
         {
             return;
         }
 
         // A leader that has applied an entry of its term has applied all batches of earlier terms.
-        bool isGap = !run.HasEnded && batch > run.LastBatch + 1 && !_received.Contains((term, number, batch - 1))
+        bool isGap = !run.HasEnded && batch > run.LastBatch + 1 && !_received.Contains((term, id, batch - 1))
             && replica.Core.Log.TermAt(replica.AppliedIndex) == term;
         situations.CountIf(batch <= run.LastBatch, Situation.RepeatedBatchDropped);
         situations.CountIf(isGap, Situation.GapDropped);
-        situations.CountIf(isGap && _firstSentIn.GetValueOrDefault((number, batch - 1), term) < term, Situation.GapAfterFailover);
+        situations.CountIf(isGap && _firstSentIn.GetValueOrDefault((id, batch - 1), term) < term, Situation.GapAfterFailover);
     }
 }

@@ -61,12 +61,12 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         }
     }
 
-    public void OnAnswered(SimulatedNode node, Message response)
+    public void OnResponse(SimulatedNode node, Message response)
     {
         ObservedServer observed = observations.StateOf(node);
         if (response.Term == observed.Leader?.Term)
         {
-            observed.Leader.RecordAnswer(response.From, observed.Ticks);
+            observed.Leader.RecordResponse(response.From, observed.Ticks);
         }
     }
 

@@ -4,7 +4,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>One hand-out of a message, and what the committed log says about it.</summary>
+/// <summary>One delivery of a message, and what the committed log says about it.</summary>
 /// <param name="delivery">The message and its holder.</param>
 /// <param name="index">The entry that handed it out.</param>
 internal sealed class Lease(Delivery delivery, ulong index)
@@ -31,6 +31,6 @@ internal sealed class Lease(Delivery delivery, ulong index)
     /// <summary>The settle that ended it, and the run that sent this settle.</summary>
     public (SettleOutcome Outcome, uint Run)? End { get; set; }
 
-    /// <summary>The next hand-out of the same message.</summary>
+    /// <summary>The next delivery of the same message.</summary>
     public Lease? Next { get; set; }
 }

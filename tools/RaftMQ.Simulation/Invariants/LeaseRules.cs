@@ -6,8 +6,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// A message has one holder at a time, and only the receipt of its last hand-out settles it (I15).
-/// Hand-outs are numbered 1, 2, 3 (I16). These checks need no model of the engine.
+/// A message has one holder at a time, and only the receipt of its last delivery settles it (I15).
+/// Deliverys are numbered 1, 2, 3 (I16). These checks need no model of the engine.
 /// </summary>
 internal sealed class LeaseRules(Findings findings, QueueEngine machine)
 {
@@ -20,12 +20,12 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
 
     public Lease? Find(uint queue, Receipt receipt) => _all.GetValueOrDefault((queue, receipt));
 
-    /// <summary>The hand-out before this one; null if it is the first.</summary>
+    /// <summary>The delivery before this one; null if it is the first.</summary>
     public Lease? Before(in Delivery delivery) =>
-        Find(delivery.Queue, new Receipt(delivery.Position, delivery.Message.HandOuts - 1));
+        Find(delivery.Queue, new Receipt(delivery.Position, delivery.Message.DeliveryCount - 1));
 
     /// <summary>What a consumer got, in order. Simulated clients use each number once.</summary>
-    public IReadOnlyList<Lease> OfConsumer(uint number) => _byConsumer.GetValueOrDefault(number) ?? [];
+    public IReadOnlyList<Lease> OfConsumer(uint id) => _byConsumer.GetValueOrDefault(id) ?? [];
 
     /// <summary>
     /// An entry was applied. Its receipts are those of earlier entries, so settles are checked
@@ -51,12 +51,12 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
             }
         }
 
-        Lease[] leases = [.. results.Deliveries.Select(OnHandedOut)];
+        Lease[] leases = [.. results.Deliveries.Select(OnDelivered)];
         foreach ((IOperation operation, RequestResult result) in done)
         {
-            for (int i = 0; operation is Take { LeaseMs: > 0 } take && i < result.Received.DeliveryCount; i++)
+            for (int i = 0; operation is Receive { LeaseMs: > 0 } receive && i < result.Received.DeliveryCount; i++)
             {
-                leases[result.Received.FirstDelivery + i].UntilMs = machine.LastTimeMs + take.LeaseMs;
+                leases[result.Received.FirstDelivery + i].UntilMs = machine.LastTimeMs + receive.LeaseMs;
             }
         }
 
@@ -80,15 +80,15 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
         }
     }
 
-    private Lease OnHandedOut(Delivery delivery)
+    private Lease OnDelivered(Delivery delivery)
     {
         findings.Checks++;
-        var receipt = new Receipt(delivery.Position, delivery.Message.HandOuts);
+        var receipt = new Receipt(delivery.Position, delivery.Message.DeliveryCount);
         (Lease? same, Lease? before) = (Find(delivery.Queue, receipt), Before(delivery));
 
         // A repeated take gets its messages again, with the same numbers.
-        bool isRepeated = Holder.IsTake(delivery.Holder) && same?.Delivery.Holder == delivery.Holder;
-        if (same is null ? before is null && receipt.HandOut != 1 : !isRepeated)
+        bool isRepeated = Holder.IsReceive(delivery.Holder) && same?.Delivery.Holder == delivery.Holder;
+        if (same is null ? before is null && receipt.DeliveryCount != 1 : !isRepeated)
         {
             findings.Report("I16", $"entry {machine.LastIndex} repeats or skips a number: {receipt} of queue {delivery.Queue}");
         }
@@ -103,7 +103,7 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
     }
 
     private bool IsLive(Lease lease) => lease.End is null && lease.UntilMs > machine.LastTimeMs
-        && (Holder.IsTake(lease.Delivery.Holder)
+        && (Holder.IsReceive(lease.Delivery.Holder)
             || machine.State.Consumers.Find(lease.Delivery.Holder) is { Ending: ConsumerEnding.None });
 
     private Lease Add(in Delivery delivery, Receipt receipt)
@@ -116,7 +116,7 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
         };
         _all.Add((delivery.Queue, receipt), lease);
         _open.Add(lease);
-        if (!Holder.IsTake(delivery.Holder))
+        if (!Holder.IsReceive(delivery.Holder))
         {
             _byConsumer.TryAdd((uint)delivery.Holder, []);
             _byConsumer[(uint)delivery.Holder].Add(lease);

@@ -28,7 +28,7 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
                 _batches.OnReceived(node.Replica!, batch);
                 break;
             case RaftPeerMessage { Message: (AppendEntriesResponse or InstallSnapshotResponse) and var response }:
-                leaders.OnAnswered(node, response);
+                leaders.OnResponse(node, response);
                 break;
             default:
                 break;

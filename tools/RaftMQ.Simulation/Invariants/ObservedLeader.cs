@@ -20,7 +20,7 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
     public Term Term { get; } = term;
 
     /// <summary>The leader handles an answer to a message of this term.</summary>
-    public void RecordAnswer(ServerId server, long atTick) => _heardAtTick[server] = atTick;
+    public void RecordResponse(ServerId server, long atTick) => _heardAtTick[server] = atTick;
 
     /// <summary>The commit index so many ticks ago; zero in the first ticks of the term.</summary>
     public LogIndex CommittedBefore(int ticks) =>
@@ -45,7 +45,7 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
     }
 
     /// <summary>
-    /// Whether a majority has answered within so many ticks, or the term is younger.
+    /// Whether a majority has responded within so many ticks, or the term is younger.
     /// </summary>
     public bool HasMajority(Membership membership, ServerId self, long now, int withinTicks)
     {

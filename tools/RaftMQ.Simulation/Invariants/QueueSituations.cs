@@ -61,9 +61,9 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
         situations.CountIf(queue is { Name.VirtualHost: > 0 }, Situation.DeliveredInVirtualHost);
         if (isSubscribed && queue is { Settings.SingleActiveConsumer: true })
         {
-            ulong active = _activeConsumers.GetValueOrDefault(queue.Number, delivery.Holder);
+            ulong active = _activeConsumers.GetValueOrDefault(queue.Id, delivery.Holder);
             situations.CountIf(active != delivery.Holder, Situation.ActiveConsumerChanged);
-            _activeConsumers[queue.Number] = delivery.Holder;
+            _activeConsumers[queue.Id] = delivery.Holder;
         }
     }
 

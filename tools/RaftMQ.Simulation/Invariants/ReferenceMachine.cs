@@ -28,7 +28,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     /// <summary>The state after the last entry that was needed.</summary>
     public QueueEngine Machine { get; } = new();
 
-    /// <summary>All hand-outs up to that entry.</summary>
+    /// <summary>All deliveries up to that entry.</summary>
     public LeaseRules Leases => field ??= new LeaseRules(findings, Machine);
 
     private QueueSituations Situations => field ??= new QueueSituations(situations, committed, Machine, Leases);

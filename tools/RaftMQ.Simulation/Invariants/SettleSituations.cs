@@ -71,7 +71,7 @@ internal sealed class SettleSituations(SituationCounts situations, QueueEngine m
     {
         bool isStaleAccept = isStale && outcome == SettleOutcome.Accept;
         situations.CountIf(isStale, Situation.StaleReceiptRefused);
-        situations.CountIf(isStaleAccept && lease.ExpiredAt == lease.Next?.Index, Situation.LateAcceptAfterHandOut);
+        situations.CountIf(isStaleAccept && lease.ExpiredAt == lease.Next?.Index, Situation.LateAcceptAfterRedelivery);
         situations.CountIf(
             isStaleAccept && lease is { End.Outcome: SettleOutcome.Unseen, Next.ExpiredAt: > 0 }, Situation.UnseenReceiptRefused);
         situations.CountIf(
@@ -82,7 +82,7 @@ internal sealed class SettleSituations(SituationCounts situations, QueueEngine m
             lease.End is null && Holder.RunOf(lease.Delivery.Holder) != run && lease.Process == machine.FindRun(run)!.Value.Nonce,
             Situation.SettleOfEndedRun);
         situations.CountIf(
-            lease.Queue is { } name && machine.State.Queues.Find(name)?.Number > lease.Delivery.Queue,
+            lease.Queue is { } name && machine.State.Queues.Find(name)?.Id > lease.Delivery.Queue,
             Situation.ReceiptOfPredecessor);
     }
 

@@ -33,12 +33,12 @@ internal sealed class ModelConsumer
     public bool IsExclusive { get; init; }
 
     /// <summary>In a quorum queue, the credit with which it subscribed; otherwise 0.</summary>
-    public int FirstCredit { get; init; }
+    public int FirstPrefetch { get; init; }
 
     /// <summary>Its place in the line of the round robin.</summary>
     public int Turn { get; set; }
 
-    public int Credit { get; set; }
+    public int Prefetch { get; set; }
 
     public bool IsMetered { get; set; }
 

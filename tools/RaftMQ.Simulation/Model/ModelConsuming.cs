@@ -11,15 +11,15 @@ internal sealed class ModelConsuming(ModelEngine engine)
 {
     private int _lastConsumer;
 
-    public RequestResult Do(Take take)
+    public RequestResult Do(Receive receive)
     {
-        (ModelQueue? queue, Refusal refusal) = engine.Find(take.Queue, take.Session);
+        (ModelQueue? queue, Refusal refusal) = engine.Find(receive.Queue, receive.Session);
         refusal = refusal != Refusal.None ? refusal
             : queue!.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
-            : take.Consumer != 0 && FindConsumer(take.Consumer).Consumer is not null ? Refusal.ConsumerExists
+            : receive.Consumer != 0 && FindConsumer(receive.Consumer).Consumer is not null ? Refusal.ConsumerExists
             : Refusal.None;
-        RequestResult refused = refusal != Refusal.None || take.Consumer == 0 ? new RequestResult { Refusal = refusal }
-            : engine.Shared.CheckConsumer(take.Queue.VirtualHost, take.User);
+        RequestResult refused = refusal != Refusal.None || receive.Consumer == 0 ? new RequestResult { Refusal = refusal }
+            : engine.Shared.CheckConsumer(receive.Queue.VirtualHost, receive.User);
         if (refused.Refusal != Refusal.None)
         {
             return refused;
@@ -28,26 +28,26 @@ internal sealed class ModelConsuming(ModelEngine engine)
         engine.MarkChanged(queue!);
         queue!.UsedMs = engine.NowMs;
         int first = engine.Results.Deliveries.Count;
-        int count = queue.HandOut(take, HolderOf(take));
-        if (take.Consumer != 0 && count > 0)
+        int count = queue.Deliver(receive, HolderOf(receive));
+        if (receive.Consumer != 0 && count > 0)
         {
             queue.Consumers.Add(new ModelConsumer
             {
-                Id = HolderOf(take),
-                Session = engine.SessionOf(take.Session),
+                Id = HolderOf(receive),
+                Session = engine.SessionOf(receive.Session),
                 Since = ++_lastConsumer,
-                User = take.User,
+                User = receive.User,
                 IsCancelled = true,
             });
         }
 
-        uint left = take.Consumer == 0 ? 0 : (uint)queue.Messages.Count(message => message.Holder == 0);
-        return new RequestResult { Received = new(queue.Number, first, count, left) };
+        uint left = receive.Consumer == 0 ? 0 : (uint)queue.Messages.Count(message => message.Holder == 0);
+        return new RequestResult { Received = new(queue.Id, first, count, left) };
     }
 
     public RequestResult Do(Settle settle)
     {
-        ModelQueue? queue = engine.Queues.Find(queue => queue.Number == settle.Queue);
+        ModelQueue? queue = engine.Queues.Find(queue => queue.Id == settle.Queue);
         int first = engine.Results.Settled.Count;
         foreach (Receipt receipt in settle.Receipts)
         {
@@ -89,31 +89,31 @@ internal sealed class ModelConsuming(ModelEngine engine)
             Priority = subscribe.Priority,
             IsExclusive = subscribe.Exclusive && !isQuorum,
             User = subscribe.User,
-            Credit = subscribe.Credit,
-            FirstCredit = isQuorum ? subscribe.Credit : 0,
-            IsMetered = subscribe.Mode == CreditMode.Metered && !isQuorum,
+            Prefetch = subscribe.Prefetch,
+            FirstPrefetch = isQuorum ? subscribe.Prefetch : 0,
+            IsMetered = subscribe.Mode == PrefetchMode.Metered && !isQuorum,
         });
         engine.MarkChanged(queue);
-        return new RequestResult { Subscribed = new(queue.Number) };
+        return new RequestResult { Subscribed = new(queue.Id) };
     }
 
-    public RequestResult Do(Credit credit)
+    public RequestResult Do(SetPrefetch prefetch)
     {
-        (ModelQueue? queue, ModelConsumer? consumer) = FindConsumer(credit.Consumer);
+        (ModelQueue? queue, ModelConsumer? consumer) = FindConsumer(prefetch.Consumer);
         if (consumer is null)
         {
             return new RequestResult { Refusal = Refusal.NoSuchConsumer };
         }
 
         bool hadSpace = queue!.HasSpace(consumer);
-        if (credit.Mode != CreditMode.More)
+        if (prefetch.Mode != PrefetchMode.More)
         {
-            consumer.Credit = credit.Messages;
-            consumer.IsMetered = credit.Mode == CreditMode.Metered && queue.Settings.Type != QueueType.Quorum;
+            consumer.Prefetch = prefetch.Messages;
+            consumer.IsMetered = prefetch.Mode == PrefetchMode.Metered && queue.Settings.Type != QueueType.Quorum;
         }
         else if (consumer.IsMetered)
         {
-            consumer.Credit = Math.Min(consumer.Credit + credit.Messages, Subscribe.MaxCredit);
+            consumer.Prefetch = Math.Min(consumer.Prefetch + prefetch.Messages, Subscribe.MaxPrefetch);
         }
 
         queue.Rejoin(consumer, hadSpace, queue.HasReady);
@@ -136,10 +136,10 @@ internal sealed class ModelConsuming(ModelEngine engine)
     }
 
     /// <summary>Who gets the messages of a take.</summary>
-    public ulong HolderOf(Take take) =>
-        take.Consumer == 0 ? Holder.OfTake(engine.Index, engine.Place) : Holder.Of(engine.Run, take.Consumer);
+    public ulong HolderOf(Receive receive) =>
+        receive.Consumer == 0 ? Holder.OfReceive(engine.Index, engine.Place) : Holder.Of(engine.Run, receive.Consumer);
 
-    private (ModelQueue? Queue, ModelConsumer? Consumer) FindConsumer(uint number) => engine.Queues
+    private (ModelQueue? Queue, ModelConsumer? Consumer) FindConsumer(uint id) => engine.Queues
         .SelectMany(queue => queue.Consumers, (queue, consumer) => (queue, consumer))
-        .FirstOrDefault(pair => pair.consumer.Id == Holder.Of(engine.Run, number));
+        .FirstOrDefault(pair => pair.consumer.Id == Holder.Of(engine.Run, id));
 }

@@ -57,7 +57,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     {
         foreach (DeadLetterHeaders letter in route.Letters)
         {
-            if (engine.Queues.Find(each => each.Number == letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
+            if (engine.Queues.Find(each => each.Id == letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
                 && queue.HeldBy(Holder.DeadLetter).First().Position == letter.Position)
             {
                 queue.SendNextDeadLetter(letter.Properties);
@@ -131,7 +131,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     {
         if (message.Origin is { OwedTo: not 0 and var owedTo })
         {
-            ModelQueue[] target = [.. engine.Queues.Where(each => each.Number == owedTo)];
+            ModelQueue[] target = [.. engine.Queues.Where(each => each.Id == owedTo)];
             return target.Length == 0 ? TargetGone
                 : Move(queue, message, reason, target, message.Origin with { OwedTo = 0 }, outcome);
         }
@@ -196,21 +196,21 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             .. open.Where(to => ModelPublishing.CheckSpace(to, message, []).Refusal != Refusal.None
                 && !(to.Settings.Type == QueueType.Classic && to.IsAboutToDeliver)),
         ];
-        ModelQueue[] takers = [.. open.Where(to => !full.Contains(to) || (strategy == DeadLetterStrategy.AtMostOnce
+        ModelQueue[] targets = [.. open.Where(to => !full.Contains(to) || (strategy == DeadLetterStrategy.AtMostOnce
             && (to.Settings.Type == QueueType.Quorum || ModelPublishing.DeadLettersRefused(to))))];
         ModelQueue[] owed = strategy == DeadLetterStrategy.AtLeastOnce ? full : [];
-        if (takers.Length == 0 || (strategy == DeadLetterStrategy.Park && takers.Length < routed.Length))
+        if (targets.Length == 0 || (strategy == DeadLetterStrategy.Park && targets.Length < routed.Length))
         {
             return open.Length < routed.Length ? "a cycle" : "a full queue";
         }
 
-        if (SharedObstacle(from, takers.Length + owed.Length, outcome) is { } obstacle)
+        if (SharedObstacle(from, targets.Length + owed.Length, outcome) is { } obstacle)
         {
             return obstacle;
         }
 
-        ModelMessage letter = Leave(from, message, takers.Length + owed.Length) with { Origin = origin };
-        foreach (ModelQueue to in takers)
+        ModelMessage letter = Leave(from, message, targets.Length + owed.Length) with { Origin = origin };
+        foreach (ModelQueue to in targets)
         {
             int earlier = to.Settings.Type == QueueType.Quorum ? origin.Rejections : 0;
             to.Add(letter with
@@ -224,7 +224,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         foreach (ModelQueue to in owed)
         {
             engine.Record("keeps a copy for a full queue");
-            ModelOrigin owing = origin with { OwedTo = to.Number };
+            ModelOrigin owing = origin with { OwedTo = to.Id };
             from.Add(letter with { Origin = owing, Holder = Holder.Retried, UntilMs = NextSecondMs }, reason);
         }
 

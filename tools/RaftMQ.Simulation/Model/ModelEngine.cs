@@ -17,7 +17,7 @@ internal sealed class ModelEngine
     private readonly ModelTime _time;
     private readonly ModelConsuming _consuming;
     private readonly ModelTransactions _transactions;
-    private EngineResults _answers = new();
+    private EngineResults _results = new();
     private CommittedEntry _entry;
     private Request _request;
 
@@ -70,13 +70,13 @@ internal sealed class ModelEngine
     public int Work { get; set; }
 
     /// <param name="entry">The entry.</param>
-    /// <param name="answers">The results of the engine. The model counts neither steps of work nor bytes of memory, so it follows
+    /// <param name="results">The results of the engine. The model counts neither steps of work nor bytes of memory, so it follows
     /// the engine where those decide: in cuts, refusals and dead letters that wait. For keys see <see cref="ModelKeys"/>.</param>
-    public ModelResults Apply(in CommittedEntry entry, EngineResults answers)
+    public ModelResults Apply(in CommittedEntry entry, EngineResults results)
     {
         bool isEntry = Batch.TryRead(entry.Payload, out Batch batch);
         Consensus.Invariant.Require(isEntry, "the engine could read the entry");
-        (_entry, Run, _answers, Results) = (entry, batch.Run, answers, new ModelResults());
+        (_entry, Run, _results, Results) = (entry, batch.Run, results, new ModelResults());
         if (Run != 0 && !_runs.TryAdvance(Run, batch.Number))
         {
             Results.IsSkipped = true;
@@ -85,7 +85,7 @@ internal sealed class ModelEngine
 
         foreach (Request request in batch)
         {
-            if (answers.IsCut && request.Place == answers.Requests.Count)
+            if (results.IsCut && request.Place == results.Requests.Count)
             {
                 Record("is followed by a cut");
                 _runs.Cut(Run);
@@ -111,7 +111,7 @@ internal sealed class ModelEngine
 
     public bool MayUse(ModelQueue queue, uint session) => queue.Owner == 0 || queue.Owner == SessionOf(session);
 
-    public ulong SessionOf(uint number) => number == 0 ? 0 : Holder.Of(Run, number);
+    public ulong SessionOf(uint id) => id == 0 ? 0 : Holder.Of(Run, id);
 
     /// <summary>The queue is served after this request.</summary>
     public void MarkChanged(ModelQueue queue) => _changed.Add(queue);
@@ -120,13 +120,13 @@ internal sealed class ModelEngine
     /// <param name="resource">The resource.</param>
     /// <param name="place">Because of which operation of a transaction.</param>
     public RequestResult? RefusalOfEngine(Resource resource, int place) =>
-        _answers.Requests[Place] is { Refusal: Refusal.LimitReached } answer
-        && (answer.Resource, answer.RefusedOperation) == (resource, place)
-            ? answer with { RetryAfterMs = 0, RefusedOperation = 0 }
+        _results.Requests[Place] is { Refusal: Refusal.LimitReached } completion
+        && (completion.Resource, completion.RefusedOperation) == (resource, place)
+            ? completion with { RetryAfterMs = 0, RefusedOperation = 0 }
             : null;
 
     /// <summary>What the engine made of the next attempt to send a dead letter.</summary>
-    public DeadLetterOutcome NextDeadLetter() => _answers.DeadLetters.ElementAtOrDefault(Results.DeadLetters++);
+    public DeadLetterOutcome NextDeadLetter() => _results.DeadLetters.ElementAtOrDefault(Results.DeadLetters++);
 
     /// <summary>Whether a virtual host can run out of memory at all.</summary>
     public bool HasMemoryLimit => Limits.MaxMemoryBytes < EngineLimits.Highest
@@ -138,11 +138,11 @@ internal sealed class ModelEngine
     public RequestResult Do(IOperation operation) => operation switch
     {
         Publish publish => Publishing.Do(publish),
-        Take take => _consuming.Do(take),
+        Receive receive => _consuming.Do(receive),
         Settle settle => _consuming.Do(settle),
         Transaction transaction => _transactions.Do(transaction),
         Subscribe subscribe => _consuming.Do(subscribe),
-        Credit credit => _consuming.Do(credit),
+        SetPrefetch prefetch => _consuming.Do(prefetch),
         Cancel cancel => _consuming.Do(cancel),
         DeclareQueue declare => QueueChanges.Do(declare),
         ChangeQueue change => QueueChanges.Do(change),
@@ -180,7 +180,7 @@ internal sealed class ModelEngine
         IOperation operation = request.ReadOperation();
         Results.Operations.Add(operation);
         int host = Exchanges.VirtualHosts.FindIndex(
-            each => request.Epoch is not null && each.Number == ((Publish)operation).VirtualHost);
+            each => request.Epoch is not null && each.Id == ((Publish)operation).VirtualHost);
         if (host < 0)
         {
             return Apply(request, operation);
@@ -200,15 +200,15 @@ internal sealed class ModelEngine
 
     private RequestResult Apply(Request request, IOperation operation)
     {
-        RequestResult answer = _answers.Requests[Place];
-        if (answer.Refusal == Refusal.TooMuchWork || (answer.Resource == Resource.MemoryBytes && HasMemoryLimit))
+        RequestResult completion = _results.Requests[Place];
+        if (completion.Refusal == Refusal.TooMuchWork || (completion.Resource == Resource.MemoryBytes && HasMemoryLimit))
         {
-            return answer;
+            return completion;
         }
 
         RequestResult result = request.Key.IsEmpty ? Do(operation) : Keys.DoOnce(request, operation);
         int work = Work;
-        while (_changed.MinBy(queue => queue.Number) is { } queue)
+        while (_changed.MinBy(queue => queue.Id) is { } queue)
         {
             _changed.Remove(queue);
             queue.DeleteIfAbandoned();

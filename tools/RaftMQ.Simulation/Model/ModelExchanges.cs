@@ -33,7 +33,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
     /// <summary>In the order of their numbers.</summary>
     public List<BindingInfo> Bindings { get; } = [];
 
-    public bool HasVirtualHost(uint number) => VirtualHosts.Exists(host => host.Number == number && !host.IsDeleted);
+    public bool HasVirtualHost(uint id) => VirtualHosts.Exists(host => host.Id == id && !host.IsDeleted);
 
     public ModelExchange? Find(uint virtualHost, Utf8Text name) =>
         All.Find(exchange => exchange.VirtualHost == virtualHost && exchange.Name == name);
@@ -52,7 +52,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         Pass(Find(virtualHost, exchange));
         bool hasReadHeaders = passed.Where(each => each.Settings.Type == ExchangeType.Headers)
             .SelectMany(BindingsFrom).Any(ModelPatterns.AsksForHeaders);
-        return ([.. queues.OrderBy(queue => queue.Number)], hasReadHeaders);
+        return ([.. queues.OrderBy(queue => queue.Id)], hasReadHeaders);
 
         void Pass(ModelExchange? through)
         {
@@ -62,9 +62,9 @@ internal sealed class ModelExchanges(ModelEngine engine)
             }
 
             passed.Add(through);
-            BindingInfo[] fitting = [.. BindingsFrom(through)
-                .Where(binding => keys.Any(key => ModelPatterns.Fits(binding, through.Settings.Type, key, headers)))];
-            foreach (BindingInfo binding in fitting)
+            BindingInfo[] matching = [.. BindingsFrom(through)
+                .Where(binding => keys.Any(key => ModelPatterns.Matches(binding, through.Settings.Type, key, headers)))];
+            foreach (BindingInfo binding in matching)
             {
                 if (binding.ToExchange)
                 {
@@ -76,7 +76,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
                 }
             }
 
-            if (fitting.Length == 0 && Find(virtualHost, engine.Policies.AlternateOf(through)) is { } alternate)
+            if (matching.Length == 0 && Find(virtualHost, engine.Policies.AlternateOf(through)) is { } alternate)
             {
                 engine.Record("uses an alternate exchange");
                 Pass(alternate);
@@ -107,26 +107,26 @@ internal sealed class ModelExchanges(ModelEngine engine)
         {
             existing = new VirtualHostInfo(++_lastVirtualHost, create.Name);
             VirtualHosts.Add(existing);
-            All.AddRange(PredefinedOf(existing.Number));
+            All.AddRange(PredefinedOf(existing.Id));
         }
 
         VirtualHosts[VirtualHosts.IndexOf(existing)] = create.ApplyTo(existing);
-        return new RequestResult { Declared = new(existing.Number, isNew) };
+        return new RequestResult { Declared = new(existing.Id, isNew) };
     }
 
     public RequestResult Do(DeleteVirtualHost delete)
     {
         VirtualHostInfo host = VirtualHosts.Find(host => host.Name == delete.Name);
         Refusal refusal = !VirtualHosts.Exists(host => host.Name == delete.Name) ? Refusal.NoSuchVirtualHost
-            : host.Number == 0 ? Refusal.Reserved
-            : delete.IfEmpty && engine.Queues.Exists(queue => queue.Name.VirtualHost == host.Number) ? Refusal.NotEmpty
+            : host.Id == 0 ? Refusal.Reserved
+            : delete.IfEmpty && engine.Queues.Exists(queue => queue.Name.VirtualHost == host.Id) ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal == Refusal.None)
         {
-            int queues = engine.Queues.Count(queue => queue.Name.VirtualHost == host.Number);
+            int queues = engine.Queues.Count(queue => queue.Name.VirtualHost == host.Id);
             VirtualHosts[VirtualHosts.IndexOf(host)] = host with { IsDeleted = true };
-            RemoveContents(host.Number, engine.Limits.WorkPerRequest);
-            return new RequestResult { VirtualHostDeleted = new(host.Number, queues) };
+            RemoveContents(host.Id, engine.Limits.WorkPerRequest);
+            return new RequestResult { VirtualHostDeleted = new(host.Id, queues) };
         }
 
         return new RequestResult { Refusal = refusal };
@@ -135,7 +135,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
     /// <summary>Goes on with the deletion of a virtual host. Returns the work that is left.</summary>
     public int RemoveContents(uint host, int work)
     {
-        for (; work > 0 && VirtualHosts.Exists(each => each.Number == host); work--)
+        for (; work > 0 && VirtualHosts.Exists(each => each.Id == host); work--)
         {
             if (Bindings.Find(each => each.VirtualHost == host) is { } binding)
             {
@@ -154,7 +154,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             {
                 engine.Record("ends a virtual host");
                 engine.Policies.All.RemoveAll(policy => policy.VirtualHost == host);
-                VirtualHosts.RemoveAll(each => each.Number == host);
+                VirtualHosts.RemoveAll(each => each.Id == host);
             }
         }
 
@@ -242,7 +242,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             Bindings.Add(existing);
         }
 
-        return new RequestResult { Changed = new(existing?.Number ?? 0, changes) };
+        return new RequestResult { Changed = new(existing?.Id ?? 0, changes) };
     }
 
     /// <summary>A binding of a topic exchange counts once for each 16 words or part of them.</summary>

@@ -35,7 +35,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
         int settled = engine.Results.Settled.Count;
         RequestResult result = engine.Do(operation);
         bool isSuccess = result.Refusal == Refusal.None
-            && (operation is not Take || result.Received.DeliveryCount > 0)
+            && (operation is not Receive || result.Received.DeliveryCount > 0)
             && (operation is not Settle || engine.Results.Settled.Skip(settled).All(one => one == SettleResult.Done));
         if (isSuccess)
         {
@@ -43,7 +43,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
             {
                 Operation = bytes,
                 Result = result with { FullQueue = null, Setting = QueueSetting.None, Limit = 0 },
-                Holder = operation is Take take ? consuming.HolderOf(take) : 0,
+                Holder = operation is Receive receive ? consuming.HolderOf(receive) : 0,
                 Published = operation is Transaction done ? [.. done.Publishes.Select(engine.Publishing.IdOf)] : [],
             });
         }
@@ -52,8 +52,8 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
     }
 
     /// <summary>
-    /// The result of a request that was carried out before. Null for a take if nothing of what it
-    /// got is held any more; then it is carried out again.
+    /// The result of a request that was executed before. Null for a take if nothing of what it
+    /// got is held any more; then it is executed again.
     /// </summary>
     private RequestResult? Repeat(ModelKey known, IOperation operation)
     {
@@ -69,9 +69,9 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
                     known.Published.Select(id => new RequestResult { IsDuplicate = true, Published = new(id, QueueCount: 0) }));
                 int publishes = known.Published.Count;
                 return new RequestResult { Committed = new(results.Published.Count - publishes, publishes) };
-            case Take:
+            case Receive:
                 uint queueId = known.Result.Received.QueueId;
-                ModelMessage[] held = [.. engine.Queues.Where(queue => queue.Number == queueId)
+                ModelMessage[] held = [.. engine.Queues.Where(queue => queue.Id == queueId)
                     .SelectMany(queue => queue.HeldBy(known.Holder))];
                 results.Deliveries.AddRange(
                     held.Select(message => new ModelDelivery(queueId, message with { UntilMs = 0 })));
@@ -87,8 +87,8 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
     private uint VirtualHostOf(IOperation operation) => operation switch
     {
         Publish publish => publish.VirtualHost,
-        Take take => take.Queue.VirtualHost,
-        Settle settle => engine.Queues.Find(queue => queue.Number == settle.Queue)?.Name.VirtualHost ?? 0,
+        Receive receive => receive.Queue.VirtualHost,
+        Settle settle => engine.Queues.Find(queue => queue.Id == settle.Queue)?.Name.VirtualHost ?? 0,
         Transaction all => all.Publishes.Cast<IOperation>().Concat(all.Settles.Cast<IOperation>())
             .Select(VirtualHostOf).FirstOrDefault(),
         DeclareQueue declare => declare.Queue.VirtualHost,

@@ -38,7 +38,7 @@ internal sealed class ModelLimits(ModelEngine engine)
             (own, others) = host == virtualHost ? (own + used, others) : (own, others + used);
         }
 
-        long? ownLimit = engine.Exchanges.VirtualHosts.Find(host => host.Number == virtualHost).Limits[resource];
+        long? ownLimit = engine.Exchanges.VirtualHosts.Find(host => host.Id == virtualHost).Limits[resource];
         long limit = engine.Limits[ResourceRow.Of(resource).ClusterLimit];
         return !engine.Exchanges.HasVirtualHost(virtualHost) ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
             : own > ownLimit ? Reached(resource, LimitScope.VirtualHost, ownLimit.Value)
@@ -62,7 +62,7 @@ internal sealed class ModelLimits(ModelEngine engine)
     public RequestResult Do(ChangeVirtualHostLimits change)
     {
         List<VirtualHostInfo> hosts = engine.Exchanges.VirtualHosts;
-        int place = hosts.FindIndex(host => host.Number == change.VirtualHost && !host.IsDeleted);
+        int place = hosts.FindIndex(host => host.Id == change.VirtualHost && !host.IsDeleted);
         if (place < 0)
         {
             return new RequestResult { Refusal = Refusal.NoSuchVirtualHost };

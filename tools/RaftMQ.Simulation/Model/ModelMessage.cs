@@ -24,7 +24,7 @@ internal sealed record ModelMessage
 
     public long ExpiresMs { get; set; }
 
-    public int HandOuts { get; set; }
+    public int DeliveryCount { get; set; }
 
     public int Failures { get; set; }
 
@@ -59,7 +59,7 @@ internal sealed record ModelMessage
 
     /// <summary>What does not depend on how requests were packed into entries.</summary>
     public ModelMessage WithoutEntry() =>
-        this with { Id = default, Holder = HolderKind.IsTake(Holder) ? HolderKind.OfTake(0, 0) : Holder };
+        this with { Id = default, Holder = HolderKind.IsReceive(Holder) ? HolderKind.OfReceive(0, 0) : Holder };
 
     private static ModelMessage Of(ulong position, in Message message, ulong holder, long untilMs, Origin? origin) => new()
     {
@@ -70,7 +70,7 @@ internal sealed record ModelMessage
         Priority = message.Priority,
         PublishedMs = message.PublishedMs,
         ExpiresMs = message.ExpiresMs,
-        HandOuts = message.HandOuts,
+        DeliveryCount = message.DeliveryCount,
         Failures = message.Failures,
         IsReceiptClosed = message.IsReceiptClosed,
         IsAlone = message.IsAlone,

@@ -8,12 +8,12 @@ namespace RaftMQ.Simulation.Model;
 internal static class ModelPatterns
 {
     /// <summary>Whether an exchange of a type gives a message to a binding.</summary>
-    public static bool Fits(BindingInfo binding, ExchangeType type, Utf8Text routingKey, FieldTable headers) => type switch
+    public static bool Matches(BindingInfo binding, ExchangeType type, Utf8Text routingKey, FieldTable headers) => type switch
     {
         ExchangeType.Direct => binding.RoutingKey == routingKey,
         ExchangeType.Fanout => true,
-        ExchangeType.Topic => FitsWords(Words(binding.RoutingKey), Words(routingKey)),
-        _ => FitsHeaders(binding.Arguments, headers),
+        ExchangeType.Topic => MatchesWords(Words(binding.RoutingKey), Words(routingKey)),
+        _ => MatchesHeaders(binding.Arguments, headers),
     };
 
     public static FieldTable HeadersIn(ReadOnlyMemory<byte> properties) =>
@@ -31,18 +31,18 @@ internal static class ModelPatterns
     public static bool AsksForHeaders(BindingInfo binding) => Asked(binding.Arguments).Any();
 
     /// <summary>Whether a policy fits a name. In its pattern, * stands for any bytes.</summary>
-    public static bool FitsName(Utf8Text pattern, QueueName name) =>
-        FitsBytes(pattern.Bytes.Span, name.Utf8.Span);
+    public static bool MatchesName(Utf8Text pattern, QueueName name) =>
+        MatchesBytes(pattern.Bytes.Span, name.Utf8.Span);
 
     /// <summary>Whether headers fit what the binding of a headers exchange asks for.</summary>
-    private static bool FitsHeaders(FieldTable arguments, FieldTable headers)
+    private static bool MatchesHeaders(FieldTable arguments, FieldTable headers)
     {
-        bool[] fits = [.. Asked(arguments)
+        bool[] matches = [.. Asked(arguments)
             .Select(argument => Fields(headers)
                 .Where(header => NameOf(header) == NameOf(argument) && (NameOf(header), header.Type) != ("BCC", 'A'))
                 .Take(1)
                 .Any(header => argument.Type == 'V' || AreEqual(argument, header)))];
-        return MatchOf(arguments).StartsWith("any", StringComparison.Ordinal) ? fits.Contains(true) : !fits.Contains(false);
+        return MatchOf(arguments).StartsWith("any", StringComparison.Ordinal) ? matches.Contains(true) : !matches.Contains(false);
     }
 
     private static string MatchOf(FieldTable arguments) =>
@@ -79,13 +79,13 @@ internal static class ModelPatterns
 
     private static string[] Words(Utf8Text text) => text.IsEmpty ? [] : Encoding.Latin1.GetString(text.Bytes.Span).Split('.');
 
-    private static bool FitsWords(ReadOnlySpan<string> pattern, ReadOnlySpan<string> words) =>
+    private static bool MatchesWords(ReadOnlySpan<string> pattern, ReadOnlySpan<string> words) =>
         pattern.IsEmpty ? words.IsEmpty
-        : pattern[0] == "#" ? FitsWords(pattern[1..], words) || (!words.IsEmpty && FitsWords(pattern, words[1..]))
-        : !words.IsEmpty && (pattern[0] == "*" || pattern[0] == words[0]) && FitsWords(pattern[1..], words[1..]);
+        : pattern[0] == "#" ? MatchesWords(pattern[1..], words) || (!words.IsEmpty && MatchesWords(pattern, words[1..]))
+        : !words.IsEmpty && (pattern[0] == "*" || pattern[0] == words[0]) && MatchesWords(pattern[1..], words[1..]);
 
-    private static bool FitsBytes(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> bytes) =>
+    private static bool MatchesBytes(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> bytes) =>
         pattern.IsEmpty ? bytes.IsEmpty
-        : pattern[0] == '*' ? FitsBytes(pattern[1..], bytes) || (!bytes.IsEmpty && FitsBytes(pattern, bytes[1..]))
-        : !bytes.IsEmpty && pattern[0] == bytes[0] && FitsBytes(pattern[1..], bytes[1..]);
+        : pattern[0] == '*' ? MatchesBytes(pattern[1..], bytes) || (!bytes.IsEmpty && MatchesBytes(pattern, bytes[1..]))
+        : !bytes.IsEmpty && pattern[0] == bytes[0] && MatchesBytes(pattern[1..], bytes[1..]);
 }

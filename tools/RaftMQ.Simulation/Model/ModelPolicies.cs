@@ -13,7 +13,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
 
     /// <summary>The policy or the operator policy that holds for a queue, if there is one.</summary>
     public Policy? Of(ModelQueue queue, bool isOperator = false) =>
-        All.Count == 0 ? null : InOrder.FirstOrDefault(policy => policy.IsOperator == isOperator && Fits(policy, queue));
+        All.Count == 0 ? null : InOrder.FirstOrDefault(policy => policy.IsOperator == isOperator && Matches(policy, queue));
 
     /// <summary>The policy that holds for an exchange, if there is one.</summary>
     public Policy? Of(ModelExchange exchange) => InOrder.FirstOrDefault(policy =>
@@ -90,14 +90,14 @@ internal sealed class ModelPolicies(ModelEngine engine)
         bool Has(ModelQueue queue, Policy? policy) => policy is not null && ReferenceEquals(Of(queue, isOperator), policy);
     }
 
-    private static bool Fits(Policy policy, ModelQueue queue) =>
+    private static bool Matches(Policy policy, ModelQueue queue) =>
         policy.VirtualHost == queue.Name.VirtualHost
         && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Declaration.Type))
         && Matches(policy, new Utf8Text(queue.Name.Utf8));
 
     /// <summary>The model has .NET's regular expressions, and the engine has its own.</summary>
     private static bool Matches(Policy policy, Utf8Text name) => policy.Kind == PolicyKind.Native
-        ? ModelPatterns.FitsName(policy.Pattern, new QueueName(name.Bytes))
+        ? ModelPatterns.MatchesName(policy.Pattern, new QueueName(name.Bytes))
         : Regex.IsMatch(
             Encoding.Latin1.GetString(name.Bytes.Span), Encoding.Latin1.GetString(policy.Pattern.Bytes.Span),
             RegexOptions.ECMAScript);

@@ -58,14 +58,14 @@ internal sealed class ModelPublishing(ModelEngine engine)
 
         ModelMessage message = MessageOf(publish);
         ModelQueue[] full = [.. queues.Where(queue => CheckSpace(queue, message, changes).Refusal != Refusal.None)];
-        ModelQueue[] takers = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
+        ModelQueue[] targets = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
         ModelQueue? refusing = Array.Find(full, queue => !publish.MayBePartial || queue.Settings.AllOrNone)
-            ?? (takers.Length == 0 ? full.FirstOrDefault() : null);
-        RequestResult space = refusing is null ? CheckShared(takers, length, changes) : CheckSpace(refusing, message, changes);
+            ?? (targets.Length == 0 ? full.FirstOrDefault() : null);
+        RequestResult space = refusing is null ? CheckShared(targets, length, changes) : CheckSpace(refusing, message, changes);
         if (space.Refusal == Refusal.None)
         {
             changes.AddRange(
-                takers.Select(queue => new ModelChange(queue, 1, queue.SizeOf(message), queue == takers[0] ? length : 0)));
+                targets.Select(queue => new ModelChange(queue, 1, queue.SizeOf(message), queue == targets[0] ? length : 0)));
         }
 
         return space;
@@ -174,7 +174,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
     private static bool Deduplicates(ModelQueue queue, Publish publish) =>
         queue.Settings.DeduplicationWindowMs > 0 && !publish.Id.IsEmpty;
 
-    private static string NameOf(ModelQueue queue, Publish publish) => $"{queue.Number} {Convert.ToHexString(publish.Id.Span)}";
+    private static string NameOf(ModelQueue queue, Publish publish) => $"{queue.Id} {Convert.ToHexString(publish.Id.Span)}";
 
     private ModelKey? FindId(ModelQueue queue, Publish publish) =>
         Deduplicates(queue, publish) ? Ids.Find(NameOf(queue, publish), engine.NowMs) : null;

@@ -44,7 +44,7 @@ internal sealed partial class ModelQueue
 
     /// <summary>Whether its credit and what it holds allow another message.</summary>
     public bool HasSpace(ModelConsumer consumer) => consumer.IsActive
-        && (consumer.IsMetered ? 0 : HeldBy(consumer.Id).Count()) < consumer.Credit
+        && (consumer.IsMetered ? 0 : HeldBy(consumer.Id).Count()) < consumer.Prefetch
         && !HeldBy(consumer.Id).Any(message => message.IsAlone);
 
     /// <summary>A consumer that has space again goes to the end of the line, unless nobody noticed that it had none.</summary>
@@ -78,7 +78,7 @@ internal sealed partial class ModelQueue
 
     private void OnServed(ModelConsumer consumer)
     {
-        consumer.Credit -= consumer.IsMetered ? 1 : 0;
+        consumer.Prefetch -= consumer.IsMetered ? 1 : 0;
         if (Subscribers > 1)
         {
             (_lastServedTurn, consumer.Turn) = (Math.Max(_lastServedTurn, consumer.Turn), ++_lastTurn);

@@ -29,7 +29,7 @@ internal sealed partial class ModelQueue
         bool isHeld = message is not null && !Holder.IsNobody(message.Holder);
         bool needsHold = outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return message is null ? SettleResult.Gone
-            : receipt.HandOut != message.HandOuts || message.IsReceiptClosed || (needsHold && !isHeld) ? SettleResult.Stale
+            : receipt.DeliveryCount != message.DeliveryCount || message.IsReceiptClosed || (needsHold && !isHeld) ? SettleResult.Stale
             : SettleResult.Done;
     }
 
@@ -42,7 +42,7 @@ internal sealed partial class ModelQueue
         }
 
         ModelMessage message = Find(receipt.Position)!;
-        UsedMs = Holder.IsTake(message.Holder) && outcome != SettleOutcome.Extend ? engine.NowMs : UsedMs;
+        UsedMs = Holder.IsReceive(message.Holder) && outcome != SettleOutcome.Extend ? engine.NowMs : UsedMs;
         ModelConsumer? holder = Consumers.Find(consumer => consumer.Id == message.Holder);
         (bool hadSpace, bool hadReady) = (holder is not null && HasSpace(holder), HasReady);
         switch (outcome)
@@ -100,7 +100,7 @@ internal sealed partial class ModelQueue
             return;
         }
 
-        long delay = delayMs ?? RetryDelay.Of(Settings, Number, message.Position, message.Failures);
+        long delay = delayMs ?? RetryDelay.Of(Settings, Id, message.Position, message.Failures);
         if (delay > 0)
         {
             Hold(message, Holder.Delayed, engine.NowMs + delay);
@@ -155,7 +155,7 @@ internal sealed partial class ModelQueue
     }
 
     private bool IsInUse => HeldBy(Holder.DeadLetter).Any() || (Settings.Type == QueueType.Classic ? Subscribers > 0
-        : Consumers.Count > 0 || Messages.Exists(message => Holder.IsTake(message.Holder)));
+        : Consumers.Count > 0 || Messages.Exists(message => Holder.IsReceive(message.Holder)));
 
     /// <summary>The earliest time at which something is due.</summary>
     public long WakeMs => new[]
@@ -194,7 +194,7 @@ internal sealed partial class ModelQueue
 
     private void EndHold(ModelMessage message)
     {
-        UsedMs = Holder.IsTake(message.Holder) ? engine.NowMs : UsedMs;
+        UsedMs = Holder.IsReceive(message.Holder) ? engine.NowMs : UsedMs;
         switch (message.Holder)
         {
             case Holder.Retried:

@@ -7,12 +7,12 @@ namespace RaftMQ.Simulation.Model;
 /// One queue. Each rule of the README of the engine is a query over its messages and consumers.
 /// This part hands messages out.
 /// </summary>
-internal sealed partial class ModelQueue(ModelEngine engine, uint number, DeclareQueue declaration, ulong owner)
+internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQueue declaration, ulong owner)
 {
     /// <summary>How many messages have left a quorum queue for the first time, since the last purge.</summary>
     private int _newDepartures;
 
-    public uint Number { get; } = number;
+    public uint Id { get; } = id;
 
     public QueueName Name { get; } = declaration.Queue;
 
@@ -43,7 +43,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     /// The consumers of the highest priority first, then by their first credit, and the oldest of these first.
     /// </summary>
     public IEnumerable<ModelConsumer> InOrder => Consumers
-        .OrderByDescending(consumer => consumer.Priority).ThenByDescending(consumer => consumer.FirstCredit)
+        .OrderByDescending(consumer => consumer.Priority).ThenByDescending(consumer => consumer.FirstPrefetch)
         .ThenBy(consumer => consumer.Since);
 
     private IEnumerable<ModelMessage> Ready => Messages.Where(message => message.Holder == 0);
@@ -80,13 +80,13 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
             }
 
             ModelMessage[] byAge = [.. new[] { first!, normal }.OrderBy(message => Position.SequenceOf(message.Position))];
-            return Array.Find(byAge, message => message.HandOuts > 0) ?? (_newDepartures % 3 == 2 ? byAge[0] : first);
+            return Array.Find(byAge, message => message.DeliveryCount > 0) ?? (_newDepartures % 3 == 2 ? byAge[0] : first);
         }
     }
 
     /// <summary>Whether it has to give up ready messages.</summary>
     private bool IsOverfull => !Rejects && Ready.Any() && !IsWithinLimits(Counted)
-        && !(Settings.Type == QueueType.Quorum && Settings.SingleActiveConsumer && _singleActive?.Credit == 0);
+        && !(Settings.Type == QueueType.Quorum && Settings.SingleActiveConsumer && _singleActive?.Prefetch == 0);
 
     private bool HasTooManyParked => HeldBy(Holder.Parked).Count() > Settings.MaxParked
         || (!IsNative && !IsWithinLimits(HeldBy(Holder.Parked)));
@@ -100,7 +100,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
 
     /// <summary>A message leaves its place. That counts for the turns of the priorities.</summary>
     public void Depart(ModelMessage message) =>
-        _newDepartures += Settings.Type == QueueType.Quorum && message is { Holder: 0, HandOuts: 0 } ? 1 : 0;
+        _newDepartures += Settings.Type == QueueType.Quorum && message is { Holder: 0, DeliveryCount: 0 } ? 1 : 0;
 
     public void Drop(ModelMessage message)
     {
@@ -165,12 +165,12 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         }
         else if (Isolated.Any() && Next(idle: true) is { } idle)
         {
-            HandOut(Isolated.First(), idle, isAlone: true);
+            Deliver(Isolated.First(), idle, isAlone: true);
         }
         else if (Ready.Any() && Next(idle: false) is { } free
             && !(Settings.Type == QueueType.Classic && IsOverfull && Head!.IsRedelivered))
         {
-            HandOut(Head!, free, isAlone: false);
+            Deliver(Head!, free, isAlone: false);
         }
         else if (IsOverfull)
         {
@@ -195,30 +195,30 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
     }
 
     /// <summary>Hands out messages to a take. Returns how many.</summary>
-    public int HandOut(Take take, ulong holder)
+    public int Deliver(Receive receive, ulong holder)
     {
-        long untilMs = take.LeaseMs > 0 ? engine.NowMs + take.LeaseMs
-            : take.RemoveAtDeadline ? engine.NowMs + engine.Limits.IdempotencyKeyWindowMs : long.MaxValue;
-        var taken = new List<ModelMessage>();
-        int work = engine.Limits.WorkPerRequest + take.MaxMessages;
-        for (; work > 0 && taken.Count < take.MaxMessages; work--)
+        long untilMs = receive.LeaseMs > 0 ? engine.NowMs + receive.LeaseMs
+            : receive.RemoveAtDeadline ? engine.NowMs + engine.Limits.IdempotencyKeyWindowMs : long.MaxValue;
+        var received = new List<ModelMessage>();
+        int work = engine.Limits.WorkPerRequest + receive.MaxMessages;
+        for (; work > 0 && received.Count < receive.MaxMessages; work--)
         {
-            bool isAlone = taken.Count == 0 && Isolated.Any();
+            bool isAlone = received.Count == 0 && Isolated.Any();
             ModelMessage? next = isAlone ? Isolated.First() : Head;
-            long bytes = taken.Sum(message => message.Length) + (next?.Length ?? 0);
-            if (next is null || (taken.Count > 0 && take.MaxBytes > 0 && bytes > take.MaxBytes))
+            long bytes = received.Sum(message => message.Length) + (next?.Length ?? 0);
+            if (next is null || (received.Count > 0 && receive.MaxBytes > 0 && bytes > receive.MaxBytes))
             {
-                return taken.Count;
+                return received.Count;
             }
 
-            if (HandOut(next, holder, untilMs, isAlone, take.RemoveAtDeadline))
+            if (Deliver(next, holder, untilMs, isAlone, receive.RemoveAtDeadline))
             {
-                taken.Add(next);
+                received.Add(next);
             }
 
             if (next.IsAlone)
             {
-                return taken.Count;
+                return received.Count;
             }
         }
 
@@ -227,7 +227,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
             engine.DeadLetters.Die(this, head, DeathReason.Expired);
         }
 
-        return taken.Count;
+        return received.Count;
     }
 
     private bool IsWithinLimits(IEnumerable<ModelMessage> messages) =>
@@ -246,15 +246,15 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         Drop(oldest);
     }
 
-    private void HandOut(ModelMessage message, ModelConsumer consumer, bool isAlone)
+    private void Deliver(ModelMessage message, ModelConsumer consumer, bool isAlone)
     {
-        if (HandOut(message, consumer.Id, long.MaxValue, isAlone, isRemovedAtDeadline: false))
+        if (Deliver(message, consumer.Id, long.MaxValue, isAlone, isRemovedAtDeadline: false))
         {
             OnServed(consumer);
         }
     }
 
-    private bool HandOut(ModelMessage message, ulong holder, long untilMs, bool isAlone, bool isRemovedAtDeadline)
+    private bool Deliver(ModelMessage message, ulong holder, long untilMs, bool isAlone, bool isRemovedAtDeadline)
     {
         if (IsExpired(message) || (message.IsRedelivered && CannotWait(message)))
         {
@@ -263,10 +263,10 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint number, Declar
         }
 
         Depart(message);
-        message.HandOuts++;
+        message.DeliveryCount++;
         (message.Holder, message.UntilMs) = (holder, untilMs);
         (message.IsAlone, message.IsRemovedAtDeadline, message.IsReceiptClosed) = (isAlone, isRemovedAtDeadline, false);
-        engine.Results.Deliveries.Add(new ModelDelivery(Number, message with { UntilMs = 0 }));
+        engine.Results.Deliveries.Add(new ModelDelivery(Id, message with { UntilMs = 0 }));
         return true;
     }
 

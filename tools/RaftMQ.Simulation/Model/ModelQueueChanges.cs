@@ -61,7 +61,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         queue.UsedMs = engine.NowMs;
         engine.MarkChanged(queue);
-        return new RequestResult { Declared = new(queue.Number, isNew) };
+        return new RequestResult { Declared = new(queue.Id, isNew) };
     }
 
     public RequestResult Do(ChangeQueue change)
@@ -78,7 +78,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
         queue.UsedMs = change.Changes.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);
-        return new RequestResult { Declared = new(queue.Number, IsNew: false) };
+        return new RequestResult { Declared = new(queue.Id, IsNew: false) };
     }
 
     public RequestResult Do(DeleteQueue delete)
@@ -96,13 +96,13 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         int count = delete.IgnoresDelivered ? queue!.Waiting.Count() : queue!.Messages.Count;
         Delete(queue);
-        return new RequestResult { QueueDeleted = new(queue.Number, count) };
+        return new RequestResult { QueueDeleted = new(queue.Id, count) };
     }
 
     public RequestResult Do(PurgeQueue purge)
     {
         (ModelQueue? queue, Refusal refusal) = engine.Find(purge.Queue, purge.Session);
-        if (refusal != Refusal.None || (purge.Number != 0 && purge.Number != queue!.Number))
+        if (refusal != Refusal.None || (purge.QueueId != 0 && purge.QueueId != queue!.Id))
         {
             return refusal == Refusal.None ? new RequestResult { Purged = default } : new RequestResult { Refusal = refusal };
         }
@@ -110,13 +110,13 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         ulong below = purge.Below == 0 ? queue!.NextSequence : purge.Below;
         (int count, bool isMoreLeft) = queue!.Purge(below, purge.IncludesParked);
         engine.MarkChanged(queue);
-        return new RequestResult { Purged = new(queue.Number, count, isMoreLeft ? below : 0) };
+        return new RequestResult { Purged = new(queue.Id, count, isMoreLeft ? below : 0) };
     }
 
     public RequestResult Do(RedriveQueue redrive)
     {
         (ModelQueue? queue, Refusal refusal) = engine.Find(redrive.Queue, redrive.Session);
-        if (refusal != Refusal.None || (redrive.Number != 0 && redrive.Number != queue!.Number))
+        if (refusal != Refusal.None || (redrive.QueueId != 0 && redrive.QueueId != queue!.Id))
         {
             return refusal == Refusal.None ? new RequestResult { Purged = default } : new RequestResult { Refusal = refusal };
         }
@@ -126,7 +126,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         (int count, ulong next) = redrive.ToSource
             ? queue!.RedriveToSource(redrive.From, below)
             : queue!.Redrive(redrive.From, below);
-        return new RequestResult { Purged = new(queue.Number, count, next == 0 ? 0 : below, next) };
+        return new RequestResult { Purged = new(queue.Id, count, next == 0 ? 0 : below, next) };
     }
 
     /// <summary>Deletes a queue with all that is in it.</summary>
@@ -139,7 +139,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
 
         engine.Record("deletes");
         engine.Results.EndedConsumers.AddRange(queue.InOrder.Where(consumer => consumer.IsActive)
-            .Select(consumer => new ConsumerEnd(consumer.Id, queue.Number)));
+            .Select(consumer => new ConsumerEnd(consumer.Id, queue.Id)));
         Deleted = new QueueCounters(
             Deleted.Published + queue.Counters.Published,
             Deleted.Accepted + queue.Counters.Accepted,
@@ -149,12 +149,12 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             Deleted.Dropped + queue.Counters.Dropped,
             Deleted.Moved + queue.Counters.Moved);
         engine.Exchanges.RemoveBindingsTo(queue);
-        engine.Publishing.Ids.RemoveAll($"{queue.Number} ");
+        engine.Publishing.Ids.RemoveAll($"{queue.Id} ");
         if (queue.Messages.Exists(message => message.IsShared))
         {
             engine.Record("leaves remains");
             Remains = [.. Remains.Concat(queue.Messages.Select(message => (Queue: queue, message)))
-                .OrderBy(each => each.Queue.Number)];
+                .OrderBy(each => each.Queue.Id)];
         }
 
         queue.Messages.Clear();

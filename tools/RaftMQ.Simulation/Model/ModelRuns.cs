@@ -14,9 +14,9 @@ internal sealed class ModelRuns(ModelEngine engine)
     public List<RunInfo> All { get; } = [];
 
     /// <summary>Counts a batch if it is the next one of a live run.</summary>
-    public bool TryAdvance(uint number, ulong batch)
+    public bool TryAdvance(uint id, ulong batch)
     {
-        int run = All.FindIndex(run => run.Number == number && !run.HasEnded && run.LastBatch + 1 == batch);
+        int run = All.FindIndex(run => run.Id == id && !run.HasEnded && run.LastBatch + 1 == batch);
         if (run >= 0)
         {
             All[run] = All[run] with { LastBatch = batch };
@@ -26,16 +26,16 @@ internal sealed class ModelRuns(ModelEngine engine)
     }
 
     /// <summary>Uses up the numbers of the batches that may be in flight.</summary>
-    public void Cut(uint number)
+    public void Cut(uint id)
     {
-        int run = All.FindIndex(run => run.Number == number);
+        int run = All.FindIndex(run => run.Id == id);
         All[run] = All[run] with { LastBatch = All[run].LastBatch + Batch.MaxInFlight };
     }
 
     public RequestResult Do(OpenRun open)
     {
         int last = All.FindIndex(run => run.Node == open.Node);
-        if ((last < 0 ? 0 : All[last].Number) != open.Former)
+        if ((last < 0 ? 0 : All[last].Id) != open.Former)
         {
             return new RequestResult { Refusal = Refusal.NotLastRun };
         }
@@ -48,7 +48,7 @@ internal sealed class ModelRuns(ModelEngine engine)
 
     public RequestResult Do(EndRun end)
     {
-        int run = All.FindIndex(run => run.Number == end.Run && !run.HasEnded);
+        int run = All.FindIndex(run => run.Id == end.Run && !run.HasEnded);
         if (run >= 0)
         {
             All[run] = All[run] with { HasEnded = true };

@@ -19,16 +19,16 @@ internal sealed class ModelTime(ModelEngine engine)
 
     private ModelQueue? NextDue(uint host) => engine.Queues
         .Where(queue => queue.Name.VirtualHost == host && queue.WakeMs <= engine.NowMs)
-        .OrderBy(queue => queue.WakeMs).ThenBy(queue => queue.Number).FirstOrDefault();
+        .OrderBy(queue => queue.WakeMs).ThenBy(queue => queue.Id).FirstOrDefault();
 
     /// <summary>The next queue with work after the one that was served last, round and round.</summary>
     private ModelQueue? NextWithWork(uint host) => engine.Queues.Where(queue => queue.Name.VirtualHost == host && queue.HasWork)
-        .OrderBy(queue => queue.Number <= _lastServed.GetValueOrDefault(host)).ThenBy(queue => queue.Number).FirstOrDefault();
+        .OrderBy(queue => queue.Id <= _lastServed.GetValueOrDefault(host)).ThenBy(queue => queue.Id).FirstOrDefault();
 
     private void Share(Func<uint, bool> hasSomething, Action<uint, int> run)
     {
         int half = engine.Limits.WorkPerAdvance / 2;
-        uint[] hosts = [.. engine.Exchanges.VirtualHosts.Select(host => host.Number).Where(hasSomething)];
+        uint[] hosts = [.. engine.Exchanges.VirtualHosts.Select(host => host.Id).Where(hasSomething)];
         foreach (uint host in hosts.Select((_, i) => hosts[(engine.NowMs + i) % hosts.Length]).Take(half))
         {
             run(host, Math.Max(1, half / hosts.Length));
@@ -55,7 +55,7 @@ internal sealed class ModelTime(ModelEngine engine)
     {
         while (work > 0 && NextWithWork(host) is { } next)
         {
-            _lastServed[host] = next.Number;
+            _lastServed[host] = next.Id;
             for (int turn = engine.Limits.WorkPerTurn; turn > 0 && work > 0 && next.HasWork; turn--)
             {
                 next.Serve();
@@ -67,7 +67,7 @@ internal sealed class ModelTime(ModelEngine engine)
     private void CleanUp()
     {
         int work = engine.Limits.WorkPerAdvance / 2;
-        foreach (uint host in engine.Exchanges.VirtualHosts.FindAll(host => host.IsDeleted).Select(host => host.Number))
+        foreach (uint host in engine.Exchanges.VirtualHosts.FindAll(host => host.IsDeleted).Select(host => host.Id))
         {
             work = engine.Exchanges.RemoveContents(host, work);
         }

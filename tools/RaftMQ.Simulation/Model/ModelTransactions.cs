@@ -1,3 +1,4 @@
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
@@ -43,7 +44,7 @@ internal sealed class ModelTransactions(ModelEngine engine)
         for (int i = 0; i < transaction.Settles.Count; i++)
         {
             Settle settle = transaction.Settles[i];
-            ModelQueue? queue = engine.Queues.Find(queue => queue.Number == settle.Queue);
+            ModelQueue? queue = engine.Queues.Find(queue => queue.Id == settle.Queue);
             if (queue is null && transaction.SkipsDeletedQueues)
             {
                 continue;

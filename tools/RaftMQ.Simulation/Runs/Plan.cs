@@ -231,7 +231,7 @@ internal sealed class Plan
     }
 
     /// <summary>
-    /// If request keys expire soon, a late repetition may rightly be carried out twice. So such
+    /// If request keys expire soon, a late repetition may rightly be executed twice. So such
     /// runs have no faults that delay requests for longer than the window.
     /// </summary>
     private void Settle()

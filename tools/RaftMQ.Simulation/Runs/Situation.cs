@@ -184,7 +184,7 @@ public enum Situation
     /// One entry ended a lease and gave the message to a consumer. The accept of the first holder
     /// was refused.
     /// </summary>
-    LateAcceptAfterHandOut,
+    LateAcceptAfterRedelivery,
 
     /// <summary>
     /// A message was released. Another node sent an extend or accept with the same receipt, which

@@ -48,7 +48,7 @@ internal readonly record struct TraceFact(long At, int Node, TraceKind Kind, lon
         TraceKind.Loaded => ("first", "entries", "", ""),
         TraceKind.Space => ("space", "", "", ""),
         TraceKind.Ask => ("op", "kind", "client", ""),
-        TraceKind.Answer => ("op", "ending", "outcome", "index"),
+        TraceKind.Response => ("op", "ending", "outcome", "index"),
         TraceKind.GiveUp => ("op", "", "client", ""),
         TraceKind.Role => ("role", "term", "last", ""),
         TraceKind.Commit => ("index", "term", "applied", ""),

@@ -36,7 +36,7 @@ internal enum TraceKind : byte
     Loaded,
     Space,
     Ask,
-    Answer,
+    Response,
     GiveUp,
     Role,
     Commit,

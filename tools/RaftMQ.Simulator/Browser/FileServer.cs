@@ -32,7 +32,7 @@ internal sealed class FileServer : IDisposable
                 return;
             }
 
-            Answer(_listener.EndGetContext(request));
+            Respond(_listener.EndGetContext(request));
         }
     }
 
@@ -45,7 +45,7 @@ internal sealed class FileServer : IDisposable
         return ((IPEndPoint)probe.LocalEndpoint).Port;
     }
 
-    private void Answer(HttpListenerContext context)
+    private void Respond(HttpListenerContext context)
     {
         HttpListenerResponse response = context.Response;
         string? file = _files.GetValueOrDefault(context.Request.Url!.AbsolutePath);

@@ -67,8 +67,8 @@ internal sealed class CommandLine(
 
     private int Simulate(ParseResult parsed)
     {
-        Option<bool>[] forOneRun = [_options.Trace, _options.Shrink, _options.Open];
-        Option<bool>[] asked = [.. forOneRun.Where(option => parsed.GetValue(option))];
+        Option<bool>[] forOneSeed = [_options.Trace, _options.Shrink, _options.Open];
+        Option<bool>[] asked = [.. forOneSeed.Where(option => parsed.GetValue(option))];
         if (asked.Length == 0)
         {
             return new SimulateAction(make, digestsElsewhere, output, errors, stop, _options).Run(parsed);

@@ -89,16 +89,16 @@ internal sealed class SimulateAction(
             return summary;
         }
 
-        (int compared, IReadOnlyList<string> different) = DoubleRuns.Compare(
+        (int compared, IReadOnlyList<string> different) = RepeatedSimulations.Compare(
             plan, runner.Totals, count, digestsElsewhere, stop.Token);
-        return summary with { DoubleRuns = compared, DifferentRuns = different };
+        return summary with { RepeatedSimulations = compared, DifferentRuns = different };
     }
 
     private int PrintDigests(Plan plan, Runner runner)
     {
         for (int i = 0; i < plan.Runs.Count && runner.Totals.DigestAt(i) is { } digest; i++)
         {
-            output.WriteLine(DoubleRuns.Line(plan.Runs[i].Seed, digest));
+            output.WriteLine(RepeatedSimulations.Line(plan.Runs[i].Seed, digest));
         }
 
         return stop.Token.IsCancellationRequested ? ExitCode.Interrupted : ExitCode.Success;

@@ -69,7 +69,7 @@ internal static class SituationMinimums
         new(Situation.VersionRaised, "cluster version raised", Usual),
         new(Situation.VersionRefused, "cluster version refused by an older program", Usual),
         new(Situation.LateAcceptDone, "accepted after the lease had ended", Usual),
-        new(Situation.LateAcceptAfterHandOut, "accept after expiry and hand-out at once", Usual),
+        new(Situation.LateAcceptAfterRedelivery, "accept after expiry and delivery at once", Usual),
         new(Situation.ReleasedReceiptRefused, "released receipt refused on another node", Usual),
         new(Situation.GapAfterFailover, "batch overtook one of an earlier term", Usual),
         new(Situation.SettleOfEndedRun, "acknowledgement of an ended run refused", Usual),

@@ -51,7 +51,7 @@ internal sealed class JsonFile
         ["topicsSkippedByWgl"] = summary.Figures.SkippedByWgl,
         ["checks"] = summary.Figures.Checks,
         ["heap"] = new JsonArray([OfHeap(summary.FirstHeap), OfHeap(summary.LastHeap)]),
-        ["repeatedInSecondProcess"] = summary.DoubleRuns,
+        ["repeatedInSecondProcess"] = summary.RepeatedSimulations,
         ["differentRuns"] = new JsonArray([.. summary.DifferentRuns.Select(text => JsonValue.Create(text))]),
         ["minimumsChecked"] = summary.ChecksCoverage,
         ["missedMinimums"] = new JsonArray([.. summary.MissedMinimums.Select(text => JsonValue.Create(text))]),
@@ -65,7 +65,7 @@ internal sealed class JsonFile
     {
         ["name"] = minimum.Name,
         ["times"] = figures.Times[(int)minimum.Situation],
-        ["seeds"] = figures.RunsThatReached[(int)minimum.Situation],
+        ["seeds"] = figures.SeedsThatReached[(int)minimum.Situation],
         ["share"] = figures.ShareOf(minimum.Situation),
         ["minimum"] = minimum.Share,
     };

@@ -35,7 +35,7 @@ internal sealed record Summary
     public required bool Interrupted { get; init; }
 
     /// <summary>The runs that had not ended by then.</summary>
-    public IReadOnlyList<RunUnderWay> Abandoned { get; init; } = [];
+    public IReadOnlyList<ActiveSimulation> Abandoned { get; init; } = [];
 
     /// <summary>Whether the minimums of the situations are checked.</summary>
     public bool ChecksCoverage { get; init; }
@@ -43,7 +43,7 @@ internal sealed record Summary
     /// <summary>
     /// How many runs were compared with a second process; null if this was not asked for.
     /// </summary>
-    public int? DoubleRuns { get; init; }
+    public int? RepeatedSimulations { get; init; }
 
     /// <summary>The runs with different results.</summary>
     public IReadOnlyList<string> DifferentRuns { get; init; } = [];

@@ -31,7 +31,7 @@ internal static class Table
             Row(output, "KiB in use at the end", $"{last.Bytes / 1024:N0}", $"{before}");
         }
 
-        if (summary.DoubleRuns is { } compared)
+        if (summary.RepeatedSimulations is { } compared)
         {
             Row(output, "repeated in a second process", $"{compared:N0}", $"{summary.DifferentRuns.Count} of them differ");
         }
@@ -52,7 +52,7 @@ internal static class Table
             int i = (int)minimum.Situation;
             output.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"  {minimum.Name,-44} {figures.Times[i],12:N0} {figures.RunsThatReached[i],9:N0} {100 * share,6:0.0} % "
+                $"  {minimum.Name,-44} {figures.Times[i],12:N0} {figures.SeedsThatReached[i],9:N0} {100 * share,6:0.0} % "
                 + $"{100 * minimum.Share,6:0.0} %{mark}"));
         }
 
@@ -71,7 +71,7 @@ internal static class Table
             output.WriteLine($"REACHED TOO RARELY  {missed}");
         }
 
-        foreach (RunUnderWay run in summary.Abandoned)
+        foreach (ActiveSimulation run in summary.Abandoned)
         {
             output.WriteLine(
                 FormattableString.Invariant(

@@ -7,7 +7,7 @@ namespace RaftMQ.Simulator.Runs;
 internal static class Attempt
 {
     /// <summary>The name of the invariant that a run with an exception has broken.</summary>
-    public const string Defect = "defect";
+    public const string InternalError = "defect";
 
     public static SimulationResult Make(Func<SimulationOptions, SimulationResult> make, SimulationOptions options)
     {
@@ -26,7 +26,7 @@ internal static class Attempt
                 Checks = 0,
                 Reached = [],
                 TraceHash = 0,
-                Failure = new Finding(Defect, $"{e.GetType().Name}: {e.Message}"),
+                Failure = new Finding(InternalError, $"{e.GetType().Name}: {e.Message}"),
                 LastLines = (e.StackTrace ?? string.Empty).Split('\n', StringSplitOptions.RemoveEmptyEntries),
             };
         }

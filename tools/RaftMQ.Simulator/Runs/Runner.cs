@@ -24,7 +24,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     private readonly long _began = Stopwatch.GetTimestamp();
     private long _busyTicks;
     private int _nextPlace;
-    private RunUnderWay?[] _underWay = [];
+    private ActiveSimulation?[] _underWay = [];
 
     /// <summary>How many runs are made at the same time.</summary>
     public int Workers { get; init; } = 1;
@@ -46,7 +46,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     public TimeSpan Busy => Stopwatch.GetElapsedTime(0, Volatile.Read(ref _busyTicks));
 
     /// <summary>The runs that had not ended after a request to stop.</summary>
-    public IReadOnlyList<RunUnderWay> Abandoned { get; private set; } = [];
+    public IReadOnlyList<ActiveSimulation> Abandoned { get; private set; } = [];
 
     /// <summary>The memory in use after the first runs; null if it was not measured.</summary>
     public Heap? FirstHeap { get; private set; }
@@ -73,7 +73,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     private bool Make(int first, int end, CancellationToken stop, Action<Runner> progress)
     {
         _nextPlace = first;
-        _underWay = new RunUnderWay?[Workers];
+        _underWay = new ActiveSimulation?[Workers];
         Thread[] threads =
             [.. Enumerable.Range(0, Workers)
             .Select(worker => new Thread(() => Work(worker, end, stop)) { IsBackground = true, Name = $"worker-{worker + 1}" })];
@@ -91,7 +91,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
                 if (stop.IsCancellationRequested
                     && Stopwatch.GetElapsedTime(askedToStop ??= Stopwatch.GetTimestamp()) > StopTimeout)
                 {
-                    Abandoned = [.. _underWay.OfType<RunUnderWay>()];
+                    Abandoned = [.. _underWay.OfType<ActiveSimulation>()];
                     return false;
                 }
             }
@@ -112,7 +112,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
 
             SimulationOptions options = plan[place];
             long began = Stopwatch.GetTimestamp();
-            Volatile.Write(ref _underWay[worker], new RunUnderWay(options.Seed, began));
+            Volatile.Write(ref _underWay[worker], new ActiveSimulation(options.Seed, began));
             SimulationResult result = Attempt.Make(make, options);
             Interlocked.Add(ref _busyTicks, Stopwatch.GetTimestamp() - began);
             Totals.Add(place, options, result);
@@ -124,7 +124,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
 /// <summary>A run that has not ended.</summary>
 /// <param name="Seed">Its seed.</param>
 /// <param name="Began">Its start, as a timestamp of the stopwatch.</param>
-internal sealed record RunUnderWay(ulong Seed, long Began)
+internal sealed record ActiveSimulation(ulong Seed, long Began)
 {
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(Began);
 }

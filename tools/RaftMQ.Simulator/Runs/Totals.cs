@@ -16,7 +16,7 @@ internal sealed class Totals
     private readonly SortedDictionary<int, Failure> _failures = [];
     private readonly SortedDictionary<int, ulong> _digests = [];
     private readonly long[] _times = new long[Enum.GetValues<Situation>().Length];
-    private readonly int[] _runsThatReached = new int[Enum.GetValues<Situation>().Length];
+    private readonly int[] _seedsThatReached = new int[Enum.GetValues<Situation>().Length];
     private Figures _sums = Figures.None;
 
     /// <summary>Adds a run.</summary>
@@ -43,7 +43,7 @@ internal sealed class Totals
             for (int i = 0; i < result.Reached.Count; i++)
             {
                 _times[i] += result.Reached[i];
-                _runsThatReached[i] += result.Reached[i] > 0 ? 1 : 0;
+                _seedsThatReached[i] += result.Reached[i] > 0 ? 1 : 0;
             }
 
             if (result.Failure is { } finding)
@@ -66,7 +66,7 @@ internal sealed class Totals
                 return _sums with
                 {
                     Times = [.. _times],
-                    RunsThatReached = [.. _runsThatReached],
+                    SeedsThatReached = [.. _seedsThatReached],
                     Failures = [.. _failures.Values],
                 };
             }
@@ -100,11 +100,11 @@ internal sealed class Totals
 /// <param name="Checks">How many checks of invariants there were.</param>
 /// <param name="TraceHash">A hash of all traces.</param>
 /// <param name="Times">How often each <see cref="Situation"/> was reached.</param>
-/// <param name="RunsThatReached">How many runs reached it.</param>
+/// <param name="SeedsThatReached">How many runs reached it.</param>
 /// <param name="Failures">The first failures, in the order of the plan.</param>
 internal sealed record Figures(
     int Runs, int Failed, long Events, long Operations, long Messages, long Checks, ulong TraceHash, ImmutableArray<long> Times,
-    ImmutableArray<int> RunsThatReached,
+    ImmutableArray<int> SeedsThatReached,
     ImmutableArray<Failure> Failures)
 {
     public static readonly Figures None = new(0, 0, 0, 0, 0, 0, 0, [], [], []);
@@ -118,5 +118,5 @@ internal sealed record Figures(
     public double OperationsPerThousand => Events == 0 ? 0 : 1_000.0 * Operations / Events;
 
     /// <summary>The share of the runs that reached a situation.</summary>
-    public double ShareOf(Situation situation) => Runs == 0 ? 0 : (double)RunsThatReached[(int)situation] / Runs;
+    public double ShareOf(Situation situation) => Runs == 0 ? 0 : (double)SeedsThatReached[(int)situation] / Runs;
 }

@@ -164,5 +164,5 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
 
     private static ProblemException TooLarge(int maxBytes) => new(new Problem(
         Reason.BodyTooLarge,
-        $"at most {maxBytes} bytes are taken (as many as a message of limits.maxMessageBytes may need)"));
+        $"at most {maxBytes} bytes are accepted (as many as a message of limits.maxMessageBytes may need)"));
 }

@@ -72,14 +72,14 @@ public sealed partial class ChangedRequestTests
     {
         await using MemoryPort port = await MemoryPort.StartAsync(Access);
 
-        string answer = await port.ExchangeAsync(
+        string response = await port.ExchangeAsync(
             Encoding.ASCII.GetBytes($"{line} HTTP/1.1\r\nHost: test\r\nAuthorization: {Guest}\r\n{rest}"));
 
         port.Errors.ShouldBeEmpty();
 
         // While a request is slow, the node probes a half-closed connection with the bytes before the status.
-        bool isOnlyProbe = "HTTP/1.1 ".StartsWith(answer, StringComparison.Ordinal);
-        (isOnlyProbe ? "" : answer[..Math.Min(answer.Length, 12)]).ShouldBe(begins);
+        bool isOnlyProbe = "HTTP/1.1 ".StartsWith(response, StringComparison.Ordinal);
+        (isOnlyProbe ? "" : response[..Math.Min(response.Length, 12)]).ShouldBe(begins);
     }
 
     [Theory]
@@ -89,12 +89,12 @@ public sealed partial class ChangedRequestTests
     {
         await using MemoryPort port = await MemoryPort.StartAsync(Access);
 
-        string answer = await port.ExchangeAsync(Encoding.Latin1.GetBytes(
+        string response = await port.ExchangeAsync(Encoding.Latin1.GetBytes(
             $"{line} HTTP/1.1\r\nHost: test\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{{}}\r\n0\r\nname: \u0085\r\n\r\n"));
         await port.ExchangeAsync("GET /status HTTP/1.1\r\nHost: test\r\n\r\n"u8.ToArray());
 
         port.Errors.ShouldBeEmpty();
-        answer.ShouldNotStartWith("HTTP/1.1 500");
+        response.ShouldNotStartWith("HTTP/1.1 500");
     }
 
     private async Task SendAsync(int inputs, int seed)
@@ -106,7 +106,7 @@ public sealed partial class ChangedRequestTests
             await using MemoryPort port = await MemoryPort.StartAsync(Access);
             await SendAsync(port, Math.Min(InputsPerNode, inputs - sent), random);
             port.Connections.Count.ShouldBe(0);
-            port.Node.TakenBytes.ShouldBe(0);
+            port.Node.ReceivedBytes.ShouldBe(0);
             routes = port.Routes.Length;
         }
 
@@ -135,8 +135,8 @@ public sealed partial class ChangedRequestTests
             int chosen = choices[random.Next(choices.Length)];
             (string path, string[] bodies) = samples[chosen];
             string body = bodies[random.Next(bodies.Length)].Replace(SampleRequests.Receipt, _receipt);
-            string answer = await ExchangeAsync(port, changes.Of(port.Routes[chosen].Method, path, body));
-            string status = answer.Length < 12 ? "no answer" : answer[9..12];
+            string response = await ExchangeAsync(port, changes.Of(port.Routes[chosen].Method, path, body));
+            string status = response.Length < 12 ? "no answer" : response[9..12];
             _statuses[status] = _statuses.GetValueOrDefault(status) + 1;
             if (status[0] == '2')
             {
@@ -150,9 +150,9 @@ public sealed partial class ChangedRequestTests
         port.Node.Advance(10_000);
         foreach ((string line, string body) in Setup)
         {
-            string answer = await ExchangeAsync(
+            string response = await ExchangeAsync(
                 port, RawRequest.Bytes(line, Encoding.UTF8.GetBytes(body), "Content-Type: application/json"));
-            Match secret = ReceiptOrToken().Match(answer);
+            Match secret = ReceiptOrToken().Match(response);
             _receipt = secret.Groups[1].Value == "receipt" ? secret.Groups[2].Value : _receipt;
             _credentials[^1] = secret.Groups[1].Value == "token" ? "Bearer " + secret.Groups[2].Value : _credentials[^1];
         }

@@ -106,9 +106,9 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
         input.Reader.Complete();
         output.Writer.Complete();
         output.Reader.TryRead(out ReadResult read);
-        string answers = Encoding.Latin1.GetString(read.Buffer);
+        string responses = Encoding.Latin1.GetString(read.Buffer);
         output.Reader.Complete();
-        return answers;
+        return responses;
     }
 
     public async ValueTask DisposeAsync()

@@ -14,7 +14,7 @@ export function Banner() {
     if (isPaused) {
         banner = html`<p class="note"><strong>Updates are paused.</strong> ${age}</p>`;
     } else if (error) {
-        const title = error.status ? `${error.message}. ${error.detail}` : `${node} does not answer.`;
+        const title = error.status ? `${error.message}. ${error.detail}` : `${node} does not respond.`;
         banner = html`
             <p class="note critical">
                 <strong>${title}</strong> ${age} The page reconnects by itself. ${others}

@@ -6,7 +6,7 @@ import { Store } from './store.js';
 /** The header Authorization, or null for the guest. `wasRefused`: the node no longer accepts it. */
 export const credentials = new Store({ header: null, wasRefused: false });
 
-/** A refusal, or a request without an answer. The latter has the status 0. */
+/** A refusal, or a request without a response. The latter has the status 0. */
 export class ApiError extends Error {
     constructor(status, title, detail = '') {
         super(title);
@@ -18,7 +18,7 @@ export class ApiError extends Error {
         return this.status === 0 || this.status >= 500;
     }
 
-    /** Whether the request may have been carried out. */
+    /** Whether the request may have been executed. */
     get isOutcomeUnknown() {
         return this.status === 0 || this.status === 502 || this.status === 504;
     }
@@ -70,5 +70,5 @@ export async function send(request, signal) {
 }
 
 function noAnswer() {
-    throw new ApiError(0, 'The node does not answer', `Check that it runs, and that you can reach ${location.host}.`);
+    throw new ApiError(0, 'The node does not respond', `Check that it runs, and that you can reach ${location.host}.`);
 }

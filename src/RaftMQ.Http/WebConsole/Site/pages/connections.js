@@ -77,7 +77,7 @@ export function ConnectionsPage() {
             <${Loaded} resource=${resource}>
                 ${({ connections, unreachable }) => html`
                     ${unreachable.map(node => html`
-                        <p class="note warning">Node ${node} does not answer. Its clients are missing.</p>`)}
+                        <p class="note warning">Node ${node} does not respond. Its clients are missing.</p>`)}
                     <${Table} rows=${connections} rowKey=${each => each.id} columns=${COLUMNS}
                         buttons=${hasRole('operator') && buttonsOf}
                         empty=${search ? `No connection matches "${search}".` : 'No AMQP client is connected.'} />

@@ -6,7 +6,7 @@ namespace RaftMQ.Simulator.Tests;
 /// <summary>
 /// A stub for the simulation. The result follows from the options by a simple rule.
 /// </summary>
-internal static class StubRuns
+internal static class StubSimulations
 {
     public const int OperationsPerThousandEvents = 30;
 

@@ -4,7 +4,7 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Tests.Cluster;
 
 /// <summary>Without faults there are no failures, and clients get answers.</summary>
-public sealed partial class FaultFreeRunTests
+public sealed partial class FaultFreeSimulationTests
 {
     [Fact]
     public void A_run_without_faults_succeeds_for_each_cluster_size()

@@ -11,7 +11,7 @@ namespace RaftMQ.Bench.Commands;
 /// <param name="connections">Requests under way at a time.</param>
 /// <param name="duration">How long each row is measured.</param>
 /// <param name="messages">The size of a large backlog.</param>
-internal sealed class QueuesRun(Report report, int port, int connections, TimeSpan duration, int messages)
+internal sealed class QueuesBenchmark(Report report, int port, int connections, TimeSpan duration, int messages)
 {
     private const string Live = "live";
     private const string Large = "large";

@@ -1,4 +1,6 @@
-namespace RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Queues.Users;
 
 /// <summary>When a <see cref="SetUser"/> is done. The numbers are part of the log format.</summary>
 public enum UserCondition : byte

@@ -6,7 +6,7 @@ using System.Text.Json.Nodes;
 namespace RaftMQ.Http.Management;
 
 /// <summary>Writes the answers of the management API.</summary>
-internal static class ManagementAnswer
+internal static class ManagementResponse
 {
     private const int PieceBytes = 8 * 1024;
     private const string WarningHeader = "RaftMQ-Warning";
@@ -16,16 +16,16 @@ internal static class ManagementAnswer
     private static readonly JsonWriterOptions _readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes an object or a short list.</summary>
-    public static void Write(HttpContext context, JsonNode answer, int status = StatusCodes.Status200OK) =>
-        JsonAnswer.Write(context.Response, status, Encode(answer));
+    public static void Write(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK) =>
+        JsonResponse.Write(context.Response, status, Encode(response));
 
     /// <summary>JSON in UTF-8.</summary>
-    public static ReadOnlySpan<byte> Encode(JsonNode answer)
+    public static ReadOnlySpan<byte> Encode(JsonNode response)
     {
         var body = new ArrayBufferWriter<byte>(256);
         using (var writer = new Utf8JsonWriter(body, _readable))
         {
-            answer.WriteTo(writer);
+            response.WriteTo(writer);
         }
 
         return body.WrittenSpan;

@@ -7,7 +7,7 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Playground.Tests;
 
 /// <summary>What the page shows of a failure. No seed fails, so these tests damage a run.</summary>
-public sealed class FailedRunTests
+public sealed class FailedSimulationTests
 {
     private const long EventsBeforeDamage = 1_000;
 

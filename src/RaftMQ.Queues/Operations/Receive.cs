@@ -13,7 +13,7 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="LeaseMs">How long they are held, in milliseconds. 0 means for as long as a request
 /// key is remembered, if they are removed then, and otherwise for ever, which needs a
 /// <see cref="Consumer"/>.</param>
-public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation<Take>
+public readonly record struct Receive(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation<Receive>
 {
     /// <summary>The most messages of one take.</summary>
     public const int HighestMaxMessages = 1_000;
@@ -44,9 +44,9 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
     public ulong User { get; init; }
 
     /// <inheritdoc/>
-    public OperationKind Kind => OperationKind.Take;
+    public OperationKind Kind => OperationKind.Receive;
 
-    static OperationTraits IOperation<Take>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Received, IsAudited: false);
+    static OperationTraits IOperation<Receive>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Received, IsAudited: false);
 
     bool IOperation.NeedsSpace => false;
 
@@ -58,7 +58,7 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 
-    RequestResult IOperation.Execute(RequestRules rules) => rules.Taking.Execute(this);
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Receiving.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
@@ -75,10 +75,10 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
         }
     }
 
-    static Take IOperation<Take>.Read(ref PayloadReader reader)
+    static Receive IOperation<Receive>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
-        var take = new Take(queue, (int)reader.Number(HighestMaxMessages), 0)
+        var receive = new Receive(queue, (int)reader.Number(HighestMaxMessages), 0)
         {
             MaxBytes = reader.Number(long.MaxValue),
             LeaseMs = reader.Number(EngineLimits.MaxDelayMs),
@@ -86,7 +86,7 @@ public readonly record struct Take(QueueName Queue, int MaxMessages, long LeaseM
             Consumer = reader.SmallNumber(),
             Session = reader.SmallNumber(),
         };
-        reader.Require(take.MaxMessages > 0 && (take.LeaseMs > 0 || take.RemoveAtDeadline || take.Consumer != 0));
-        return take.Consumer == 0 ? take : take with { User = reader.UInt64() };
+        reader.Require(receive.MaxMessages > 0 && (receive.LeaseMs > 0 || receive.RemoveAtDeadline || receive.Consumer != 0));
+        return receive.Consumer == 0 ? receive : receive with { User = reader.UInt64() };
     }
 }

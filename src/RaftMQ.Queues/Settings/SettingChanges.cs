@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Settings;
 
 /// <summary>New values for some settings of a queue. The others stay as they are.</summary>
 public sealed class SettingChanges

@@ -12,7 +12,7 @@ namespace RaftMQ.Bench.Commands;
 /// <param name="duration">The length of each load and of its warm-up.</param>
 /// <param name="kills">How often the leader is killed.</param>
 /// <param name="backlog">How many messages the backlog has.</param>
-internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan duration, int kills, int backlog)
+internal sealed class CompareBenchmark(ComparisonTable table, string data, TimeSpan duration, int kills, int backlog)
 {
     private const int LatencyRounds = 15;
 
@@ -79,7 +79,7 @@ internal sealed class CompareRun(ComparisonTable table, string data, TimeSpan du
 
     private async Task WithClusterAsync(ComparedBroker broker, Func<IBrokerCluster, Task> measure)
     {
-        using RunFolder folder = Interruption.Undo(() => new RunFolder(data));
+        using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(data));
         using IBrokerCluster cluster = await ShowAsync("starting a new cluster", () => broker.Start(folder.Path));
         await measure(cluster);
     }

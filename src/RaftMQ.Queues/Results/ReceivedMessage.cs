@@ -6,11 +6,11 @@ namespace RaftMQ.Queues.Results;
 /// <summary>A message that a take got.</summary>
 /// <param name="Delivery">Which message, and how it was handed out.</param>
 /// <param name="Content">What was published.</param>
-public readonly record struct TakenMessage(Delivery Delivery, MessageContent Content)
+public readonly record struct ReceivedMessage(Delivery Delivery, MessageContent Content)
 {
     /// <summary>The receipt, which settles the message.</summary>
     public Receipt Receipt => ReceiptOf(Delivery);
 
     /// <summary>The receipt that settles a delivery.</summary>
-    public static Receipt ReceiptOf(in Delivery delivery) => new(delivery.Position, delivery.Message.HandOuts);
+    public static Receipt ReceiptOf(in Delivery delivery) => new(delivery.Position, delivery.Message.DeliveryCount);
 }

@@ -3,12 +3,12 @@ using RaftMQ.Simulator.Commands;
 
 namespace RaftMQ.Simulator.Tests;
 
-public sealed class SingleRunTests
+public sealed class SingleSeedTests
 {
     [Fact]
     public void A_trace_ends_with_its_hash()
     {
-        (int exitCode, string output, _) = Session.Run(StubRuns.Passing, "--seed 7 --events 100 --trace");
+        (int exitCode, string output, _) = Session.Run(StubSimulations.Passing, "--seed 7 --events 100 --trace");
 
         exitCode.ShouldBe(0);
         output.Split('\n')[0].ShouldBe("seed 7 begins");
@@ -23,13 +23,13 @@ public sealed class SingleRunTests
     {
         var options = new SimulationOptions { Seed = seed, Events = 100, Profile = Profile.Disks };
 
-        OpenAction.AddressOf(options, StubRuns.FailingAt(7)(options)).ShouldBe(address);
+        OpenAction.AddressOf(options, StubSimulations.FailingAt(7)(options)).ShouldBe(address);
     }
 
     [Fact]
     public void A_trace_of_a_failed_run_ends_with_the_failure()
     {
-        (int exitCode, string output, _) = Session.Run(StubRuns.FailingAt(7), "--seed 7 --trace");
+        (int exitCode, string output, _) = Session.Run(StubSimulations.FailingAt(7), "--seed 7 --trace");
 
         exitCode.ShouldBe(1);
         output.ShouldContain("FAILED  seed 7: I13");
@@ -41,10 +41,10 @@ public sealed class SingleRunTests
         // The failure needs a crash, a partition and 137 events. With fewer than 50 events another
         // invariant is broken, which does not count.
         static SimulationResult MakeRun(SimulationOptions options) =>
-            options.Without.Contains(FaultKind.Crash) || options.Without.Contains(FaultKind.Partition) ? StubRuns.Passing(options)
-            : options.Events >= 137 ? StubRuns.Failing(options)
-            : options.Events < 50 ? StubRuns.Failing(options, "I1")
-            : StubRuns.Passing(options);
+            options.Without.Contains(FaultKind.Crash) || options.Without.Contains(FaultKind.Partition) ? StubSimulations.Passing(options)
+            : options.Events >= 137 ? StubSimulations.Failing(options)
+            : options.Events < 50 ? StubSimulations.Failing(options, "I1")
+            : StubSimulations.Passing(options);
 
         (int exitCode, string output, _) = Session.Run(MakeRun, "--seed 9 --events 20000 --shrink");
 
@@ -62,7 +62,7 @@ public sealed class SingleRunTests
         SimulationResult MakeRun(SimulationOptions options)
         {
             told.Add((options.Events, options.Horizon));
-            return StubRuns.Passing(options);
+            return StubSimulations.Passing(options);
         }
 
         Session.Run(MakeRun, "--seed 9 --events 137 --horizon 20000 --workers 1");
@@ -74,7 +74,7 @@ public sealed class SingleRunTests
     [Fact]
     public void A_run_without_a_failure_cannot_be_shrunk()
     {
-        (int exitCode, string output, _) = Session.Run(StubRuns.Passing, "--seed 9 --shrink");
+        (int exitCode, string output, _) = Session.Run(StubSimulations.Passing, "--seed 9 --shrink");
 
         exitCode.ShouldBe(0);
         output.ShouldBe("seed 9 does not fail with 20,000 events; there is nothing to shrink\n");

@@ -6,7 +6,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Writes error responses: as RFC 9457 says, or in the form of the course API.</summary>
-internal static class ProblemAnswer
+internal static class ProblemWriter
 {
     /// <summary>The media type of RFC 9457.</summary>
     public const string ProblemJson = "application/problem+json";
@@ -21,14 +21,14 @@ internal static class ProblemAnswer
     {
         SetReason(context.Response, problem);
         (byte[] body, string mediaType) = Encode(InVirtualHost(context, problem), IsOfTheCourse(context.Request.Path));
-        JsonAnswer.Write(context.Response, problem.Reason.Status, body, mediaType);
+        JsonResponse.Write(context.Response, problem.Reason.Status, body, mediaType);
     }
 
     /// <summary>Writes the problem of a request whose parts have their own results.</summary>
     public static void WriteWithParts(HttpContext context, Problem problem, Func<ProblemResponse, ProblemResponse> addResults)
     {
         SetReason(context.Response, problem);
-        JsonAnswer.Write(context.Response, problem.Reason.Status, Encode(addResults(BodyOf(context, problem))), ProblemJson);
+        JsonResponse.Write(context.Response, problem.Reason.Status, Encode(addResults(BodyOf(context, problem))), ProblemJson);
     }
 
     public static ProblemResponse BodyOf(HttpContext context, Problem problem) => BodyOf(InVirtualHost(context, problem));
@@ -63,7 +63,7 @@ internal static class ProblemAnswer
 
     /// <summary>Adds the virtual host of the request, because the paths in the advice need its name.</summary>
     private static Problem InVirtualHost(HttpContext context, Problem problem) =>
-        ApiRequest.Of(context).Session?.VirtualHost is { Number: > 0 } host
+        ApiRequest.Of(context).Session?.VirtualHost is { Id: > 0 } host
             ? problem with { VirtualHost = $"{host.Name}" } : problem;
 
     private static bool IsOfTheCourse(PathString path) =>

@@ -1,4 +1,6 @@
-namespace RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Queues;
 
 /// <summary>
 /// What a <see cref="Settle"/> does with its messages. The numbers are part of the log format.

@@ -11,7 +11,7 @@ namespace RaftMQ.Broker.Security;
 /// so a name is cached for a few minutes.
 /// </summary>
 /// <param name="accounts">Reads the state.</param>
-internal sealed class QueueNumbers(KnownAccounts accounts)
+internal sealed class QueueIds(KnownAccounts accounts)
 {
     private const int MaxKept = 100_000;
     private const int KeepMs = 600_000;
@@ -41,28 +41,28 @@ internal sealed class QueueNumbers(KnownAccounts accounts)
         }
 
         Dictionary<uint, QueueName?> names = settles.Select(settle => settle.Queue).Distinct()
-            .ToDictionary(number => number, number => _kept.TryGetValue(number, out QueueName kept) ? kept : (QueueName?)null);
+            .ToDictionary(id => id, id => _kept.TryGetValue(id, out QueueName kept) ? kept : (QueueName?)null);
         if (names.ContainsValue(null))
         {
             names = await ReadAsync([.. names.Keys], cancellation);
         }
 
-        return number => names[number];
+        return id => names[id];
     }
 
-    private async Task<Dictionary<uint, QueueName?>> ReadAsync(uint[] numbers, CancellationToken cancellation)
+    private async Task<Dictionary<uint, QueueName?>> ReadAsync(uint[] ids, CancellationToken cancellation)
     {
         (Dictionary<uint, QueueName?> names, uint next) = await accounts.ReadAsync(
-            state => (numbers.ToDictionary(number => number, state.NameOfQueue), state.NextQueueNumber), cancellation);
-        if (numbers.Any(number => number >= next && names[number] is null))
+            state => (ids.ToDictionary(id => id, state.NameOfQueue), state.NextQueueId), cancellation);
+        if (ids.Any(id => id >= next && names[id] is null))
         {
-            // Somebody else could create this queue before the request is carried out.
+            // Somebody else could create this queue before the request is executed.
             throw new ProblemException(new Problem(Reason.BadReceipt, "its queue has never existed"));
         }
 
-        foreach ((uint number, QueueName? name) in names)
+        foreach ((uint id, QueueName? name) in names)
         {
-            if (name is { } found && _kept.TryAdd(number, found) && _kept.Count > MaxKept)
+            if (name is { } found && _kept.TryAdd(id, found) && _kept.Count > MaxKept)
             {
                 _kept.Clear();
             }

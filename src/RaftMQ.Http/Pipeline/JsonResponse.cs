@@ -6,7 +6,7 @@ using System.Text.Json;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Writes JSON with <c>Content-Length</c>, for the routes that do not return a typed result.</summary>
-internal static class JsonAnswer
+internal static class JsonResponse
 {
     /// <summary>A response may be larger than the buffers of a connection. So it is flushed in pieces of this size.</summary>
     private const int PieceBytes = 8 * 1024;

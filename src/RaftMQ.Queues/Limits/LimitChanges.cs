@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues.Limits;
 
 /// <summary>New values for some limits. The others stay as they are.</summary>
 public sealed class LimitChanges

@@ -1,11 +1,11 @@
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>A new folder for one run, removed at its end.</summary>
-internal sealed class RunFolder : IDisposable
+internal sealed class BenchmarkFolder : IDisposable
 {
     private readonly Lock _removing = new();
 
-    public RunFolder(string under)
+    public BenchmarkFolder(string under)
     {
         Path = Directory.CreateDirectory(System.IO.Path.Combine(under, $"raftmq-bench-{Guid.NewGuid():n}")).FullName;
     }

@@ -10,7 +10,7 @@ namespace RaftMQ.Simulator.Runs;
 /// errors that two runs in one process do not show, for example random hash codes or state left by
 /// earlier runs.
 /// </summary>
-internal static class DoubleRuns
+internal static class RepeatedSimulations
 {
     /// <summary>Compares the results of this process with those of another one.</summary>
     /// <param name="plan">The plan.</param>

@@ -10,15 +10,15 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Consumer">The number of the consumer within the run of the batch.</param>
 /// <param name="Messages">The new credit, 0 to 65,535.</param>
-public readonly record struct Credit(uint Consumer, int Messages) : IOperation<Credit>
+public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperation<SetPrefetch>
 {
     /// <summary>What <see cref="Messages"/> limits.</summary>
-    public CreditMode Mode { get; init; }
+    public PrefetchMode Mode { get; init; }
 
     /// <inheritdoc/>
-    public OperationKind Kind => OperationKind.Credit;
+    public OperationKind Kind => OperationKind.SetPrefetch;
 
-    static OperationTraits IOperation<Credit>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
+    static OperationTraits IOperation<SetPrefetch>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);
 
     bool IOperation.NeedsSpace => false;
 
@@ -40,15 +40,15 @@ public readonly record struct Credit(uint Consumer, int Messages) : IOperation<C
         writer.Byte((byte)Mode);
     }
 
-    static Credit IOperation<Credit>.Read(ref PayloadReader reader) =>
-        new(reader.SmallNumber(), (int)reader.Number(Subscribe.MaxCredit))
+    static SetPrefetch IOperation<SetPrefetch>.Read(ref PayloadReader reader) =>
+        new(reader.SmallNumber(), (int)reader.Number(Subscribe.MaxPrefetch))
         {
-            Mode = (CreditMode)reader.Number((long)CreditMode.More),
+            Mode = (PrefetchMode)reader.Number((long)PrefetchMode.More),
         };
 }
 
 /// <summary>What the credit of a consumer limits. The numbers are part of the log format.</summary>
-public enum CreditMode : byte
+public enum PrefetchMode : byte
 {
     /// <summary>The messages that the consumer holds: a prefetch count.</summary>
     Held = 0,
@@ -59,6 +59,6 @@ public enum CreditMode : byte
     /// </summary>
     Metered = 1,
 
-    /// <summary>Adds to a metered credit, up to <see cref="Subscribe.MaxCredit"/>. Another credit stays as it is.</summary>
+    /// <summary>Adds to a metered credit, up to <see cref="Subscribe.MaxPrefetch"/>. Another credit stays as it is.</summary>
     More = 2,
 }

@@ -1,6 +1,7 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 
-namespace RaftMQ.Queues.Operations;
+namespace RaftMQ.Queues;
 
 /// <summary>
 /// Receipts in their encoded form, so that reading a settle allocates nothing. Each position is
@@ -30,7 +31,7 @@ public readonly struct ReceiptList
         foreach (Receipt receipt in receipts)
         {
             writer.SignedNumber((long)(receipt.Position - last));
-            writer.Number(receipt.HandOut);
+            writer.Number(receipt.DeliveryCount);
             last = receipt.Position;
         }
 
@@ -48,7 +49,7 @@ public readonly struct ReceiptList
         for (int i = 0; i < count && reader.IsValid; i++)
         {
             reader.SignedNumber();
-            reader.Require(reader.Number(Message.MaxHandOuts) > 0);
+            reader.Require(reader.Number(Message.MaxDeliveryCount) > 0);
         }
 
         return new ReceiptList(reader.Since(start), count);
@@ -79,7 +80,7 @@ public readonly struct ReceiptList
 
             _left--;
             ulong position = Current.Position + (ulong)_reader.SignedNumber();
-            Current = new Receipt(position, (int)_reader.Number(Message.MaxHandOuts));
+            Current = new Receipt(position, (int)_reader.Number(Message.MaxDeliveryCount));
             return true;
         }
     }

@@ -7,7 +7,7 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Course;
 
 /// <summary>Writes the responses of the course API, exactly as the assignment defines them.</summary>
-internal static class CourseAnswer
+internal static class CourseResponse
 {
     private const int TopicsInAPiece = 32;
 
@@ -20,12 +20,12 @@ internal static class CourseAnswer
     private static ReadOnlySpan<byte> TopicsEnd => "]}"u8;
 
     /// <summary><c>{"success":true}</c></summary>
-    public static void Done(HttpResponse response, int status) => JsonAnswer.Write(response, status, """{"success":true}"""u8);
+    public static void Done(HttpResponse response, int status) => JsonResponse.Write(response, status, """{"success":true}"""u8);
 
     /// <summary><c>{"success":false}</c>. Clients poll empty topics all the time, so this costs no exception.</summary>
     public static Task EmptyAsync(HttpContext context)
     {
-        ProblemAnswer.Write(context, new Problem(Reason.Empty));
+        ProblemWriter.Write(context, new Problem(Reason.Empty));
         return Task.CompletedTask;
     }
 
@@ -34,9 +34,9 @@ internal static class CourseAnswer
     {
         PipeWriter body = context.Response.BodyWriter;
         int length = MessageBegin.Length + JsonText.EscapedLength(message.Span) + MessageEnd.Length;
-        JsonAnswer.Begin(context.Response, StatusCodes.Status200OK, length);
+        JsonResponse.Begin(context.Response, StatusCodes.Status200OK, length);
         body.Write(MessageBegin);
-        await JsonAnswer.WriteTextAsync(context, message);
+        await JsonResponse.WriteTextAsync(context, message);
         body.Write(MessageEnd);
         await body.FlushAsync(context.RequestAborted);
     }
@@ -47,7 +47,7 @@ internal static class CourseAnswer
         PipeWriter body = context.Response.BodyWriter;
         int names = topics.Sum(topic => JsonText.EscapedLength(topic.Utf8.Span) + "\"\",".Length);
         int length = TopicsBegin.Length + Math.Max(0, names - 1) + TopicsEnd.Length;
-        JsonAnswer.Begin(context.Response, StatusCodes.Status200OK, length);
+        JsonResponse.Begin(context.Response, StatusCodes.Status200OK, length);
         body.Write(TopicsBegin);
         for (int i = 0; i < topics.Count; i++)
         {

@@ -10,7 +10,7 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Http.Messages;
 
 /// <summary>Streams messages to a client. Each method ends when its response is flushed.</summary>
-internal static class MessageAnswer
+internal static class MessageWriter
 {
     private const string UnknownType = "application/octet-stream";
     private const int PieceBytes = 16 * 1024;
@@ -23,7 +23,7 @@ internal static class MessageAnswer
     private static ReadOnlySpan<byte> ListEnd => "]}"u8;
 
     /// <summary>Sends a <see cref="ReceiveResponse"/>.</summary>
-    public static Task SendReceivedAsync(HttpContext context, QueueName queue, IReadOnlyList<TakenMessage> received) => SendAsync(
+    public static Task SendReceivedAsync(HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received) => SendAsync(
         context,
         [
             .. received.Select(message => new MessageJson(
@@ -42,7 +42,7 @@ internal static class MessageAnswer
         PipeWriter body = context.Response.BodyWriter;
         int commas = Math.Max(0, messages.Count - 1);
         int length = ListBegin.Length + messages.Sum(message => message.Length) + commas + ListEnd.Length;
-        JsonAnswer.Begin(context.Response, StatusCodes.Status200OK, length);
+        JsonResponse.Begin(context.Response, StatusCodes.Status200OK, length);
         body.Write(ListBegin);
         for (int i = 0; i < messages.Count; i++)
         {
@@ -59,7 +59,7 @@ internal static class MessageAnswer
     }
 
     /// <summary>Sends the payload of one message as it is. Without a message the status is 204.</summary>
-    public static async Task SendRawAsync(HttpContext context, QueueName queue, IReadOnlyList<TakenMessage> received)
+    public static async Task SendRawAsync(HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received)
     {
         HttpResponse response = context.Response;
         response.Headers.CacheControl = "no-store";
@@ -69,7 +69,7 @@ internal static class MessageAnswer
             return;
         }
 
-        TakenMessage message = received[0];
+        ReceivedMessage message = received[0];
         Message stored = message.Delivery.Message;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
         response.ContentType = properties.ContentType is { } type && IsPrintable(type) ? type : UnknownType;
@@ -82,7 +82,7 @@ internal static class MessageAnswer
             response.Headers[HeaderNames.MessageHeader + name] = value;
         }
 
-        await JsonAnswer.SendAsync(context, message.Content.Body);
+        await JsonResponse.SendAsync(context, message.Content.Body);
     }
 
     /// <summary>The message headers that HTTP can represent.</summary>
@@ -112,6 +112,6 @@ internal static class MessageAnswer
 
     private static bool IsPrintable(string text) => !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 
-    private static string ReceiptOf(QueueName queue, in TakenMessage message) =>
+    private static string ReceiptOf(QueueName queue, in ReceivedMessage message) =>
         ReceiptText.Of(queue, message.Delivery.Queue, message.Receipt);
 }

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Tests.Model;
 /// <summary>
 /// Runs the history of one seed, and shortens it if the engine and the model differ.
 /// </summary>
-internal sealed class HistoryRun(int seed)
+internal sealed class HistoryCheck(int seed)
 {
     private const int StepsPerHistory = 60;
     private const int MaxStepsToTheEnd = 1_000;

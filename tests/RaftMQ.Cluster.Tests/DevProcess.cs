@@ -8,7 +8,7 @@ namespace RaftMQ.Cluster.Tests;
 /// Runs <c>raftmq dev</c> and its commands on one folder. All remaining processes are stopped at
 /// the end.
 /// </summary>
-internal sealed class DevRun : IDisposable
+internal sealed class DevProcess : IDisposable
 {
     private readonly List<RaftMqProcess> _started = [];
 
@@ -87,7 +87,7 @@ internal sealed class DevRun : IDisposable
         }
     }
 
-    public static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+    public static string Text(int id) => id.ToString(CultureInfo.InvariantCulture);
 
     public void Dispose()
     {

@@ -1,0 +1,8 @@
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Queues;
+
+/// <summary>Names one delivery of one message of a queue.</summary>
+/// <param name="Position">The position of the message.</param>
+/// <param name="DeliveryCount">The number of the delivery, from 1.</param>
+public readonly record struct Receipt(ulong Position, int DeliveryCount);

@@ -1,0 +1,109 @@
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>Carries out <see cref="Receive"/>.</summary>
+internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves)
+{
+    public RequestResult Execute(in Receive receive)
+    {
+        if (Check(receive) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Queue queue = state.Queues.Find(receive.Queue)!;
+        int first = scope.Results.Deliveries.Count;
+        Consumer? consumer = receive.Consumer == 0 ? null : AddConsumer(queue, receive);
+        Deliver(queue, receive, consumer?.Id ?? Holder.OfReceive(state.LastIndex, scope.Place), consumer);
+        queue.UsedAtMs = state.NowMs;
+        if (consumer is { Held: 0 })
+        {
+            // It never existed for others, so the queue has not lost a consumer.
+            queue.Consumers.Remove(consumer);
+            state.Consumers.Remove(consumer);
+        }
+
+        scope.Change(queue);
+        uint ready = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready);
+        return new RequestResult { Received = new(queue.Id, first, scope.Results.Deliveries.Count - first, ready) };
+    }
+
+    private RequestResult Check(in Receive receive)
+    {
+        if (state.Queues.Find(receive.Queue) is not { } queue)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchQueue };
+        }
+
+        Refusal refusal = queue.IsLockedFor(scope.Run, receive.Session) ? Refusal.Locked
+            : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
+            : receive.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, receive.Consumer)) is not null ? Refusal.ConsumerExists
+            : Refusal.None;
+        return refusal == Refusal.None && receive.Consumer != 0 ? state.CheckConsumer(queue, receive.User)
+            : new RequestResult { Refusal = refusal };
+    }
+
+    private void Deliver(Queue queue, in Receive receive, ulong holder, Consumer? consumer)
+    {
+        long until = receive.LeaseMs > 0 ? state.NowMs + receive.LeaseMs
+            : receive.RemoveAtDeadline ? state.NowMs + state.Limits.IdempotencyKeyWindowMs : long.MaxValue;
+        Message.Flag flags = receive.RemoveAtDeadline ? Message.Flag.RemoveAtDeadline : Message.Flag.None;
+        int work = state.Limits.WorkPerRequest + receive.MaxMessages;
+        for (; work > 0 && queue.Messages.TryGetFirstOf(Holder.Isolated, 0, out StoredMessage suspect); work--)
+        {
+            if (moves.TryDeliver(queue, suspect, holder, consumer, until, flags | Message.Flag.Alone))
+            {
+                return;
+            }
+        }
+
+        (int count, long bytes) = (0, 0);
+        for (; work > 0 && count < receive.MaxMessages && queue.TryGetHead(out StoredMessage ready); work--)
+        {
+            if (count > 0 && receive.MaxBytes > 0 && bytes + ready.Message.Length > receive.MaxBytes)
+            {
+                return;
+            }
+
+            if (moves.TryDeliver(queue, ready, holder, consumer, until, flags))
+            {
+                count++;
+                bytes += ready.Message.Length;
+            }
+        }
+
+        // The count that a classic queue reports leaves out the expired messages that are now at its head.
+        for (work = queue.Settings.Type == QueueType.Classic ? work : 0;
+            work > 0 && queue.TryGetHead(out StoredMessage next) && moves.IsExpired(queue, next.Message);
+            work--)
+        {
+            moves.Detach(queue, next);
+            moves.GiveUp(queue, next.Position, next.Message, DeathReason.Expired);
+        }
+    }
+
+    /// <summary>
+    /// The consumer of a take gets nothing later, so it is cancelled from the beginning.
+    /// </summary>
+    private Consumer AddConsumer(Queue queue, in Receive receive)
+    {
+        var consumer = new Consumer(
+            Holder.Of(scope.Run, receive.Consumer),
+            Holder.Of(scope.Run, receive.Session),
+            state.Consumers.NextSince++,
+            queue.Id,
+            0,
+            isExclusive: false)
+        {
+            User = receive.User,
+            Rank = (ushort)(queue.Settings.Type == QueueType.Quorum ? Subscribe.MaxPrefetch : 0),
+            IsCancelled = true,
+        };
+        state.Consumers.Add(consumer);
+        queue.Consumers.Add(consumer);
+        return consumer;
+    }
+}
